@@ -47,7 +47,7 @@ async function cached(): Promise<void> {
 }
 
 describe('a key that is bound to a schema', () => {
-  it('is read as its type, with what the schema adds', async () => {
+  it("has the schema's type, with the schema's defaults applied", async () => {
     const config = await bind(storeWith({ app: '{"port": 7}' }).client, { key: 'app', schema });
     expectTypeOf(config.value).toEqualTypeOf<Settings>();
     expect(config.value).toEqual({ port: 7, host: 'localhost' });
@@ -55,7 +55,7 @@ describe('a key that is bound to a schema', () => {
     expect(config.problem).toBeNull();
   });
 
-  it('has a value when it is missing only if the schema gives one', async () => {
+  it('can be missing only if the schema has a default', async () => {
     const config = await bind(new FakeStore().client, { key: 'app', schema: schema.default({ port: 1, host: 'h' }) });
     expect(config.value).toEqual({ port: 1, host: 'h' });
     await expect(bindConfig(new FakeStore().client, { key: 'app', schema })).rejects.toMatchObject({
@@ -64,7 +64,7 @@ describe('a key that is bound to a schema', () => {
     });
   });
 
-  it('tells of each new value, and of no value twice', async () => {
+  it('notifies listeners of each new value exactly once', async () => {
     const store = storeWith({ app: '{"port": 1}', apple: '{"port": 5}' });
     const config = await bind(store.client, { key: 'app', schema });
     const told: number[] = [];
@@ -93,7 +93,7 @@ describe('a key that is bound to a schema', () => {
     expect(config.value.port).toBe(4);
   });
 
-  it('keeps the last good value when what is there does not fit, says why, and goes on', async () => {
+  it('keeps the last good value while the stored one is invalid, reports why, and recovers', async () => {
     const store = storeWith({ app: '{"port": 1}' });
     const problems: ConfigProblem[] = [];
     const config = await bind(store.client, { key: 'app', schema, onProblem: (problem) => problems.push(problem) });
@@ -114,7 +114,7 @@ describe('a key that is bound to a schema', () => {
     expect(config.problem).toBeNull();
   });
 
-  it('can be a file that was imported: with a line end that the schema does not know, or a byte-order mark', async () => {
+  it('accepts an imported file with a trailing newline or a byte-order mark', async () => {
     const entries = { 'app/mode': 'on\n', 'app/level': '\uFEFFhigh \r\n\r\n', 'app/note': 'two\nlines\n' };
     const shape = z.object({ mode: z.enum(['on', 'off']), level: z.literal('high'), note: z.string() });
     const all = await bind(storeWith(entries).client, { prefix: 'app/', schema: shape, format: 'text' });
@@ -125,7 +125,7 @@ describe('a key that is bound to a schema', () => {
     expect(json.value.port).toBe(7);
   });
 
-  it('names the characters of a refused value that nobody sees, and not the value', async () => {
+  it('names the invisible characters of a rejected value, without quoting the value', async () => {
     const refused = async (value: string): Promise<string> => {
       const options = { key: 'app', schema: z.enum(['on', 'off']), format: 'text' } as const;
       return bindConfig(storeWith({ app: value }).client, options).then(String, (error: Error) => error.message);
@@ -148,7 +148,7 @@ describe('a key that is bound to a schema', () => {
     expect([later.origin, later.value]).toEqual(['cache', config.value]);
   });
 
-  it('can be text, bytes of its own format, or a value of another type', async () => {
+  it('can be text, bytes with a custom parser, or a CRDT value', async () => {
     const text = await bind(storeWith({ app: 'a: 1' }).client, { key: 'app', schema: z.string(), format: 'text' });
     expect(text.value).toBe('a: 1');
     const sized = await bind(storeWith({ app: 'abc' }).client, {
@@ -175,7 +175,7 @@ describe('a key that is bound to a schema', () => {
     });
   });
 
-  it('is invalid where it cannot even be read', async () => {
+  it('is reported as invalid if its value cannot be decoded', async () => {
     const store = new FakeStore();
     store.set('app', { type: 'set', elements: [new Uint8Array([0xff])] });
     await expect(bindConfig(store.client, { key: 'app', schema: z.unknown() })).rejects.toMatchObject({
@@ -193,7 +193,7 @@ describe('a key that is bound to a schema', () => {
     });
   });
 
-  it('takes any Standard Schema, one that waits or throws included', async () => {
+  it('accepts any Standard Schema, including one that is asynchronous or throws', async () => {
     const even: StandardSchema<number> = {
       '~standard': {
         version: 1,
@@ -222,7 +222,7 @@ describe('a key that is bound to a schema', () => {
 describe('a prefix that is bound to a schema', () => {
   const both = z.object({ port: z.number(), 'db/host': z.string() });
 
-  it('is an object by key, good or bad as a whole', async () => {
+  it('is read as one object with a property per key, and is accepted or rejected as a whole', async () => {
     const store = storeWith({ 'app/port': '1', 'app/db/host': '"h"', other: '5' });
     const config = await bind(store.client, { prefix: 'app/', schema: both });
     expect(config.value).toEqual({ port: 1, 'db/host': 'h' });
@@ -237,14 +237,14 @@ describe('a prefix that is bound to a schema', () => {
     await vi.waitFor(() => expect(config.problem).toMatchObject({ issues: [{ path: ['db/host'] }] }));
   });
 
-  it('is bound alone, or a key is', async () => {
+  it('is required unless a key is given, and cannot be combined with one', async () => {
     await expect(bindConfig(new FakeStore().client, { schema })).rejects.toThrow(TypeError);
     await expect(bindConfig(new FakeStore().client, { schema, key: 'a', prefix: 'b' })).rejects.toThrow(TypeError);
   });
 });
 
-describe('a start without the store', () => {
-  it('uses what was last good, and goes on with the store when it comes', async () => {
+describe('a binding at startup', () => {
+  it('uses the cached value while the store is unreachable, and switches to the store when it is back', async () => {
     await cached();
     const store = storeWith({ app: '{"port": 2}' });
     let reachable = false;
@@ -267,7 +267,7 @@ describe('a start without the store', () => {
     expect(problems.every(({ kind }) => kind === 'unreachable')).toBe(true);
   });
 
-  it('waits for a store that is silent for no longer than it is told', async () => {
+  it('waits at most startTimeoutMs for an unresponsive store', async () => {
     await cached();
     const store = storeWith({ app: '{"port": 2}' });
     store.silent = true;
@@ -279,14 +279,14 @@ describe('a start without the store', () => {
     await vi.waitFor(() => expect(config.value.port).toBe(3));
   });
 
-  it('uses it too where what is in the store does not fit', async () => {
+  it('uses the cached value if the stored one is invalid', async () => {
     await cached();
     const config = await bind(storeWith({ app: '{}' }).client, { key: 'app', schema, cache: file });
     expect(config.value.port).toBe(1);
     expect(config.problem).toMatchObject({ kind: 'invalid' });
   });
 
-  it('fails where nothing was ever good', async () => {
+  it('fails if the store is unreachable and there is no cached value', async () => {
     await expect(
       bindConfig(unreachable, { key: 'app', schema, cache: file, startTimeoutMs: 50 }),
     ).rejects.toMatchObject({ name: 'ConfigError', kind: 'unreachable' });
@@ -297,7 +297,7 @@ describe('a start without the store', () => {
 
   it.each([
     ['damaged', async () => writeFile(file, (await readFile(file, 'utf8')).replace('app', 'apq'))],
-    ['cut off', async () => writeFile(file, (await readFile(file)).subarray(0, 90))],
+    ['truncated', async () => writeFile(file, (await readFile(file)).subarray(0, 90))],
     ['empty', async () => writeFile(file, '')],
   ])('does not use a cache that is %s', async (_, spoil) => {
     await cached();
@@ -317,7 +317,7 @@ describe('a start without the store', () => {
     );
   });
 
-  it('does not use a cache of another key, or one that does not fit the schema of today', async () => {
+  it('does not use the cache of another key, or one that violates the current schema', async () => {
     await cached();
     await expect(
       bindConfig(unreachable, { key: 'other', schema: z.unknown(), cache: file, startTimeoutMs: 50 }),
@@ -331,7 +331,7 @@ describe('a start without the store', () => {
     ).rejects.toMatchObject({ kind: 'unreachable' });
   });
 
-  it('can be given up', async () => {
+  it('can be aborted with a signal', async () => {
     const store = new FakeStore();
     store.silent = true;
     const abort = new AbortController();
@@ -344,7 +344,7 @@ describe('a start without the store', () => {
 });
 
 describe('the cache', () => {
-  it('is not written again for what it has', async () => {
+  it('is not rewritten if the value is unchanged', async () => {
     let looks = 0;
     const counting = schema.refine(() => ++looks > 0);
     const store = storeWith({ app: '{"port": 1}' });
@@ -357,7 +357,7 @@ describe('the cache', () => {
     expect((await stat(file)).ino).toBe(ino);
   });
 
-  it('is written whole beside and renamed, for its owner alone, with nothing left over', async () => {
+  it('is replaced atomically, is readable only by its owner, and leaves no temporary file', async () => {
     const store = storeWith({ app: '{"port": 0}' });
     const config = await bind(store.client, { key: 'app', schema, cache: file });
     for (let port = 1; port <= 20; port++) store.set('app', `{"port": ${port}}`);
@@ -369,7 +369,7 @@ describe('the cache', () => {
     expect(again.value.port).toBe(20);
   });
 
-  it('keeps values of other types, and bytes that are no text', async () => {
+  it('stores CRDT values and binary values', async () => {
     const store = new FakeStore();
     store.set('app/flag', { type: 'flag', enabled: true });
     store.set('app/raw', { type: 'register', value: new Uint8Array([0xff, 0]) });
@@ -385,7 +385,7 @@ describe('the cache', () => {
     expect(config.value).toEqual({ flag: true, raw: [255, 0] });
   });
 
-  it('that cannot be written is a problem, and no reason to stop', async () => {
+  it('reports a problem if it cannot be written, and the binding keeps working', async () => {
     const problems: ConfigProblem[] = [];
     await writeFile(join(folder, 'cache'), 'a file where the folder should be');
     const config = await bind(storeWith({ app: '{"port": 1}' }).client, {
@@ -399,7 +399,7 @@ describe('the cache', () => {
     expect(config.problem).toBeNull();
   });
 
-  it('is not written with what does not fit', async () => {
+  it('is not overwritten with an invalid value', async () => {
     const store = storeWith({ app: '{"port": 1}' });
     const config = await bind(store.client, { key: 'app', schema, cache: file });
     store.set('app', '{"port": "x"}');
@@ -410,7 +410,7 @@ describe('the cache', () => {
 });
 
 describe('the client', () => {
-  it('that was connected for the binding is closed with it, also one that comes later; another is not', async () => {
+  it('is closed with the binding only if the binding connected it, even if it connects late', async () => {
     const store = storeWith({ app: '{"port": 1}' });
     await (await bindConfig(store.client, { key: 'app', schema })).close();
     expect(store.closed).toBe(0);
@@ -430,7 +430,7 @@ describe('the client', () => {
     await vi.waitFor(() => expect(store.closed).toBe(2));
   });
 
-  it('whose watch fails is used again, or another one is connected', async () => {
+  it('is closed and reconnected when its watch fails', async () => {
     const store = storeWith({ app: '{"port": 1}' });
     let connects = 0;
     const config = await bind(
@@ -452,7 +452,7 @@ describe('the client', () => {
     expect(config.problem).toBeNull();
   });
 
-  it('of the caller that was closed is not asked again', async () => {
+  it('is not used again after the caller has closed it', async () => {
     const store = storeWith({ app: '{"port": 1}' });
     let watches = 0;
     const watch: typeof store.client.watch = (...parameters) => {

@@ -82,7 +82,7 @@ afterEach(async () => {
 });
 
 describe('a report', () => {
-  test('says whether there is a health check, and later ones tell the time of the first', async () => {
+  test('states whether there is a health check, and later reports carry the time of the first one', async () => {
     await follow({ health: undefined });
     const first = cluster.entries.get(keys.report(cluster.report?.process ?? ''))?.version ?? '';
     await pass(10_000);
@@ -121,7 +121,7 @@ describe('a report', () => {
     expect(cluster.report).toMatchObject({ state: 'healthy', confirms: ['n1'] });
   });
 
-  test('is written once for a promotion, in every order of its keys and its record', async () => {
+  test('is written once for a promotion, in whatever order the promoted keys and the promotion record arrive', async () => {
     const changes = { 'shop/default/a': '2', 'shop/default/b': null, 'shop/south/a': '2' };
     for (const order of ordersOf<Write>([...Object.entries(changes), promotion])) {
       await follower?.close();
@@ -135,7 +135,7 @@ describe('a report', () => {
     }
   });
 
-  test('names a candidate whose activation hangs, and is not written again when that ends', async () => {
+  test('names a candidate whose activation hangs, and is not rewritten when the activation times out', async () => {
     await follow();
     disturb('activate', '2', 'hang');
     await start();
@@ -148,7 +148,7 @@ describe('a report', () => {
     ['hangs', () => disturb('activate', '1', 'hang'), 'baking'],
     ['fails', () => disturb('activate', '1', 'throw'), 'unhealthy'],
     ['leaves the application broken', () => (health = () => running === '2'), 'unhealthy'],
-  ])('is never healthy after a return that %s', async (_, breakReturn, state) => {
+  ])('is never healthy after a revert to the stored version that %s', async (_, breakReturn, state) => {
     await follow();
     await start();
     await pass(bakeMs + 1_000);
@@ -176,7 +176,7 @@ describe('a report', () => {
     }
   });
 
-  test('is unhealthy about a candidate only together with the duration of the failure', async () => {
+  test('marks a candidate as unhealthy only together with the time until its failure', async () => {
     await follow({ healthMisses: 1 });
     await start();
     await pass(2_000);
@@ -188,7 +188,7 @@ describe('a report', () => {
     expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'unhealthy', reason: 'no', failedAfterMs });
   });
 
-  test('blames no candidate for a check that misses after the abort', async () => {
+  test('does not blame the candidate for a health check that fails after the abort', async () => {
     await follow({ healthMisses: 1 });
     await start();
     health = () => sleep(500).then(() => false);
@@ -200,7 +200,7 @@ describe('a report', () => {
   });
 });
 
-describe('a roll call', () => {
+describe("a controller's roll call (request for a fresh health check)", () => {
   test('is confirmed by an immediate check, with one write', async () => {
     await follow({ healthIntervalMs: 60_000 });
     await start();
@@ -211,7 +211,7 @@ describe('a roll call', () => {
     }
   });
 
-  test('is not confirmed by a check that began before it, nor by a miss', async () => {
+  test('is not confirmed by a health check that began before it, or by one that fails', async () => {
     await follow();
     await start();
     await pass(bakeMs + 500);
@@ -235,7 +235,7 @@ describe('a roll call', () => {
 });
 
 describe('the failure of another instance', () => {
-  test('ends the watch of failures', async () => {
+  test('makes this instance stop watching for failures', async () => {
     await follow();
     await start();
     await cluster.deliver(['shop/default/a', '2'], foreignFailure);
@@ -250,10 +250,10 @@ describe('the failure of another instance', () => {
   });
 });
 
-describe('a stop', () => {
+describe('stopping an instance', () => {
   const stop = (ms = 10): Promise<unknown> => (void follower.close(), pass(ms));
 
-  test('outside a rollout stores a notice on a lease of its own, which is not renewed', async () => {
+  test('outside a rollout stores a stop notice on a separate lease, which is not renewed', async () => {
     await follow();
     const process = cluster.report?.process ?? '';
     await stop();
@@ -262,7 +262,7 @@ describe('a stop', () => {
   });
 
   test.each<[string, () => void]>([
-    ['a slow return', () => disturb('activate', '1', 'hang')],
+    ['a slow revert', () => disturb('activate', '1', 'hang')],
     ['the check of the candidate', () => disturb('check', '2', 'hang')],
     ['the activation of the candidate', () => disturb('activate', '2', 'hang')],
   ])('stores a durable notice and no failure, without waiting for %s', async (_, prepare) => {
@@ -275,7 +275,7 @@ describe('a stop', () => {
     expect([cluster.leases.size, cluster.failure(), running]).toEqual([1, null, '1']);
   });
 
-  test('after a missed check on a candidate stores no notice, except for a binding', async () => {
+  test('after a failed health check on a candidate stores no stop notice, unless the instance is a binding', async () => {
     await follow();
     await start();
     health = () => false;
@@ -311,7 +311,7 @@ describe('a stop', () => {
     expect(closed).toHaveBeenCalled();
   });
 
-  test('is not implied by a lost lease, whose report the next one supersedes', async () => {
+  test('is not inferred from a lost lease: the next report supersedes the old one', async () => {
     await follow();
     const processes = [];
     for (let count = 0; count < 6; count++) {
@@ -340,7 +340,7 @@ describe('after a failover', () => {
     expect([running, notices()]).toEqual(['1', []]);
   });
 
-  test('an instance without a good version stops waiting for a lease of its home', async () => {
+  test('an instance without a good version stops waiting for a lease in its home region', async () => {
     cluster.down.add('north');
     disturb('check', '1', 'throw');
     await follow();
@@ -349,14 +349,14 @@ describe('after a failover', () => {
     expect(cluster.report?.earlier).toBeUndefined();
   });
 
-  test('an instance whose client has `failover: false` stays', async () => {
+  test('an instance whose client has `failover: false` does not register again', async () => {
     cluster.failover = false;
     await follow();
     await failOver();
     expect(cluster.leases.size).toBe(1);
   });
 
-  test('an instance moves home with a stop notice, but not while a rollout has selected it', async () => {
+  test('an instance returns to its home region with a stop notice, but not while a rollout has selected it', async () => {
     await failOver();
     await follow();
     const process = cluster.report?.process;
@@ -375,7 +375,7 @@ describe('after a failover', () => {
 describe('in a rollout that includes unhealthy instances', () => {
   const startFix = (): Promise<void> => start(undefined, { includeUnhealthy: true });
 
-  test('an unhealthy instance ignores misses until it recovers, and then bakes in full', async () => {
+  test('an unhealthy instance ignores failed health checks until it recovers, and then bakes for the full time', async () => {
     health = () => false;
     await follow();
     await pass(3_000);

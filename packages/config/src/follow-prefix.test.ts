@@ -59,14 +59,14 @@ afterEach(async () => {
   vi.useRealTimers();
 });
 
-test('stored values are checked, activated and kept, and a burst is combined', async () => {
+test('stored values are checked, activated and saved, and a burst of changes is combined', async () => {
   expect(await follow()).toEqual(['check 1', 'activate 1', 'keep 1']);
   expect([await follower.synced, follower.sinceContactMs]).toEqual([null, 0]);
   await cluster.deliver(['shop/a', '2'], ['shop/a', '3'], ['shop/a', '4']);
   expect(await stepsWithin(1_000)).toEqual(['check 2', 'check 4', 'activate 4', 'keep 4']);
 });
 
-test('a candidate is kept only after its promotion, which activates nothing', async () => {
+test('a candidate is saved only after its promotion, which does not activate it again', async () => {
   await follow();
   await start();
   await pass(1_000);
@@ -91,7 +91,7 @@ test('a candidate whose activation fails is replaced without another check', asy
   expect(cluster.failure()?.reason).toBe('activate 2? failed');
 });
 
-test('close() returns from a candidate and unregisters', async () => {
+test('close() reverts from a candidate to the stored version, and unregisters the instance', async () => {
   await follow();
   await start();
   await stepsWithin(1_000);
@@ -113,7 +113,7 @@ test('the initial values are activated without Skerry', async () => {
   expect([follower.status.state, follower.sinceContactMs]).toEqual(['healthy', null]);
 });
 
-test('keys that a lost right hides are not removed', async () => {
+test('keys that become unreadable through a lost permission are not removed', async () => {
   await follow();
   cluster.isForbidden = (_, prefix) => !prefix;
   cluster.entries.delete('shop/a');
@@ -133,14 +133,14 @@ test('a stored version whose check failed is checked again with a backoff, and r
   expect(follower.status.state).toBe('healthy');
 });
 
-test('a version that could not be kept is kept later', async () => {
+test('a version that could not be saved is saved on a retry', async () => {
   failing = ['keep 1'];
   await follow();
   failing = [];
   expect(await stepsWithin(10_000)).toEqual(['keep 1']);
 });
 
-describe('a hotfix of another key under a candidate', () => {
+describe('a hotfix of another key while a candidate runs', () => {
   /** The values of `a` and `b` that each step received. */
   const both = (name: string) => (version: PrefixVersion) =>
     step(`${name} b=${utf8Decode(version.values.get('b') ?? utf8Encode(''))}`)(version);
@@ -152,7 +152,7 @@ describe('a hotfix of another key under a candidate', () => {
     await stepsWithin(1_000);
   });
 
-  test('is kept before the application sees it, and stays after a return', async () => {
+  test('is saved before the application sees it, and remains after the candidate is reverted', async () => {
     await cluster.deliver(['shop/b', 'off']);
     const steps = ['check b=off 1', 'keep b=off 1', 'check b=off 2?', 'activate b=off 2?'];
     expect(await stepsWithin(1_000)).toEqual(steps);
@@ -173,7 +173,7 @@ describe('a hotfix of another key under a candidate', () => {
   });
 });
 
-describe('damage', () => {
+describe('damage to the delivered files', () => {
   let damage: string[];
 
   beforeEach(async () => {
@@ -198,7 +198,7 @@ describe('damage', () => {
     expect(cluster.report).toMatchObject({ state: 'unhealthy', version: null });
   });
 
-  test('to a candidate starts its bake again', async () => {
+  test('restarts the bake time of a running candidate', async () => {
     await start();
     await pass(bakeMs - 1_500);
     damage = ['a was edited'];
@@ -220,7 +220,7 @@ test('layers are merged by name, and keys outside them are not delivered', async
   expect(cluster.report?.reads.map(({ key }) => key)).toEqual(['shop/default/', 'shop/north/']);
 });
 
-test('values that were saved without a memory wait for a state that is not empty', async () => {
+test('initial values without saved version metadata are not replaced by an empty store', async () => {
   cluster.set('shop/a', null);
   expect(await follow({ initial: new Map([['a', utf8Encode('0')]]) })).toEqual(['activate 0']);
   await cluster.deliver(['shop/a', '3']);

@@ -89,7 +89,7 @@ describe('an instance', () => {
 });
 
 describe('a candidate', () => {
-  test('runs whole once all its records have arrived, in any order', async () => {
+  test('is applied as a whole once all its records have arrived, in any order', async () => {
     for (const order of ordersOf([0, 1, 2])) {
       await bind();
       const records = cluster.starting(changes);
@@ -109,7 +109,7 @@ describe('a candidate', () => {
     expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'healthy' });
   });
 
-  test('stays below a stored override, and other keys continue to change', async () => {
+  test('does not replace a stored override, and other keys continue to change', async () => {
     await cluster.deliver(['shop/north/a', '7']);
     await start();
     await cluster.deliver(['shared/b', '8']);
@@ -153,7 +153,7 @@ describe('a candidate', () => {
   });
 
   test.each<[string, Write]>([
-    ['its start is gone', [keys.start('r1'), null]],
+    ['its start record is deleted', [keys.start('r1'), null]],
     ['another rollout is current', [keys.current, '{"id":"r2"}']],
   ])('ends when %s and no promotion follows', async (_, write) => {
     await start();
@@ -162,7 +162,7 @@ describe('a candidate', () => {
     expect(seen).toEqual([candidate, old]);
   });
 
-  test('ends with the lease, and the instance returns as another process', async () => {
+  test('ends when the lease is lost, and the instance registers again under a new process ID', async () => {
     const { process } = cluster.report ?? {};
     await start();
     cluster.loseLease();
@@ -176,7 +176,7 @@ describe('a candidate', () => {
   test.each<[string, typeof health]>([
     ['health check returned false', () => false],
     ['health check took longer than 1000 ms', () => new Promise(() => {})],
-  ])('ends without Skerry, and the failure is stored later: %s', async (reason, failing) => {
+  ])('is reverted while Skerry is unreachable, and the failure is stored later: %s', async (reason, failing) => {
     await start();
     cluster.isCutOff = true;
     health = () => config.value.a === 1 || failing();
@@ -209,22 +209,25 @@ describe('a candidate', () => {
 
 describe('a promotion', () => {
   test.each<[string, Write]>([
-    ['its record', promotion],
+    ['the promotion record', promotion],
     ['the cleanup', [keys.start('r1'), null]],
     ['the next rollout', [keys.current, '{"id":"r2"}']],
-  ])('changes nothing, in every order of its keys and %s', async (_, record) => {
-    for (const order of ordersOf([...promotedKeys, record])) {
-      await bind();
-      await start();
-      const { version } = cluster.report ?? {};
-      await cluster.deliver(...order);
-      await pass(promotionWaitMs + 1_000);
-      expect(seen).toEqual([candidate]);
-      expect(cluster.report).toMatchObject({ version, rollout: null, state: 'healthy' });
-    }
-  });
+  ])(
+    'does not change the running values, in whatever order these arrive: the promoted keys and %s',
+    async (_, record) => {
+      for (const order of ordersOf([...promotedKeys, record])) {
+        await bind();
+        await start();
+        const { version } = cluster.report ?? {};
+        await cluster.deliver(...order);
+        await pass(promotionWaitMs + 1_000);
+        expect(seen).toEqual([candidate]);
+        expect(cluster.report).toMatchObject({ version, rollout: null, state: 'healthy' });
+      }
+    },
+  );
 
-  test('stands while its keys are late, despite a cleanup, an abort and a lost lease', async () => {
+  test('stays in effect while its keys are late, despite a cleanup, an abort and a lost lease', async () => {
     await start();
     await cluster.deliver([keys.start('r1'), null], promotion, abort, [keys.promotion('r1'), null]);
     cluster.loseLease();
@@ -242,7 +245,7 @@ describe('a promotion', () => {
     expect(seen).toEqual([candidate]);
   });
 
-  test('is undone, whenever its record arrives', async () => {
+  test('is reverted by an undo, whenever the promotion record arrives', async () => {
     const undo: Write[] = [
       ['shop/default/a', '1'],
       ['shop/default/gone', '1'],
@@ -265,7 +268,7 @@ describe('a promotion', () => {
     expect(seen).toEqual([{ ...old, added: 2 }, old]);
   });
 
-  test('stays below the next candidate while its keys are late', async () => {
+  test('remains the base of the next candidate while its keys are late', async () => {
     await start();
     await cluster.deliver(...cluster.starting({ 'shop/north/next': '3' }, 'r2'), promotion, ...promotedKeys);
     expect(seen).toEqual([candidate, { ...candidate, next: 3 }]);

@@ -25,12 +25,12 @@ const files = new Map([
   ['count', register('7')],
 ]);
 
-test('the saved files and the memory restore every layer, with hidden values and other types', () => {
+test('the saved files and their metadata restore every layer, including overridden values and CRDT values', () => {
   expect(decodeMemory(text, files)).toEqual(memory);
   expect(versionOf(withTypes(files, memory)).digest).toBe(version.digest);
 });
 
-test('the memory restores a value that an override hides under its decrypted name', () => {
+test('the saved metadata restores a value that an encrypted override hides', () => {
   const layers = [layer('default/', { a: register('hidden') }), layer('north/', { 'a.age': register('shown') })];
   const merged = versionOf(entriesOf(layers, ['age']));
   expect([...merged.entries.keys()]).toEqual(['a.age']);
@@ -42,7 +42,7 @@ test('edited or missing files count as lost, and their versions remain', () => {
     expect(decodeMemory(text, values)?.layers[1]?.[1].held.get('north/a')).toEqual({ raw: lostValue, version: 'v-a' });
 });
 
-test('a damaged memory never throws, and never yields other values than were saved', () => {
+test('decoding corrupt metadata never throws, and never yields values that were not saved', () => {
   const damaged = fc
     .tuple(fc.nat(text.length), fc.nat(8), fc.string({ maxLength: 4 }))
     .map(([at, count, inserted]) => text.slice(0, at) + inserted + text.slice(at + count));

@@ -120,7 +120,7 @@ describe.each([
   });
 });
 
-test('a binding of one key decrypts it if its name says so', async () => {
+test('a binding of one key decrypts it if its name has the extension of an encrypted file', async () => {
   expect((await bind({ key: 'shop/default/db.json.age' })).value).toBe('hunter1');
   expect(calls).toEqual(['shop/default/db.json.age']);
 });
@@ -169,7 +169,7 @@ describe('no plaintext leaves a binding', () => {
   });
 });
 
-test('an instance returns from a candidate without decrypting', async () => {
+test('an instance reverts from a candidate without decrypting again', async () => {
   const config = await bind({ rollout });
   await cluster.deliver(...cluster.starting({ 'shop/north/db.sops.json': sealed('"hunter2"') }));
   expect(config.value).toEqual({ 'db.json': 'hunter2' });

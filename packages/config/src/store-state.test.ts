@@ -46,8 +46,8 @@ async function shown(...batches: readonly Batch[]): Promise<string[]> {
   return lines;
 }
 
-describe('what a watch has told', () => {
-  it('does not go back when another region has not got so far, whether the client knows that or not', async () => {
+describe('the state built from a watch', () => {
+  it('keeps newer values after a failover to a lagging region, whether or not the watch reports `behind`', async () => {
     for (const behind of [true, false])
       expect(
         await shown(
@@ -66,7 +66,7 @@ describe('what a watch has told', () => {
     ]);
   });
 
-  it('goes on with what is written meanwhile', async () => {
+  it('applies new writes while the region still lags on other keys', async () => {
     expect(
       await shown(
         state('r1', { m: ['1', '4'], n: ['3', '5'] }),
@@ -77,7 +77,7 @@ describe('what a watch has told', () => {
     ).toEqual(['m=1 n=3 | ', 'm=1 n=3 | m n', 'm=1 n=7 | m', 'n=7 | ']);
   });
 
-  it('keeps a key that is missing only while the state is an older one', async () => {
+  it('keeps a missing key only until a state arrives that is not `behind`', async () => {
     expect(await shown(state('r1', { n: ['3', '5'] }), state('r2', {}, true), state('r2', {}))).toEqual([
       'n=3 | ',
       'n=3 | n',
@@ -87,7 +87,7 @@ describe('what a watch has told', () => {
 });
 
 describe('a bound configuration', () => {
-  it('keeps what was read and says so, while the next region shows older values', async () => {
+  it('keeps its value and reports `behind` while the failover region returns older values', async () => {
     const batches = [
       state('r1', { k: ['3', '5'] }),
       state('r2', { k: ['0', '1'] }, true),

@@ -51,7 +51,7 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
     return kind === 'running' ? reader : new Reader(reader.versions.current());
   }
 
-  test('keeps a whole transaction that the region lacks, says so, and follows the region’s own changes', async () => {
+  test('keeps a whole transaction that the region lacks, reports the gap, and follows the region’s own changes', async () => {
     const reader = await having(second);
     expect(await reader.take('partial', first)).toBe('a=2 c=2');
     expect(reader.versions.current()?.gap).toMatch(/^r2 returned older values .*: p\/a, p\/c, p\/d$/);
@@ -70,14 +70,14 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
     expect(await reader.take('partial', 'a=1@1 k0=old@2 k1499=old@2 fresh=1@2000')).toBe('a=1 fresh=1');
   });
 
-  test('takes the stored state as a whole once its values are lost for good', async () => {
+  test('adopts the whole stored state once the writes that it had seen are permanently lost', async () => {
     const reader = await having(second);
     expect(await reader.take('doubtful', `${first} e=3@3`)).toBe('a=2 c=2');
     expect(await reader.take('lost', '', false)).toBe('a=1 d=1 e=3');
     expect(reader.notices).toEqual(['reset']);
   });
 
-  test('takes nothing from a replaced cluster until that has values and is accepted', async () => {
+  test('ignores a replaced cluster until that cluster has values and the replacement is accepted', async () => {
     const reader = await having(second);
     expect([await reader.take('replaced', ''), reader.versions.isReplaced]).toEqual(['a=2 c=2', false]);
     expect([await reader.take('replaced', 'a=1@9 d=1@9', false), reader.versions.isReplaced]).toEqual([
@@ -94,7 +94,7 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
   });
 });
 
-test('an instance that has lost its values runs nothing older than it remembers', async () => {
+test('an instance that has lost its saved values runs no version older than the one that it recorded', async () => {
   const earlier = new Reader();
   await earlier.take('complete', second);
   const reader = new Reader(earlier.versions.current(), new Map());
@@ -102,6 +102,6 @@ test('an instance that has lost its values runs nothing older than it remembers'
   expect(await reader.take('partial', second, false)).toBe('a=2 c=2');
 });
 
-test('an instance without values starts from a doubtful state', async () => {
+test('an instance without values starts from a state that may be incomplete', async () => {
   expect(await new Reader().take('doubtful', first)).toBe('a=1 d=1');
 });
