@@ -113,7 +113,7 @@ test('plans and applies agree with a model, over random files, hotfixes and inte
   await fc.assert(property, { numRuns: quarterInCi(300) });
 });
 
-test('the result of two concurrent applies is one of them, whole', async () => {
+test('only one of two concurrent applies takes effect, and it does so completely', async () => {
   const directories = fc.tuple(someFiles, someFiles, someFiles);
   const property = fc.asyncProperty(directories, async (all) => {
     const [base = new Map(), ...rivals] = all.map((edits) => new Map(edits.map(([path, text]) => [path, text ?? 'z'])));

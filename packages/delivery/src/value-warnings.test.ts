@@ -10,7 +10,7 @@ function planOf(paths: readonly string[]): Plan {
   return compare(files, { ...snapshot, stored: new Map() }, () => false);
 }
 
-test('a file that must be encrypted has no warnings, and those of its plain twin do not quote it', () => {
+test('a file that must be encrypted has no warnings, and the warnings of an unencrypted copy do not quote it', () => {
   const schemas = [{ pattern: 'vault.yaml', format: 'sops', secret: false, schema: null } as const];
   const plan = markEncrypted(planOf(['db.sops.yaml', 'db.yaml', 'vault.yaml']), schemas);
   expect(planWarnings(plan, {})).toEqual([expect.stringMatching(/^p\/db.yaml, line 1: (?!.*0123)/)]);

@@ -37,13 +37,13 @@ test.each(['', "unchecked: '**'", "schemas: { '**': { format: text } }", 'bytes:
   },
 );
 
-test('equal content gets the verdict of its own extension', async () => {
+test('files with equal content are each validated by their own extension', async () => {
   expect(await problemsOf('', { 'one/a.sops.yaml': sopsYamlSample(), 'one/b.sops.json': sopsYamlSample() })).toEqual([
     expect.stringMatching(/^one\/b.sops.json, line 1: .* not valid JSON$/),
   ]);
 });
 
-test('the format of a schema requires encryption under any name, and takes no JSON Schema', async () => {
+test('a schema with the format sops or age requires encryption under any file name, and accepts no JSON Schema', async () => {
   const tree = { 'one/s/a.yaml': 'a: hunter2', 'one/s/b.yaml': sopsYamlSample(), 'one/s/c.toml': sopsJsonSample() };
   expect(await problemsOf("schemas: { 's/*': { format: sops } }", tree)).toEqual([`one/s/a.yaml: ${noMetadata}`]);
   expect(await mistakesOf(read(manifestWith("schemas: { '*': { format: age, file: port.json } }"), base))).toEqual([

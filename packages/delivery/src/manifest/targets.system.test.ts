@@ -120,12 +120,12 @@ describe('options', () => {
       ['prod', '**cart'],
       ['staging/cart/', 'prod/shop/'],
     ],
-  ])('only %j selects %j', async (only, prefixes) => {
+  ])('the option `only` with %j selects %j', async (only, prefixes) => {
     const { targets } = await read(manifest, services, { only });
     expect(targets.map(({ prefix }) => prefix)).toEqual(prefixes);
   });
 
-  test('each pattern of only must select a target', async () => {
+  test('each pattern of the option `only` must select a target', async () => {
     expect(await mistakesOf(read(manifest, services, { only: ['prod', 'prod/sohp', 'pro', ''] }))).toEqual([
       '--only "prod/sohp" matches no prefix; did you mean prod/shop/?',
       '--only "pro" matches no prefix; choose from staging/cart/, staging/shop/ or prod/shop/',
@@ -287,7 +287,7 @@ describe('check', () => {
       expect(check('prod/shop/', path, '[')).toMatchObject([{ schema: 'prod/shop/**app.yaml', rule: 'syntax' }]);
   });
 
-  test('it never quotes a secret, even after a check of the same content that did', async () => {
+  test('it never quotes a secret, even if it quoted the same content for a key that is not secret', async () => {
     const tree = { 'one/a': '', 'two/a': '', 's.yaml': 'type: object' };
     const schemas = "schemas: { '**': { file: s.yaml, format: yaml }, 'keys/*': { format: text, secret: true } }";
     const { check, isSecret } = targetOf(await read(single(schemas), tree), 'a/');

@@ -35,7 +35,7 @@ describe('a stage', () => {
     expect(choose({ region: 'south' }, new Set(['north']))).toMatchObject({ code: 'region-unreachable' });
   });
 
-  it('fails if nobody would run the candidate', () => {
+  it('fails if no instance would run the candidate', () => {
     const scene = new Scene();
     const refusal = (cause: string) => ({ code: 'nobody-selected', reason: expect.stringContaining(cause) });
     expect(scene.choose(1)).toEqual(refusal('no instance is registered under shop/'));
@@ -98,7 +98,7 @@ it('a candidate keeps bytes that are not UTF-8, and a byte-order mark', () => {
     expect(decodeValue({ key: 'k', replaces: null, ...encodeValue(bytes) })).toEqual(bytes);
 });
 
-it('a start that cannot be decoded is no open rollout, and does not break the status', () => {
+it('a start record that cannot be decoded does not count as an open rollout, and does not break the status', () => {
   const scene = new Scene({ changes: [{ key: 'shop/a', value: '%', encoding: 'base64', replaces: null }] });
   expect(statusOf(scene, { regions: null, showSecrets: false }).open).toBeNull();
 });
@@ -110,13 +110,13 @@ it('a promotion by a controller of 0.4 may have been forced, so its reason is un
 });
 
 describe('the cleanup', () => {
-  it('keeps the start while an instance waits for the promoted keys', () => {
+  it('keeps the start record while an instance waits for the promoted keys', () => {
     const scene = new Scene().put(keys.promotion('r1'), by).report('a', { rollout: 'r1' });
     expect(finishedIds(scene, scene)).toEqual([]);
     expect(finishedIds(scene.report('a'), scene)).toEqual(['r1']);
   });
 
-  it('keeps both endings of a rollout, so that the status shows a concurrent abort', () => {
+  it('keeps both the promotion and the abort of a rollout, so that the status shows a concurrent abort', () => {
     const scene = new Scene()
       .select('a')
       .put(keys.promotion('r1'), by)

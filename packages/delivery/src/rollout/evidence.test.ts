@@ -34,7 +34,7 @@ describe('selection with layers', () => {
     expect(scene.chosen(1)).toEqual(['s1', 's2']);
   });
 
-  it('prefers instances that run keys which nobody has run', () => {
+  it('prefers instances that would run changed keys which are still untested', () => {
     for (const id of ['a', 'b', 'c', 'd', 'e', 'f']) {
       const changes = changing('north/limit', 'south/limit');
       expect(regionsOf(layered({ id, changes, stages: [{ count: 2 }, { percent: 100 }] }).chosen(1))).toBe('ns');
@@ -95,7 +95,7 @@ describe('an untested key', () => {
     expect(gapsOf(scene)).toMatchObject({ keys: ['shop/south/limit'], instances: [{ name: 's2', why: 'gone' }] });
   });
 
-  it('is not needed to name and refuse an affected instance under another prefix', () => {
+  it('is not required for an affected instance under another prefix to be reported, and to block the rollout', () => {
     const scene = new Scene().select('a').report('a', onCandidate);
     const gaps = gapsOf(scene, [
       { prefix: 'shop/prod/', report: { ...(scene.instance('a') as InstanceReport), name: 'b' } },
@@ -114,8 +114,8 @@ it('a healthy report counts only with the nonce of the roll call, unless the ins
   expect(weigh({ rollout: 'r1' })).toBe('passed');
 });
 
-describe('a clean stop', () => {
-  it('is replaced once, by the instance that started last', () => {
+describe('a selected instance that stops cleanly', () => {
+  it('is replaced once, by the most recently started instance', () => {
     const scene = new Scene().select('a').report('old', { sinceMs: 5 }).report('new', { sinceMs: 9 });
     scene.report('older', { sinceMs: 1 }).stop('a');
     expect([scene.staff(), scene.staff(), scene.verdict()]).toEqual([['new'], [], 'waiting']);
@@ -150,7 +150,7 @@ describe('a clean stop', () => {
     expect(scene.stop(last).weigh()).toMatchObject({ kind: 'missing', fault: { code: 'too-many-stops' } });
   });
 
-  it('never outweighs a failure that the instance has stored', () => {
+  it('still fails the stage if it had stored a failure', () => {
     const failure = { name: 'b', process: 'b', region: 'north', reason: '502', afterMs: 4 };
     const scene = new Scene().select('a', 'b').report('a', onCandidate).stop('b');
     expect(scene.put(keys.failure('r1', 'b'), failure).verdict()).toBe('failed');
@@ -200,7 +200,7 @@ describe('an instance that has failed over', () => {
   });
 });
 
-it('a report in a lost region is no namesake that a stage must wait for', () => {
+it('a stage does not wait for a report of the same instance name in a lost region', () => {
   const scene = new Scene().report('a', { name: 'web', region: 'west' });
   scene.report('b', { name: 'web', region: 'west', via: 'south' });
   expect([namesakesOf(scene, scene.reachable).length, namesakesOf(scene, null).length]).toEqual([0, 2]);
@@ -213,7 +213,7 @@ it('a stage prefers the newest report of an instance that keeps crashing, even b
   expect(scene.report('d', { ...current, name: 'web', state: 'baking' }).chosen(1)).toEqual(['d']);
 });
 
-it('a sick fleet needs includeUnhealthy, which selects unhealthy instances of 0.5 first', () => {
+it('a fleet with no healthy instance needs includeUnhealthy, which selects unhealthy instances of 0.5 first', () => {
   const sick = (settings: Partial<StartRecord>) =>
     new Scene(settings).report('old', { state: 'unhealthy' }).report('sick', { ...current, state: 'unhealthy' });
   expect(sick({}).choose(1)).toMatchObject({ reason: expect.stringContaining('--include-unhealthy') });
@@ -225,7 +225,7 @@ it('a sick fleet needs includeUnhealthy, which selects unhealthy instances of 0.
   ).toEqual(['a', 'sick']);
 });
 
-it('after an abort, an instance is back only if it has since reported healthy on stored values', () => {
+it('after an abort, an instance counts as reverted only once it has reported healthy on the stored values', () => {
   const left = { ...current, declines: 'r1' };
   const scene = new Scene().select('back', 'wedged', 'running', 'outdated', 'checking', 'gone', 'far', 'stopped');
   scene.put(keys.abort('r1'), { ...by, reason: 'stop' }).stop('stopped');

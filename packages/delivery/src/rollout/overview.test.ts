@@ -10,7 +10,7 @@ function lastOf(...names: string[]): LastRollout | null {
   return lastRolloutIn(new Map(['current', ...names].map((name, index) => [name, String(index)])));
 }
 
-test('the keys tell how the newest rollout ended, unless a rollout may be open', () => {
+test('the key names alone show how the newest rollout ended, unless a rollout may be open', () => {
   const promoted = ['controller/summary/z', 'events/z/promotion'];
   expect(lastOf(...promoted, 'events/z/abort')).toMatchObject({ id: 'z', state: 'promoted' });
   expect(lastOf(...promoted, 'controller/summary/a', 'events/a/abort')).toMatchObject({ id: 'a', state: 'aborted' });
