@@ -18,7 +18,7 @@ function messagesOf(key: string, text: string, { schema = 'true', secret = false
   return violations.flat().map(({ line, message }) => `${line}: ${message}`);
 }
 
-describe('what the parsers of applications refuse:', () => {
+describe('characters and syntax that the parsers of applications reject:', () => {
   test.each(['007F', '0080', '0092', '009F', 'FFFE', 'FFFF'])('U+%s is refused anywhere in YAML', (code) => {
     for (const form of ['b: x@y', 'b: "x@y"', "b: 'x@y'", '# x@y', 'x@y: 1'])
       expect(messagesOf('a.yaml', `a: 1\n${form.replace('@', String.fromCharCode(parseInt(code, 16)))}`)).toEqual([
@@ -70,7 +70,7 @@ describe('what the parsers of applications refuse:', () => {
     expect(messagesOf(key, text)).toEqual([]);
   });
 
-  test('a stored schema with such a character still compiles', () => {
+  test('a stored schema that contains a rejected character still compiles', () => {
     expect(compileSchema('description: it\u0092s', { isNew: false }).kind).toBe('compiled');
   });
 });

@@ -115,7 +115,7 @@ describe('jobs:', () => {
   });
 
   test.each(['compileMs', 'parseMs', 'workMs'] as const)(
-    '%s is a limit of its own, and a later attempt can succeed',
+    '%s is enforced as a separate limit, and a later attempt can succeed',
     (limit) => {
       let nowMs = 0;
       const runner = runnerWith({
@@ -128,7 +128,7 @@ describe('jobs:', () => {
     },
   );
 
-  test('a job returns early when its turn is over', () => {
+  test('a job returns partial results when its time slice ends', () => {
     let nowMs = 0;
     const job = jobOf(['true'], '1');
     const values = Array.from({ length: 10 }, () => job.values).flat();
@@ -138,7 +138,7 @@ describe('jobs:', () => {
 
 describe('on a busy machine,', () => {
   test.each(['compileMs', 'parseMs', 'workMs'] as const)(
-    'starvation within %s is no verdict, and is not remembered',
+    'CPU starvation within %s interrupts the job without a result, and is not cached',
     (limit) => {
       let isBusy = true;
       const runner = runnerWith({

@@ -43,7 +43,7 @@ it('many patterns match as their regular expressions do, and only under their pr
   );
 });
 
-it('a pattern that would make a regular expression backtrack for years has a result', () => {
+it('matching finishes for a pattern that would make a regular expression backtrack for years', () => {
   const pattern = `${'**a'.repeat(8)}b`;
   expect(patternProblem(pattern)).toBeNull();
   expect(matching([pattern], 'a'.repeat(1_024))).toEqual([]);

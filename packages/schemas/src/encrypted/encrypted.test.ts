@@ -115,7 +115,7 @@ test.each<[string, string, Content, string]>([
   ['a password', 'a.sops.env', `${dotenv()}hunter2`, '5: is not a valid dotenv file'],
   ['an appended key', 'a.sops.ini', `${ini()}password = hunter2`, '9: has a plain value'],
   ['a comment after a plain section', 'a.sops.ini', ini('[a_unencrypted]\n; hunter2\n[b]\n'), '2: has a plain comment'],
-])('a file is refused without a quotation: %s, as %s', (_, key, content, expected) => {
+])('a file is refused without quoting its content: %s, as %s', (_, key, content, expected) => {
   const problem = problemOf(key, content);
   expect(problem?.slice(0, expected.length)).toBe(expected);
   expect(problem).not.toContain('hunter2');
@@ -173,7 +173,7 @@ describe('fuzzing:', () => {
     added: fc.array(fc.constantFrom(...pieces), { maxLength: 4 }),
   });
 
-  test('no edit of an encrypted file causes an exception or a quotation', () => {
+  test('no edit of an encrypted file causes an exception, or a message that quotes the content', () => {
     const samples = fc.constantFrom(...encrypted.filter(([, , content]) => content.length < 2_000));
     fc.assert(
       fc.property(samples, fc.array(edit, { minLength: 1, maxLength: 3 }), ([, key, content], edits) => {
