@@ -121,7 +121,7 @@ describe('a gRPC call', () => {
     expect((await call.ended).code).toBe(0);
   });
 
-  test('with hasleader fails at once without a leader, and a stream ends after three seconds without one', async () => {
+  test('with hasleader fails immediately without a leader, and a stream ends after three seconds without one', async () => {
     await start();
     const [strict, patient] = [client.open('Watch', { hasleader: 'true' }), client.open('Watch')];
     await client.ping();
@@ -200,7 +200,7 @@ describe('a call that Skerry does not support', () => {
     expect(node.calls).toEqual([]);
   });
 
-  test('of Consul gets no 404, which its client would take for a missing key', async () => {
+  test('gets no 404 if it is a Consul call, because a Consul client would take that for a missing key', async () => {
     await start();
     expect(await resultOf(post('/v1/kv/a').end())).toEqual([400, expect.stringContaining('this is the etcd port')]);
   });
@@ -236,7 +236,7 @@ describe('a client that stops reading', () => {
     expect((await node.call(2)).operation).toMatchObject({ key: 'held' });
   });
 
-  test('has further large responses fail once it is far behind', async () => {
+  test('gets UNAVAILABLE for further large responses once its unread bytes exceed the limit', async () => {
     await start({ unreadBytesMax: 10_000 });
     const calls = [1, 2, 3].map(() => client.open('Range').send({ key }));
     await node.call(2);
@@ -263,7 +263,7 @@ describe('a client that stops reading', () => {
 });
 
 describe('one connection', () => {
-  test('has 16 large requests in progress at a time, and small ones pass them', async () => {
+  test('has at most 16 large requests in progress, and small requests overtake them', async () => {
     await start();
     const large = framed(encodePlain('PutRequest', { key, value: Buffer.alloc(300_000) }));
     for (let count = 0; count < 20; count++) client.open('Put').stream.end(large);

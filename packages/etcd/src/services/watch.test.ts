@@ -83,7 +83,7 @@ describe('a watch', () => {
     expect(sent).toMatchObject([{ created: true }, { canceled: true, compactRevision: 5 }]);
   });
 
-  test('is canceled alone when it loses its rights, but a node that stops ends the stream', () => {
+  test('is the only one canceled when it loses its permissions, whereas a node that stops ends the whole stream', () => {
     const [first, second] = [create(), create()];
     first.answer({ kind: 'error', code: 'FORBIDDEN', detail: '' });
     const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
@@ -123,7 +123,7 @@ describe('the progress of a stream', () => {
     expect(streamProgress()).toEqual([5]);
   });
 
-  test('is not sent while a watch starts in the future, nor is that of the watch', () => {
+  test('is not sent, for the stream or for the watch, while a watch starts at a future revision', () => {
     const future = create({ start_revision: 100, progress_notify: true });
     future.answer(progressAt(5));
     request({ progress_request: {} });

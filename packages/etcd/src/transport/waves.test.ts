@@ -18,16 +18,16 @@ function startTimes(count: number, gapMs: number): number[] {
   return times;
 }
 
-test('the calls of a fleet start together, at most 100 ms after they arrive', () => {
+test('calls from many clients start in batches, at most 100 ms after they arrive', () => {
   const times = startTimes(100, 10);
   expect([times.length, new Set(times).size]).toEqual([100, 11]);
   expect(Math.max(...times.map((timeMs, call) => timeMs - 10 * call))).toBe(100);
 });
 
-test('a call that has no company does not wait', () => {
+test('an isolated call starts without delay', () => {
   expect(startTimes(3, 110)).toEqual([0, 110, 220]);
 });
 
-test('after a wave that was too small, calls do not wait for a second', () => {
+test('after a batch that was too small, calls start without delay for one second', () => {
   expect(startTimes(6, 60)).toEqual([0, 100, 120, 180, 240, 300]);
 });
