@@ -9,7 +9,7 @@ test.each<[Json]>([
   [{}],
   [['a', [1, []], {}]],
   [{ a: undefined, b: [{ c: null, d: { e: '"' } }], f: 1 }],
-])('the pieces of %j are what JSON.stringify writes', (value) => {
+])('the streamed output for %j equals that of JSON.stringify', (value) => {
   expect(textOf(value)).toBe(JSON.stringify(value));
   expect(textOf(value, true)).toBe(`${JSON.stringify(value, null, 4)}\n`);
 });
@@ -19,7 +19,7 @@ test('integers keep 64 bits, bytes become base64, and HTML characters are escape
   expect(textOf([2n ** 64n - 1n, bytes, '<&>'])).toBe(String.raw`[18446744073709551615,"YWI=","\u003c\u0026\u003e"]`);
 });
 
-test('no piece of a list holds more than one of its items', () => {
+test('each output chunk of a list holds at most one item', () => {
   const item = 'x'.repeat(100);
   const pieces = [...jsonPieces({ Results: [item, item, { item }, { item }] }, false)];
   expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(200);
