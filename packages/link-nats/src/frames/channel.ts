@@ -8,7 +8,7 @@ import { partBytesOf } from '../limits.ts';
 import { token } from '../names.ts';
 import { PartJoiner, splitParts, type Part } from '../parts.ts';
 import { watchSilence } from '../silence.ts';
-import { needsPing, newContact, parsePong, type Contact, type Pong } from './contact.ts';
+import { needsPing, newContact, parsePong, timeoutOfPing, type Contact, type Pong } from './contact.ts';
 
 const fromHeader = 'Skerry-From';
 /**
@@ -22,7 +22,8 @@ const establishedHeader = 'Skerry-Established';
 /** Set on the empty response to a ping if the pinging region was removed. It contains the reason. */
 const removedHeader = 'Skerry-Removed';
 /**
- * Set on a frame while the sending node hears the receiving region. It contains the last token of that node's subject.
+ * Set on a frame while the sending node hears the receiving region. It is `node/age`: the last token of that node's
+ * subject, and the milliseconds since it last heard the region.
  */
 const aliveHeader = 'Skerry-Alive';
 /** A node hears a region if it has received a frame or a pong within this many ping intervals. */
@@ -221,7 +222,8 @@ export class FrameChannel {
   #headers(part: Part, { heardAtMs }: Contact): MsgHdrs {
     const made = headers();
     made.set(fromHeader, this.#context.region);
-    if (performance.now() - heardAtMs < hearingIntervals * this.#context.timing.pingMs) made.set(aliveHeader, this.#id);
+    const ageMs = Math.floor(performance.now() - heardAtMs);
+    if (ageMs < hearingIntervals * this.#context.timing.pingMs) made.set(aliveHeader, `${this.#id}/${ageMs}`);
     if (part.bytes.length !== part.total) {
       made.set(senderHeader, this.#self);
       made.set(partHeader, `${this.#frameNumber}/${part.offset}/${part.total}`);
@@ -261,7 +263,11 @@ export class FrameChannel {
     }
     const found = message.headers;
     contact.heardAtMs = performance.now();
-    if (contact.node?.endsWith(`.${found?.get(aliveHeader)}`) === true) contact.vouchedAtMs = contact.heardAtMs;
+    const [, aliveNode, ageMs] = /^(\w+)\/(\d+)$/.exec(found?.get(aliveHeader) ?? '') ?? [];
+    if (aliveNode !== undefined && contact.node?.endsWith(`.${aliveNode}`) === true) {
+      contact.vouchedAtMs = contact.heardAtMs;
+      contact.workedAtMs = Math.max(contact.workedAtMs, contact.heardAtMs - Number(ageMs));
+    }
     let frame: Uint8Array | string = message.data;
     if (found?.has(partHeader) === true) {
       const [number = '', offset, total] = found.get(partHeader).split('/');
@@ -322,7 +328,8 @@ export class FrameChannel {
     const asked = contact.node;
     const subject = asked === null ? this.#context.names.ping(region) : `${asked}.ping`;
     const ping = { region, contact, era: contact.era, pinging };
-    void this.#request(attached.connection, subject, made).then((response) => {
+    const timeoutMs = timeoutOfPing(contact, contact.pingedAtMs, this.#context.timing);
+    void this.#request(attached.connection, subject, { pingHeaders: made, timeoutMs }).then((response) => {
       this.#logRefusal(ping, response?.headers?.get(removedHeader) ?? '');
       this.#settled(ping, response === null ? null : parsePong(response.string()));
     });
@@ -335,9 +342,13 @@ export class FrameChannel {
   }
 
   /** Resolves to null if no response arrives in time. */
-  #request(connection: NatsConnection, subject: string, pingHeaders: MsgHdrs): Promise<Msg | null> {
+  #request(
+    connection: NatsConnection,
+    subject: string,
+    { pingHeaders, timeoutMs }: { readonly pingHeaders: MsgHdrs; readonly timeoutMs: number },
+  ): Promise<Msg | null> {
     return new Promise((resolve) => {
-      const cancel = watchSilence({ limitMs: this.#context.timing.pingTimeoutMs, onSilence: () => resolve(null) });
+      const cancel = watchSilence({ limitMs: timeoutMs, onSilence: () => resolve(null) });
       void connection
         .request(subject, '', { timeout: requestLifetimeMs, headers: pingHeaders })
         .then(resolve, () => resolve(null))
@@ -369,7 +380,7 @@ export class FrameChannel {
     if (pong === null) return this.#missed(region, contact);
     const news = !contact.up || contact.domain !== pong.domain;
     contact.pingsMissed = 0;
-    contact.heardAtMs = performance.now();
+    contact.heardAtMs = contact.workedAtMs = performance.now();
     contact.node = pong.node;
     contact.name = pong.name;
     contact.refusal = null;

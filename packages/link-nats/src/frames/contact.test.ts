@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parsePong } from './contact.ts';
+import { newContact, parsePong, timeoutOfPing } from './contact.ts';
 
 describe('the response to a ping', () => {
   test('names the node and its JetStream domain', () => {
@@ -18,4 +18,23 @@ describe('the response to a ping', () => {
       expect(parsePong(text)).toBeNull();
     },
   );
+});
+
+describe('a link that fails at time 0 while frames replace its pings', () => {
+  const timing = { pingMs: 500, pingTimeoutMs: 1_000 };
+
+  /** The times at which three pings in a row time out. With a ping in every interval, they are 1500, 2500 and 3500. */
+  function timeouts(vouchedAtMs: number, firstPingMs: number) {
+    const contact = { ...newContact('bounce'), node: 'n1', up: true, workedAtMs: 0, vouchedAtMs };
+    let nowMs = firstPingMs;
+    return [0, 1, 2].map((pingsMissed) => (nowMs += timeoutOfPing({ ...contact, pingsMissed }, nowMs, timing)));
+  }
+
+  test('is noticed as early as with regular pings if the contact hangs', () => {
+    expect(timeouts(0, 1_000)).toEqual([1_500, 2_500, 3_500]);
+  });
+
+  test('is down as early as with regular pings if only one direction fails', () => {
+    expect(timeouts(750, 1_800)).toEqual([2_300, 2_800, 3_500]);
+  });
 });

@@ -1,4 +1,5 @@
 import { outageRetryMs } from '@skerry/base';
+import type { NatsLinkTiming } from '../limits.ts';
 
 /** The routing and liveness state for one remote region. */
 export interface Contact {
@@ -32,6 +33,8 @@ export interface Contact {
   heardAtMs: number;
   /** When a frame last showed that {@link node} is alive and hears this region. */
   vouchedAtMs: number;
+  /** The latest time at which the link is known to have worked in both directions. */
+  workedAtMs: number;
   /** When the region was added or last lost. */
   downSinceMs: number;
   /** The reply subject on which the server reports that a frame for this region had no subscriber. */
@@ -54,6 +57,7 @@ export function newContact(bounceSubject: string): Contact {
     pingedAtMs: -Infinity,
     heardAtMs: -Infinity,
     vouchedAtMs: -Infinity,
+    workedAtMs: -Infinity,
     downSinceMs: performance.now(),
     bounceSubject,
     era: 0,
@@ -78,8 +82,25 @@ export function needsPing(
     const intervalMs = outageRetryMs(pingMs, nowMs - contact.downSinceMs, downCount);
     return intervalMs === pingMs || sincePingMs > intervalMs - pingMs / 2;
   }
-  const isVouchedFor = contact.node !== null && nowMs - contact.vouchedAtMs <= vouchIntervals * pingMs;
-  return !isVouchedFor || sincePingMs >= pingIntervalsMax * pingMs;
+  return !isVouchedFor(contact, nowMs, pingMs) || sincePingMs >= pingIntervalsMax * pingMs;
+}
+
+function isVouchedFor({ node, vouchedAtMs }: Contact, nowMs: number, pingMs: number): boolean {
+  return node !== null && nowMs - vouchedAtMs <= vouchIntervals * pingMs;
+}
+
+/**
+ * How long to wait for the response to a ping that leaves now. Frames replace pings, so the first ping after a failure
+ * leaves late. Shorter timeouts make up for that, and the failure is noticed as early as with a ping in every interval.
+ */
+export function timeoutOfPing(
+  contact: Contact,
+  nowMs: number,
+  { pingMs, pingTimeoutMs }: Pick<NatsLinkTiming, 'pingMs' | 'pingTimeoutMs'>,
+): number {
+  if (!contact.up || isVouchedFor(contact, nowMs, pingMs)) return pingTimeoutMs;
+  const dueMs = contact.workedAtMs + pingMs + (contact.pingsMissed + 1) * pingTimeoutMs;
+  return Math.min(pingTimeoutMs, Math.max(pingTimeoutMs / 2, dueMs - nowMs));
 }
 
 /** The response to a ping, sent as JSON. */
