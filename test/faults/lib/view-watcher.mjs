@@ -4,6 +4,7 @@
  * as JSON. Tells when each change was visible there, by the clock that all processes of the machine share. Ends when it is
  * told `stop`. Plain JavaScript, as `log-callers.mjs`.
  */
+import { setMaxListeners } from 'node:events';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { connect } from '@skerry/client';
 
@@ -11,6 +12,8 @@ import { connect } from '@skerry/client';
 const spec = JSON.parse(process.argv[2] ?? '{}');
 const loopDelay = monitorEventLoopDelay({ resolution: 1 });
 const stopping = new AbortController();
+// Each watched node adds a listener.
+setMaxListeners(0, stopping.signal);
 /** Since the last report. @type {import('./paced-writers.ts').SeenChange[]} */
 let seen = [];
 

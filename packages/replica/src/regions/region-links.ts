@@ -67,6 +67,14 @@ export class RegionLinks {
   readonly #incompleteAtFollowers: Set<RegionId> = new Set();
   /** How many times in a row a region's digest has differed at equal positions. */
   readonly #mismatchCounts: Map<RegionId, number> = new Map();
+  /**
+   * Each region's last heartbeat whose directory held no news, with the nodes that were recorded for the region then. Idle
+   * beats repeat the same object, so they skip the comparison of all regions.
+   */
+  readonly #settledDirectories: Map<
+    RegionId,
+    { readonly heartbeat: Heartbeat; readonly nodes: RegionRecord['nodes'] }
+  > = new Map();
   readonly #publisher: LogPublisher;
   #heartbeatMs = Number.NEGATIVE_INFINITY;
   #hurryUntilMs = Number.NEGATIVE_INFINITY;
@@ -98,6 +106,7 @@ export class RegionLinks {
     const { heartbeats, logReceiver, beats } = this;
     this.#retirement = new LogRetirement(partition, { heartbeats, logReceiver, copies: beats.copies });
     this.#removed = new RemovedRegions(partition, (region) => {
+      this.#settledDirectories.delete(region);
       heartbeats.forget(region);
       beats.forget(region);
       logReceiver.closeSourcesOf(region);
@@ -131,6 +140,7 @@ export class RegionLinks {
     this.#retirement.clear();
     this.#returning.clear();
     this.#lostLogs.clear();
+    this.#settledDirectories.clear();
     this.#mismatchCounts.clear();
   }
 
@@ -428,24 +438,29 @@ export class RegionLinks {
   }
 
   /** Records the other region's nodes, and any regions for which its heartbeat has newer information. */
-  #updateRegions(record: RegionRecord, { nodes, regions }: Heartbeat): void {
+  #updateRegions(record: RegionRecord, heartbeat: Heartbeat): void {
     const { state, proposals, turn } = this.#partition;
     const { region, urls, evicted, changedAt } = record;
-    if (JSON.stringify(nodes) !== JSON.stringify(record.nodes))
-      proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes, evicted, changedAt });
+    const settled = this.#settledDirectories.get(region);
+    if (settled?.nodes === record.nodes && settled.heartbeat === heartbeat) return;
+    const { nodes, regions } = heartbeat;
+    let isSettled = JSON.stringify(nodes) === JSON.stringify(record.nodes);
+    if (!isSettled) proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes, evicted, changedAt });
     for (const reported of regions) {
       const known = state.header.regions.get(reported.region);
       if (
         reported.region === turn.options.region ||
-        isRemoved(state.header, reported.region) ||
         (known !== undefined && compareStamps(reported.changedAt, known.changedAt) <= 0)
       )
         continue;
+      isSettled = false;
+      if (isRemoved(state.header, reported.region)) continue;
       // A stale eviction of a region that has returned would expire its leases here. If the eviction is current, the
       // region's heartbeats will stop.
       if (reported.evicted && this.heartbeats.isFresh(reported.region)) continue;
       proposals.proposeOwn({ kind: 'regionSet', ...reported, nodes: null });
     }
+    if (isSettled) this.#settledDirectories.set(region, { nodes: record.nodes, heartbeat });
   }
 
   /**
