@@ -1,4 +1,4 @@
-import { rollouts, type PlantedBug } from './lib/bug.ts';
+import { rollouts, tests, type PlantedBug } from './lib/bug.ts';
 
 const controller = 'packages/delivery/src/rollout';
 const candidates = 'packages/config/src/candidates.ts';
@@ -7,7 +7,7 @@ function bug(name: string, what: string, ...edits: PlantedBug['edits']): Planted
   return { name, what, edits, bench: rollouts };
 }
 
-/** Bugs in staged rollouts: one for each check of the simulator's mode. */
+/** Bugs in staged rollouts: one for each check of the simulator's mode. Unit tests catch the two that few seeds reach. */
 export const rolloutBugs: readonly PlantedBug[] = [
   bug('rollout-ignores-selection', 'Every instance runs the candidate of the current rollout.', {
     file: candidates,
@@ -110,11 +110,14 @@ export const rolloutBugs: readonly PlantedBug[] = [
     find: 'of outsiders) {',
     replace: 'of outsiders.slice(0, 0)) {',
   }),
-  bug('rollout-promotes-despite-refuse', 'The setting `refuse` does not stop a rollout with untested keys.', {
-    file: `${controller}/gaps.ts`,
-    find: "if (setting !== 'refuse' || !hasGaps(gaps)) return null;",
-    replace: "if (setting !== 'refuse' || !hasGaps(gaps) || gaps.keys.length > 0) return null;",
-  }),
+  {
+    ...bug('rollout-promotes-despite-refuse', 'The setting `refuse` does not stop a rollout with untested keys.', {
+      file: `${controller}/gaps.ts`,
+      find: "if (setting !== 'refuse' || !hasGaps(gaps)) return null;",
+      replace: "if (setting !== 'refuse' || !hasGaps(gaps) || gaps.keys.length > 0) return null;",
+    }),
+    bench: tests('packages/delivery/src/rollout/evidence.test.ts'),
+  },
   bug('rollout-bakes-while-sick', 'The bake of a sick instance begins before it has recovered.', {
     file: 'packages/config/src/bake.ts',
     find: 'if (this.isRecovering) this.#bakedMs = nowMs + this.trial.bakeMs;',
@@ -130,11 +133,18 @@ export const rolloutBugs: readonly PlantedBug[] = [
     find: "if (state === 'healthy') return { name, kind: 'returned', isFinal: true };",
     replace: "if (rollout === null) return { name, kind: 'returned', isFinal: true };",
   }),
-  bug('rollout-ignores-other-failures', 'An instance keeps running a candidate that has failed on another instance.', {
-    file: 'packages/config/src/record-watches.ts',
-    find: "statesOf(keys.failure(id, ''), true, watch)",
-    replace: "statesOf(keys.failure(id, 'nobody'), true, watch)",
-  }),
+  {
+    ...bug(
+      'rollout-ignores-other-failures',
+      'An instance keeps running a candidate that has failed on another instance.',
+      {
+        file: 'packages/config/src/record-watches.ts',
+        find: "statesOf(keys.failure(id, ''), true, watch)",
+        replace: "statesOf(keys.failure(id, 'nobody'), true, watch)",
+      },
+    ),
+    bench: tests('packages/config/src/evidence.test.ts'),
+  },
   bug('rollout-ignores-heartbeat', 'An apply aborts a rollout as unattended although its controller is running.', {
     file: `${controller}/status.ts`,
     find: 'hasHeartbeat: records.hasHeartbeat(id),',

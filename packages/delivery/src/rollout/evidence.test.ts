@@ -81,6 +81,11 @@ describe('an untested key', () => {
     expect(gapsOf(tested(), [], reachableChanges).keys).toEqual([]);
   });
 
+  it('stops a rollout whose setting is `refuse`', () => {
+    const gaps = gapsOf(Object.assign(tested(), { reachable: new Set(['north']) }));
+    expect([untestedFault('warn', gaps), untestedFault('refuse', gaps)?.code]).toEqual([null, 'untested']);
+  });
+
   it('is not predicted for an instance that is only starting', () => {
     const scene = tested();
     for (const process of ['s1', 's2']) scene.report(process, { ...layeredIn('south'), state: 'baking' });
