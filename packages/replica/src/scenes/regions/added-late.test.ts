@@ -4,7 +4,7 @@ import { del, hasRecord } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-it('I11: a region that is added late, and reads an old set in the log of the link, brings back nothing that was deleted and forgotten', () => {
+it("I11: a newly added region that reads an old write from the link's log does not restore a deleted key whose tombstone was collected", () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], joined: 2, linkHasLog: true, timing: { tombstoneKeepMs: 100 } });
   world.awaitLeaders();
   world.run(1_000);

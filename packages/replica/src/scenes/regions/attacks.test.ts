@@ -22,7 +22,7 @@ function start(): RegionsWorld {
   return world;
 }
 
-it('I11: a region that returns does not bring back what a third region has deleted, which was evicted, too', () => {
+it('I11: a returning region does not restore a key that another evicted region deleted', () => {
   const world = start();
   world.cut('r1', 'r2');
   world.cut('r1', 'r3');
@@ -77,13 +77,13 @@ function bringsWhatWasDeleted(writes: readonly Operation[], value: string, read:
   for (const region of world.regions) expect([region, shown(region)]).toEqual([region, null]);
 }
 
-it('I11: a region that returns does not bring back what a listed region had deleted, whose delete came without what it deletes', () => {
+it('I11: a returning region does not restore a key whose delete arrived without the write that it deleted', () => {
   bringsWhatWasDeleted([set('k', '5')], '5', get('k'));
 });
 
 // The delete refers to the increments as one sum, whose individual dots are unknown (state/values/unseen-removals.ts).
 it.each(casesInCi([1], [1, 2]))(
-  'I11: a region that returns does not bring back a counter whose delete came without its %i increments',
+  'I11: a returning region does not restore a counter whose delete arrived without its %i increments',
   (count) => {
     const add = update('k', { type: 'counter', action: 'add', amount: 1 });
     bringsWhatWasDeleted(
@@ -94,7 +94,7 @@ it.each(casesInCi([1], [1, 2]))(
   },
 );
 
-it('I11: values of an exchange that come after a report of that region are asked for again', () => {
+it('I11: state exchange values that arrive after a newer report of their region are requested again', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing, limits: { ...defaultLimits, regionLogBytesMax: 400 } });
   world.awaitLeaders();
   world.run(1_000);
@@ -141,7 +141,7 @@ it('I11: values of an exchange that come after a report of that region are asked
 });
 
 for (const edges of ['r1r2 r2r3 r3r1', 'r1r2 r1r3 r2r1 r2r3'])
-  it(`I9, I11: nothing is lost where all are apart and evict one another: ${edges}`, () => {
+  it(`I9, I11: no write or delete is lost when all regions are partitioned and evict one another: ${edges}`, () => {
     const world = start();
     for (const z of world.regions) world.ask(z, set(`g${z}`, '1'));
     world.until(() => world.isConverged());
@@ -162,7 +162,7 @@ for (const edges of ['r1r2 r2r3 r3r1', 'r1r2 r1r3 r2r1 r2r3'])
     }
   });
 
-it('a read that merges views takes no answer to a question of an earlier life, about another key (etcd #20418)', () => {
+it('a read with r: 2 ignores responses about another key that were requested before its node restarted (etcd #20418)', () => {
   const world = new World();
   world.awaitLeader();
   world.settle(world.call('n1', set('a', 'of a')));

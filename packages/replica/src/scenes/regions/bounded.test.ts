@@ -44,7 +44,7 @@ class Shop {
   }
 }
 
-it('regions that are cut off sell what they hold, and together never more than there is', () => {
+it('partitioned regions can each take their share of a bounded counter, and together never more than the total', () => {
   const shop = new Shop({ nodes: [1, 1] });
   shop.ask('r1', change('add', 20));
   shop.world.until(() => shop.left('r2').here >= 5, 5_000, 'a share of r2');
@@ -57,7 +57,7 @@ it('regions that are cut off sell what they hold, and together never more than t
   expect([shop.left('r1').total, shop.left('r2').total]).toEqual([0, 0]);
 });
 
-it('a region that refused has what was asked for a moment later', () => {
+it('a region that refused a take from a bounded counter acquires the missing amount shortly afterwards', () => {
   const shop = new Shop();
   shop.ask('r1', change('add', 10));
   shop.world.until(() => shop.left('r2').total === 10, 5_000, 'arrival');
@@ -67,7 +67,7 @@ it('a region that refused has what was asked for a moment later', () => {
   shop.world.until(() => shop.left('r1').total === 1, 5_000, 'word of the sale');
 });
 
-it('a retried sale is one sale', () => {
+it('a retried take from a bounded counter is applied once', () => {
   const shop = new Shop({ nodes: [3, 1] });
   shop.ask('r1', change('add', 4));
   const once = { client: 'seller', sequence: 1, retry: true };
@@ -76,20 +76,20 @@ it('a retried sale is one sale', () => {
   shop.world.until(() => shop.left('r2').total === 2, 5_000, 'word of the sale');
 });
 
-it('is written with a quorum alone', () => {
+it('a bounded counter rejects quorum-less writes and an amount of zero', () => {
   const shop = new Shop({ nodes: [1] });
   expect(shop.world.ask('r1', change('add', 1, false))).toMatchObject({ kind: 'error', code: 'BAD_REQUEST' });
   expect(shop.world.ask('r1', change('take', 0))).toMatchObject({ kind: 'error', code: 'BAD_REQUEST' });
 });
 
-it('is first written while a node of each region is down', () => {
+it('a bounded counter accepts its first write while a node of each region is down', () => {
   const shop = new Shop({ nodes: [3, 3] });
   for (const region of ['r1', 'r2']) shop.world.world(region).crash('n3');
   shop.world.run(2_000);
   expect(shop.world.ask('r1', change('add', 1))).toMatchObject({ outcome: 'applied' });
 });
 
-it('is first written after a restart while another region is down', () => {
+it('a bounded counter accepts its first write after a restart while another region is down', () => {
   const shop = new Shop({ nodes: [1, 1] });
   for (const region of ['r2', 'r1']) shop.world.stopRegion(region);
   shop.world.startRegion('r1');
@@ -97,7 +97,7 @@ it('is first written after a restart while another region is down', () => {
   expect(shop.world.ask('r1', change('add', 1))).toMatchObject({ outcome: 'applied' });
 });
 
-it('nobody else sells the share of an evicted region, and it is there again when the region returns', () => {
+it("no other region takes an evicted region's share of a bounded counter, and the share is available when it returns", () => {
   const shop = new Shop({ nodes: [1, 1, 1] });
   shop.ask('r1', change('add', 30));
   shop.world.until(() => shop.left('r3').here >= 3, 5_000, 'a share of r3');
@@ -117,7 +117,7 @@ it('nobody else sells the share of an evicted region, and it is there again when
 });
 
 it.each(casesInCi([0], [1, 2]))(
-  'no unit vanishes or doubles while regions are cut, evicted and return (seed %i)',
+  'a bounded counter neither loses nor duplicates units while regions are partitioned, evicted and return (seed %i)',
   (seed) => {
     const shop = new Shop({ nodes: [1, 1, 1], seed });
     const { world } = shop;

@@ -20,7 +20,7 @@ const hasAll = (world: RegionsWorld, region: string) =>
   valueOf(world.ask(region, get(`k${count - 1}`, false))) !== null;
 
 describe('a region that catches up', () => {
-  it('keeps no copy of entries that all others have', () => {
+  it('keeps no copy of log entries that all other regions have', () => {
     const world = worldWithout(['r2']);
     world.heal();
     world.until(() => hasAll(world, 'r2'));
@@ -29,7 +29,7 @@ describe('a region that catches up', () => {
     expect(metricsOf(world, 'r2').region_exchanges_total).toBe(0);
   });
 
-  it('keeps those that a third one lacks, which gets them from there', () => {
+  it('keeps the log entries that a third region lacks, and relays them to it', () => {
     const world = worldWithout(['r2', 'r3']);
     world.heal();
     world.cut('r3', 'r1');

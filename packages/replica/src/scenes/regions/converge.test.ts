@@ -24,7 +24,7 @@ function viewOf(answer: Answer): unknown {
 }
 
 describe.each([false, true])('regions over a link, with a log: %s', (linkHasLog) => {
-  it('converge: what one writes, the other reads', () => {
+  it('replicate a write from one region to the other', () => {
     const world = new RegionsWorld({ linkHasLog });
     world.awaitLeaders();
     expect(world.ask('r1', set('a', '1'))).toMatchObject({ valid: true });
@@ -33,7 +33,7 @@ describe.each([false, true])('regions over a link, with a log: %s', (linkHasLog)
     world.until(() => world.isConverged());
   });
 
-  it('merge what both wrote during a cut, and keep losers in the ledger of both', () => {
+  it('merge the writes that both made during a network partition, and record the losers in both conflict ledgers', () => {
     const world = new RegionsWorld({ linkHasLog });
     world.awaitLeaders();
     world.ask('r1', update('n', add(5)));
@@ -97,7 +97,7 @@ describe.each([false, true])('regions over a link, with a log: %s', (linkHasLog)
     expect(valueOf(world.ask('r1', get('b')))).toBe('2');
   });
 
-  it('pass on at once what is written after a long silence', () => {
+  it('replicate a write immediately after a long idle period', () => {
     const world = new RegionsWorld({ linkHasLog, nodes: [1, 1], timing: { linkHeartbeatMs: 2_000 } });
     world.awaitLeaders();
     world.run(5_000);
@@ -108,7 +108,7 @@ describe.each([false, true])('regions over a link, with a log: %s', (linkHasLog)
     }
   });
 
-  it('goes on when leaders change in the middle', () => {
+  it('converge although leaders change during replication', () => {
     const world = new RegionsWorld({ linkHasLog });
     world.awaitLeaders();
     let written = 0;

@@ -9,7 +9,7 @@ import { set } from '../../testing/world.ts';
 // A region that has collected the tombstone leaves the increments before the delete out of its sum. A region that has
 // not includes them, and the reset subtracts them. Later increments are therefore summed separately, as a new
 // generation.
-it('a counter that is counted again where its tombstone is gone, and where it is not yet, comes to the same', () => {
+it('regions converge on a counter that is recreated after only some of them have collected its tombstone', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing: { tombstoneKeepMs: 100 } });
   const add = update('k', { type: 'counter', action: 'add', amount: 1 });
   const total = (region: string): string | null => {
@@ -106,11 +106,11 @@ function countsThrough(seed: number): { readonly totals: readonly bigint[]; read
 }
 
 // Set `COUNTERS=1-1000` to run that range of seeds.
-describe('a counter that is counted, deleted and reset again and again', () => {
+describe('a counter that is repeatedly incremented, deleted and reset', () => {
   const [first = 1, last = 40] = (process.env['COUNTERS'] ?? '1-8').split('-').map(Number);
   for (let seed = first; seed <= last; seed++)
     it(
-      `holds what was counted, and was not seen by a delete, in all regions (I9, I11, I12): seed ${seed}`,
+      `equals the sum of the increments that no delete saw, in all regions (I9, I11, I12): seed ${seed}`,
       { tags: seed === first ? [] : 'slow' },
       () => {
         const { totals, expected } = countsThrough(seed);

@@ -57,8 +57,8 @@ const pairs = names.flatMap((x) => names.filter((y) => y !== x).map((y) => `${x}
 /** Every nonempty set of evictions among three regions. `xy` means that x evicts y. */
 const graphs = Array.from({ length: 63 }, (_, index) => pairs.filter((_pair, at) => ((index + 1) >> at) & 1).join(' '));
 
-describe('three regions that are apart and evict each other', () => {
-  it.each(graphs)('come together, each with its writes and its deletes (I9, I11): %s', { tags: 'slow' }, (edges) => {
+describe('three partitioned regions that evict each other', () => {
+  it.each(graphs)('converge, and keep the writes and deletes of each (I9, I11): %s', { tags: 'slow' }, (edges) => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
     world.awaitLeaders();
     world.run(1_000);
@@ -213,12 +213,12 @@ describe('regions that evict each other again and again', () => {
   const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   it.each(casesInCi([0], seeds))(
-    'come together, lose nothing and bring nothing back (I9, I11, I12): seed %i',
+    'converge without losing a write or restoring a deleted key (I9, I11, I12): seed %i',
     (seed) => {
       expect(runRandomScenario(seed, ['register'])).toEqual([]);
     },
   );
-  it.each(casesInCi([0], seeds))('so they do with values of several types: seed %i', (seed) => {
+  it.each(casesInCi([0], seeds))('converge with values of several types: seed %i', (seed) => {
     expect(runRandomScenario(seed, types)).toEqual([]);
   });
 });

@@ -8,8 +8,8 @@ import { get, set, valueOf } from '../../testing/world.ts';
 const timing = { tombstoneKeepMs: 100 };
 const del = (key: string): Operation => ({ kind: 'delete', key, consistent: true });
 
-describe('a region that was evicted in one place while others still took from it', () => {
-  it('brings nothing back by way of them that was deleted and collected (I11)', () => {
+describe('a region that one region evicted while others still replicated from it', () => {
+  it('does not restore a deleted and collected key through those regions (I11)', () => {
     const world = regionsWithKey();
     connectOnly(world);
     world.ask('r3', set('k', 'older'));
@@ -34,7 +34,7 @@ describe('a region that was evicted in one place while others still took from it
     expect(world.isConverged()).toBe(true);
   });
 
-  it('has what they took of it, though it is older than what was collected elsewhere (I12)', () => {
+  it('keeps the writes that they replicated, even if those are older than a collected tombstone (I12)', () => {
     const world = regionsWithKey();
     connectOnly(world);
     world.ask('r3', set('theirs', 'kept'));
@@ -59,7 +59,7 @@ describe('a region that was evicted in one place while others still took from it
   });
 });
 
-describe('a region that comes back to one region first', () => {
+describe('an evicted region that first rejoins only one other region', () => {
   it('keeps the tombstones it was given until every region has applied them (I11)', () => {
     const world = regionsWithKey();
     connectOnly(world);
@@ -76,7 +76,7 @@ describe('a region that comes back to one region first', () => {
     for (const region of world.regions) expect(valueOf(world.ask(region, get('k')))).toBeNull();
   });
 
-  it('is waited for while it takes the state, or it would miss what is deleted meanwhile (I11, seed 85400608)', () => {
+  it('delays tombstone collection during its state exchange, so that it misses no delete (I11, seed 85400608)', () => {
     const world = new RegionsWorld({ nodes: [1, 1], timing, limits: { ...defaultLimits, regionLogBytesMax: 400 } });
     world.awaitLeaders();
     world.run(1_000);
@@ -108,7 +108,7 @@ describe('a region that comes back to one region first', () => {
 });
 
 describe('two regions that evicted each other', () => {
-  it('speak to each other again', () => {
+  it('resume replicating with each other', () => {
     const world = regionsWithKey();
     connectOnly(world);
     world.ask('r1', set('a', '1'));

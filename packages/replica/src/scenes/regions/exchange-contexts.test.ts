@@ -59,11 +59,11 @@ function skipped(): RegionsWorld {
   return world;
 }
 
-it('I11, I13: what a region has applied the removal of does not show there with the state of a third one', () => {
+it('I11, I13: a state exchange with a third region does not restore a set element whose removal was already applied', () => {
   expect(elements(skipped(), 'r2')).toEqual(['a', 'c']);
 });
 
-it('I11: nor does it come back everywhere', () => {
+it('I11: a removed set element does not reappear in any region after a state exchange and a delete of the set', () => {
   const world = skipped();
   // r1, which has removed b, deletes the rest of `k`. Nothing writes to `k` afterwards.
   world.ask('r1', del('k'));

@@ -20,7 +20,7 @@ function applied(world: RegionsWorld, at: string, of: string): number {
   return header(world, at).origins.get(header(world, of).origin)?.applied ?? 0;
 }
 
-it('I9, I11: a region that has applied the delete of a document shows no change that builds on what was deleted', () => {
+it("I9, I11: a region that has applied a document's delete shows no later change that builds on the deleted document", () => {
   const world = new RegionsWorld({
     nodes: [1, 1, 1],
     timing: { tombstoneKeepMs: 100 },

@@ -50,7 +50,7 @@ function half(writeInR1 = (world: RegionsWorld) => world.ask('r1', del('k'))): R
   return world;
 }
 
-it('I11: a tombstone that comes with a state which is half merged waits for the delete', () => {
+it('I11: a tombstone from a half-merged state is kept until the delete itself has been replicated', () => {
   const world = half();
   world.passes = () => true;
   connectOnly(world, 'r2r3');
@@ -95,27 +95,23 @@ function sessionAt(world: RegionsWorld, region: string): (at: string) => Answer 
     world.settle(world.world(at).callAfter('n1', read, { after: { positions, dots: [] }, timeoutMs: 300 }));
 }
 
-it(
-  'I13: a session that read a state which is half merged reads no older one without being told that it is behind',
-  { tags: 'slow' },
-  () => {
-    const world = half();
-    world.stopRegion('r2');
-    world.startRegion('r2');
-    const readAt = sessionAt(world, 'r2');
-    expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
-    for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
-    healed(world);
-    for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
-  },
-);
+it('I13: a session that read a half-merged state gets `behind` when it reads an older state', { tags: 'slow' }, () => {
+  const world = half();
+  world.stopRegion('r2');
+  world.startRegion('r2');
+  const readAt = sessionAt(world, 'r2');
+  expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
+  for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
+  healed(world);
+  for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
+});
 
 it('I13: a session that read a complete state is behind in a region that has merged half of it', () => {
   const world = half();
   expect(sessionAt(world, 'r1')('r2')).toMatchObject({ behind: true });
 });
 
-it('I13: a region that merges a half merged state passes on to its sessions how far that state was ahead', () => {
+it('I13: a region that merges a half-merged state makes its own sessions report `behind` in older regions', () => {
   const world = half();
   world.passes = () => true;
   connectOnly(world, 'r2r3');

@@ -124,7 +124,7 @@ describe('faults of a region', () => {
     expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('w');
   });
 
-  it('replaces a node that lost its disk before it ever told its incarnation', () => {
+  it('replaces a node that lost its disk before it ever announced its incarnation', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const lost = world.names.find((name) => name !== leader) as string;
@@ -158,7 +158,7 @@ describe('faults of a region', () => {
     for (const call of calls) expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
   });
 
-  it('a full disk refuses writes, serves reads and heals', () => {
+  it('a node with a full disk refuses writes, serves reads, and recovers when there is space', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     world.settle(world.call('n1', set('k', 'v')));
@@ -174,7 +174,7 @@ describe('faults of a region', () => {
     expect(world.settle(world.call('n1', set('k', 'w')))).toMatchObject({ outcome: 'applied' });
   });
 
-  it('serves consistent reads on a node whose own disk alone is full: the leader reads for it', () => {
+  it('a follower with a full disk serves consistent reads through the leader', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const full = world.names.find((name) => name !== leader) as string;
@@ -194,7 +194,7 @@ describe('faults of a region', () => {
     expect(valueOf(world.settle(read))).toBe('2');
   });
 
-  it('takes no answer to what it asked in an earlier life for one of this (etcd #20418)', () => {
+  it('a restarted node ignores responses to reads that it forwarded before the restart (etcd #20418)', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const full = world.names.find((name) => name !== leader) as string;
@@ -289,7 +289,7 @@ describe('faults of a region', () => {
     expect(listed.kind === 'list' ? listed.entries.length : 0).toBe(40);
   });
 
-  it('does not wait for what was lost with a connection that was replaced: a follower asks its leader again at once', () => {
+  it('a follower resends its requests to the leader immediately after their connection is replaced', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const follower = world.names.find((name) => name !== leader) as NodeId;

@@ -42,14 +42,14 @@ it('the first split learns of a front end that started while the regions were di
   expect(wantedCounts(world)).toEqual([0, 0]);
 });
 
-it("a report does not count until the region's writes have arrived", () => {
+it("the first split ignores a region's report until that region's writes have arrived", () => {
   const world = started(2, { history: true });
   world.passes = (from, _, { kind }) => from !== 'r2' || ['positions', 'announcement', 'voters'].includes(kind);
   startFrontEnd(world, 'r2');
   expect(world.ask('r1', split)).toMatchObject(refused('the latest writes of region r2 have not arrived'));
 });
 
-it('a report for an earlier request does not count', () => {
+it('the first split ignores a report that responds to an earlier request', () => {
   const world = started(2, { history: true, frameDelayMs: 300 });
   let firstRound: number | null = null;
   world.passes = (from, _, message) =>

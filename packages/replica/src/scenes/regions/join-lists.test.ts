@@ -25,7 +25,7 @@ function lock(world: RegionsWorld, region: string): void {
 }
 
 it.each(['heartbeat', 'beat'])(
-  'late %ss of a log without entries do not take the leases of the log that followed it',
+  "late %ss from a region's earlier, empty log do not end the leases of its current log",
   (kind) => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
@@ -48,7 +48,7 @@ it.each(['heartbeat', 'beat'])(
   },
 );
 
-it('a late heartbeat that tells of an eviction does not take leases that were granted after the return', () => {
+it('a late heartbeat that reports an eviction does not end leases granted after the region returned', () => {
   const world = started(3);
   connectOnly(world, 'r1r2', 'r2r3');
   evict(world, 'r1', 'r2');
@@ -63,7 +63,7 @@ it('a late heartbeat that tells of an eviction does not take leases that were gr
   expect(valueOf(world.ask('r2', get('lock')))).toBe('held');
 });
 
-it('an eviction that was answered with done outlasts the news of an earlier return', () => {
+it("an acknowledged eviction is not undone by late news of the region's earlier return", () => {
   const world = started(3);
   connectOnly(world, 'r1r3');
   evict(world, 'r1', 'r2');
@@ -78,7 +78,7 @@ it('an eviction that was answered with done outlasts the news of an earlier retu
   expect(['r1', 'r3'].map((at) => isEvicted(world, at, 'r2'))).toEqual([true, true]);
 });
 
-it('no tombstone waits for a log of an evicted region of which nothing was applied', () => {
+it("tombstone collection does not wait for an evicted region's log of which no entry was applied", () => {
   const world = new RegionsWorld({ nodes: [1, 1], timing: { tombstoneKeepMs: 100 }, limits: { regionLogBytesMax: 1 } });
   world.awaitLeaders();
   world.run(1_000);
@@ -97,7 +97,7 @@ it('no tombstone waits for a log of an evicted region of which nothing was appli
   expect(hasRecord(world, 'r1', 'k')).toBe(false);
 });
 
-it('a leader that was replaced while it stood still does not end the log of a healthy region', () => {
+it('a leader that was replaced while paused does not end the log of a healthy region', () => {
   const world = started(2, { nodes: [3, 1] });
   const r1 = world.world('r1');
   const { origin } = header(world, 'r1');

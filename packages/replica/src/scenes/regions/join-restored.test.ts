@@ -42,7 +42,7 @@ it.each([
   ['fewer', 1, []],
   ['more', 5, ['r1', 'r2']],
 ])(
-  'I12: what r2 has of r1 stays when r1 is put back, and writes %s entries alone than it lost',
+  "I12: r2 keeps r1's writes when r1 is restored from a backup and, while isolated, writes %s entries than it lost",
   (_, writes, upgraded) => {
     const world = started(2, { upgraded });
     const restore = backUp(world);
@@ -63,7 +63,7 @@ it.each([
   },
 );
 
-it('I9, I11: a region that wrote nothing since its backup drops what was deleted and forgotten since', () => {
+it('I9, I11: a restored region that wrote nothing since its backup drops keys that were deleted and collected since', () => {
   const world = started(2);
   const restore = backUp(world);
   forget(world, 'r2', 'by-r2');
@@ -73,7 +73,7 @@ it('I9, I11: a region that wrote nothing since its backup drops what was deleted
   expect(shown(world, 'by-r2')).toEqual([null, null]);
 });
 
-it('a region that was put back gives its new log to a link that has logs', () => {
+it("a region that was restored from a backup publishes its new log to the link's log", () => {
   const world = started(2, { linkHasLog: true });
   for (let i = 0; i < 20; i++) world.ask('r1', set('k', `${i}`));
   world.run(2_000);
@@ -88,7 +88,7 @@ it('a region that was put back gives its new log to a link that has logs', () =>
   expect([...world.logs.keys()]).toContain(`0/${header(world, 'r1').origin}`);
 });
 
-it('I5, I12: a node that was put back gives no quorum-less write the dot of one that others had from it', () => {
+it('I5, I12: a node that was restored from a backup does not reuse the dot of a quorum-less write that it had replicated', () => {
   const world = started(2);
   const restore = backUp(world);
   world.ask('r1', set('before', '1', false));
@@ -99,9 +99,9 @@ it('I5, I12: a node that was put back gives no quorum-less write the dot of one 
   expect([...shown(world, 'before'), ...shown(world, 'after')]).toEqual(['1', '1', '1', '1']);
 });
 
-describe('a region that is told that it was put back', () => {
+describe('a region that is started with --restored', () => {
   it.each([true, false])(
-    'I12: keeps apart what it writes alone (consistent: %s) and what it had written',
+    'I12: keeps both its new isolated writes (consistent: %s) and the writes that it replicated before the restore',
     (consistent) => {
       const world = started(2);
       const add = (element: string): unknown =>
@@ -118,7 +118,7 @@ describe('a region that is told that it was put back', () => {
     },
   );
 
-  it('I11: still knows what it had deleted and forgotten before the backup', () => {
+  it('I11: does not get back a key that it deleted and collected before the backup', () => {
     const world = started(2);
     world.ask('r1', set('k', 'x'));
     world.until(() => world.isConverged());
@@ -133,7 +133,7 @@ describe('a region that is told that it was put back', () => {
     expect(shown(world, 'k')).toEqual([null, null]);
   });
 
-  it('keeps its new names when it is started again', () => {
+  it('keeps its new replica ID and log ID across a restart', () => {
     const world = started(2);
     backUp(world, 77)();
     const { origin } = header(world, 'r1');

@@ -41,20 +41,23 @@ function evictUnheard(world: RegionsWorld): void {
 it.each([
   ['no other', false],
   ['a later', true],
-])('I12: what is added to a bounded counter after its delete stays, where %s delete is forgotten', (_, isOther) => {
-  const world = started(2, noLogs);
-  world.ask('r1', stock('add', 1));
-  evictUnheard(world);
-  forget(world, 'r1', 'k');
-  expect(world.ask('r2', stock('add', 100))).toMatchObject({ outcome: 'applied' });
-  world.run(1_000);
-  if (isOther) forget(world, 'r1', 'by-r1');
-  healed(world);
-  // Less than 100 may remain, because r2 has transferred a part to r1's share, which was deleted.
-  expect([totals(world, 'boundedCounter'), losers(world)]).not.toEqual([[null, null], []]);
-});
+])(
+  'I12: an addition to a deleted bounded counter is kept or recorded as a conflict, if %s tombstone was collected',
+  (_, isOther) => {
+    const world = started(2, noLogs);
+    world.ask('r1', stock('add', 1));
+    evictUnheard(world);
+    forget(world, 'r1', 'k');
+    expect(world.ask('r2', stock('add', 100))).toMatchObject({ outcome: 'applied' });
+    world.run(1_000);
+    if (isOther) forget(world, 'r1', 'by-r1');
+    healed(world);
+    // Less than 100 may remain, because r2 has transferred a part to r1's share, which was deleted.
+    expect([totals(world, 'boundedCounter'), losers(world)]).not.toEqual([[null, null], []]);
+  },
+);
 
-it('I11: a counter that has outlived one delete does not bring back what a second one took', () => {
+it('I11: a counter that survived one delete does not restore the increments that a second delete removed', () => {
   const world = started(2, noLogs);
   world.ask('r2', count(2));
   world.until(() => world.isConverged());
@@ -73,7 +76,7 @@ it('I11: a counter that has outlived one delete does not bring back what a secon
 });
 
 it(
-  'I11: a value stays away that was overwritten by one which is deleted, after an exchange broke off',
+  'I11: an overwritten value does not reappear after an interrupted state exchange and a delete of its successor',
   { tags: 'slow' },
   () => {
     const world = started(3, noLogs);
@@ -100,7 +103,7 @@ it(
   },
 );
 
-it('I11: a change of a deleted document does not enter the one that is made in its place', () => {
+it('I11: a change to a deleted document is not merged into a new document with the same key', () => {
   const world = started(2, noLogs);
   const change = (text: string): Operation =>
     update('k', { type: 'document', action: 'change', bytes: utf8Encode(text), operations: 1 });

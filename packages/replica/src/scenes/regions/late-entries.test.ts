@@ -18,7 +18,7 @@ import { set } from '../../testing/world.ts';
 
 // These scenarios come from a black-box review of the design.
 
-it('I11: a late entry of an evicted region does not bring back what was deleted, if its key was written again since', () => {
+it('I11: a late entry of an evicted region does not restore a deleted element, even if the key was written again since', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing: { tombstoneKeepMs: 100 } });
   world.awaitLeaders();
   world.run(1_000);
@@ -46,7 +46,7 @@ it('I11: a late entry of an evicted region does not bring back what was deleted,
 });
 
 it(
-  'I11: of a delete that comes back and is older than what was collected, other regions hear what it took away',
+  "I11: a returning region's delete takes effect in all regions, even if it is older than the collected tombstones",
   { tags: 'slow' },
   () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1, 1], timing: { tombstoneKeepMs: 100 } });
@@ -94,7 +94,7 @@ const after: Record<'set' | 'counter' | 'multiRegister' | 'document', ValueChang
 };
 
 it.each(['set', 'counter', 'multiRegister', 'document'] as const)(
-  'I7, I11: a write that came back with one region does not take effect once more with another one: %s',
+  'I7, I11: a write that one returning region delivered is not applied again when a second region returns with it: %s',
   (type) => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing: { tombstoneKeepMs: 100 } });
     const view = (region: string): unknown => {
@@ -184,18 +184,15 @@ it.each<[string, readonly ValueChange[]]>(
       ['a multi-value register', [before.multiRegister]],
     ],
   ),
-)(
-  'I11: what comes back to one region is gone, not left empty, where its delete came back to another: %s',
-  (_, writes) => {
-    const world = meetsItsDelete(writes);
-    const [{ type }] = writes as readonly [ValueChange];
-    const view = (region: string): unknown => {
-      const answer = world.ask(region, { kind: 'read', key: 'k', type, consistent: true });
-      return answer.kind === 'key' ? (answer.view ?? null) : answer;
-    };
-    for (const region of world.regions) expect([region, view(region)]).toEqual([region, null]);
-  },
-);
+)('I11: a value is deleted, not left empty, if it and its delete rejoin through different regions: %s', (_, writes) => {
+  const world = meetsItsDelete(writes);
+  const [{ type }] = writes as readonly [ValueChange];
+  const view = (region: string): unknown => {
+    const answer = world.ask(region, { kind: 'read', key: 'k', type, consistent: true });
+    return answer.kind === 'key' ? (answer.view ?? null) : answer;
+  };
+  for (const region of world.regions) expect([region, view(region)]).toEqual([region, null]);
+});
 
 it.each<[string, readonly ValueChange[], readonly ValueChange[]]>(
   casesInCi(
@@ -207,7 +204,7 @@ it.each<[string, readonly ValueChange[], readonly ValueChange[]]>(
     ],
   ),
 )(
-  'I11: so is what comes back, and only takes away, where its key was deleted and forgotten: %s',
+  "I11: a returning region's removal does not recreate a deleted and collected key as an empty value: %s",
   (_, first, writes) => {
     const world = meetsItsDelete(writes, { before: first });
     const [{ type }] = writes as readonly [ValueChange];

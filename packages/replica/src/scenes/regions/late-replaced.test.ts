@@ -80,7 +80,7 @@ it.each<[string, ValueType, Operation, (context: string) => Operation]>(
     ],
   ),
 )(
-  'I11: a region that returns brings back nothing that was replaced by what was deleted: %s',
+  'I11: a returning region does not restore an overwritten value whose successor was deleted: %s',
   (_, type, first, second) => {
     const shown = shownAfter(type, (ask) => {
       ask(first);
@@ -119,8 +119,8 @@ function meetsWhatCameAfter(after: Operation): RegionsWorld {
 }
 
 it.each<[string, Operation, string | null]>([
-  ['I11: a register that comes back to one region is gone if its delete came back to another', del('k'), null],
-  ['I12: a register that comes back to one region does not win over what replaced it in another', set('k', 'x'), 'x'],
+  ['I11: a register stays deleted if it and its delete rejoin through different regions', del('k'), null],
+  ['I12: a register stays overwritten if it and its successor rejoin through different regions', set('k', 'x'), 'x'],
 ])('%s', (_, after, value) => {
   const world = meetsWhatCameAfter(after);
   for (const region of world.regions) {
@@ -133,7 +133,7 @@ it.each<[string, Operation, string | null]>([
 // The delete lists only the dot of the second addition, which is in r3's log. r3 is permanently lost, and r2 keeps no
 // log for r1.
 it(
-  'I11: a region that returns brings back nothing that was replaced by what was deleted, if the region that replaced it is gone',
+  'I11: a returning region does not restore an overwritten value whose successor was deleted, even if the overwriting region is lost',
   { tags: 'slow' },
   () => {
     const world = started(3);
@@ -166,7 +166,7 @@ it(
   },
 );
 
-it('I12: a register that comes back is not lifted above what replaced it, where its key holds another type', () => {
+it("I12: a returning region's register does not win over its successor, even if the key also holds another type", () => {
   const world = started(4);
   // r2 receives nothing. It creates the key as a set, later than all the writes below.
   connectOnly(world, 'r1r3', 'r1r4', 'r3r4');

@@ -32,8 +32,8 @@ function started(options: ConstructorParameters<typeof RegionsWorld>[0] = {}): R
   return world;
 }
 
-describe('what hangs on a lease of a region that is lost', () => {
-  it('is free in all others once that region is evicted, and nothing else of it goes', () => {
+describe('a key attached to a lease of a lost region', () => {
+  it('is deleted in all other regions once that region is evicted, while its unleased keys remain', () => {
     const world = started();
     grant(world);
     world.ask('r1', onLease(swap('lock', 'r1', null)));
@@ -69,7 +69,7 @@ describe('what hangs on a lease of a region that is lost', () => {
     expect(see(world, 'r2', vote)).toBe('r1');
   });
 
-  it('is found without decoding values of other types, which takes long where they are large', () => {
+  it('is found without decoding values of other types, which may be large', () => {
     const world = started();
     grant(world);
     world.ask('r1', onLease(set('lock', 'r1')));
@@ -84,7 +84,7 @@ describe('what hangs on a lease of a region that is lost', () => {
     world.until(() => see(world, 'r2', 'lock') === null, 5_000, 'a free lock');
   });
 
-  it('stays with whoever took it since, though others free it later', () => {
+  it("keeps its new owner's value, even if another region processes the eviction later", () => {
     const world = started();
     grant(world);
     world.ask('r1', onLease(set('lock', 'r1')));
@@ -103,7 +103,7 @@ describe('what hangs on a lease of a region that is lost', () => {
     expect(see(world, 'r3', 'lock')).toBe('r2');
   });
 
-  it('is freed by the next leader, if the one before it was lost with the eviction', () => {
+  it('is deleted by the next leader if the leader crashes right after the eviction', () => {
     const world = started();
     grant(world);
     for (let i = 0; i < 300; i++) world.call('r1', onLease(set(`k${i}`, 'r1')));
@@ -124,7 +124,7 @@ describe('what hangs on a lease of a region that is lost', () => {
     world.until(() => left() === 0, 20_000, 'no key left');
   });
 
-  it('goes with an eviction where the lease was the first thing that the region ever wrote', () => {
+  it("is deleted by the eviction even if the lease was the region's first write", () => {
     const world = new RegionsWorld({ nodes: [1, 1], partitionCount: 8 });
     world.awaitLeaders();
     const keys = Array.from({ length: 32 }, (_, i) => `k${i}`);
@@ -138,7 +138,7 @@ describe('what hangs on a lease of a region that is lost', () => {
     world.until(() => keys.every((key) => see(world, 'r2', key) === null), 10_000, 'all gone');
   });
 
-  it('is told from what the same transaction set without one', () => {
+  it('is distinguished from unleased keys that the same transaction wrote', () => {
     const world = started();
     grant(world);
     const put = (key: string, lease?: string): TxnOperation => ({
@@ -161,8 +161,8 @@ describe('what hangs on a lease of a region that is lost', () => {
   });
 });
 
-describe('a region that is only silent', () => {
-  it('keeps its locks, however long it is silent', { tags: 'slow' }, () => {
+describe('a region that is unreachable but still running', () => {
+  it('keeps its locks as long as it is not evicted', { tags: 'slow' }, () => {
     const world = started();
     grant(world, 200_000);
     world.ask('r1', onLease(set('lock', 'r1')));
@@ -175,7 +175,7 @@ describe('a region that is only silent', () => {
     expect(see(world, 'r1', 'lock')).toBe('r1');
   });
 
-  it('loses them if it was evicted meanwhile, and sees so when it is back', () => {
+  it('loses its locks if it is evicted, and sees the new holder when it returns', () => {
     const world = started();
     grant(world, 200_000);
     world.ask('r1', onLease(set('lock', 'r1')));
@@ -193,7 +193,7 @@ describe('a region that is only silent', () => {
   });
 });
 
-describe('the end of a lease in a region that was cut off', () => {
+describe('the end of a lease in a partitioned region', () => {
   const revoke: Operation = { kind: 'leaseRevoke', lease: 'l', key: 'lock' };
 
   it.each([
@@ -219,7 +219,7 @@ describe('the end of a lease in a region that was cut off', () => {
     for (const region of world.regions) for (const key of retaken) expect(see(world, region, key)).toBe('r2');
   });
 
-  it('is not brought about by a revocation that was fenced', () => {
+  it('is not caused by a revocation that was fenced', () => {
     const world = started({ nodes: [1, 1] });
     grant(world);
     world.ask('r1', onLease(set('lock', 'r1')));

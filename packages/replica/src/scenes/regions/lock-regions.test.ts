@@ -61,7 +61,7 @@ function hold(world: RegionsWorld, region: string, key: string): () => void {
   return () => void world.ask(region, { kind: 'leaseRevoke', lease, key: '' });
 }
 
-describe('a guarded write', () => {
+describe('a write that requires a lock region', () => {
   it('needs no rule in a cluster of one region, and is refused without one in a larger cluster', () => {
     expect(accepting(cluster(1), 'k')).toEqual(['r1']);
     const world = cluster(2);
@@ -91,7 +91,7 @@ describe('a guarded write', () => {
     });
   });
 
-  it('of an interval needs every key in it', () => {
+  it('over a key range is accepted only if this region is the lock region of every key in it', () => {
     const world = withRule(['b', 'r1'], 2);
     assign(world, 'r1', ['bb', 'r2']);
     world.run(1_500);
@@ -102,7 +102,7 @@ describe('a guarded write', () => {
   });
 });
 
-describe('a first rule', () => {
+describe('the first lock-region rule for a prefix', () => {
   it('takes effect only when all regions have it, and the shorter rule applies until then', () => {
     const world = withRule(['', 'r1']);
     connectOnly(world, 'r1r2');
@@ -190,7 +190,7 @@ function join(world: RegionsWorld): void {
   world.ask('r2', { kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1'] });
 }
 
-describe('a change of a rule', () => {
+describe('a change of a lock-region rule', () => {
   it('needs the lock region and no lease under the prefix, but no third region', () => {
     const world = withRule(['a/', 'r1']);
     connectOnly(world, 'r1r2');
@@ -226,7 +226,7 @@ describe('a change of a rule', () => {
     expect(assign(world, 'r1', ['z/', 'any'])).toEqual(done);
   });
 
-  it('from any waits for the leases of every region', () => {
+  it('from `any` waits for the leases of every region', () => {
     const world = withRule(['', 'any'], 2);
     connectOnly(world);
     const release = hold(world, 'r2', 'lock');
@@ -274,7 +274,7 @@ describe('a change of a rule', () => {
   });
 });
 
-describe('a lost region', () => {
+describe('a lost lock region', () => {
   it('keeps its prefixes until it is evicted and an operator reassigns them, and then to one region only', () => {
     const world = withRule(['', 'r1']);
     world.stopRegion('r1');
@@ -286,7 +286,7 @@ describe('a lost region', () => {
     expect(acceptingLater(world, 'k')).toHaveLength(1);
   });
 
-  it('that was evicted while it was running yields when it returns, although it has leases', () => {
+  it('that was evicted while running gives up its prefixes when it returns, although it has leases', () => {
     const world = withRule(['', 'r1'], 2);
     connectOnly(world);
     hold(world, 'r1', 'lock');
@@ -326,7 +326,7 @@ describe('a lost region', () => {
   });
 });
 
-it('a front end blocks splits in every region, and keeps the history of its own, until it is turned off', () => {
+it('an etcd or Consul front end blocks splits in every region, and disabling history in its own, until it is turned off', () => {
   const world = cluster(2);
   const restart = (hasFrontEnd: boolean): void => {
     world.stopRegion('r1');

@@ -17,7 +17,7 @@ import { get, set, valueOf } from '../../testing/world.ts';
 const hourMs = 3_600_000;
 const days = 30;
 
-it('I9, I11, I12: two regions that evicted each other, wrote and deleted for a month, and lost all logs are level after one exchange each', () => {
+it('I9, I11, I12: two regions that evicted each other, diverged for a month and lost all logs converge after one state exchange each', () => {
   // Tombstones are kept for as long as in production.
   const world = started(2, { timing: {}, limits: { regionLogBytesMax: 1 } });
   const wanted = new Map<string, string | null>();

@@ -385,20 +385,24 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
   return wrong.length > 0 ? [...wrong, ...story.lines] : [];
 }
 
-describe('regions that overwrite and delete what others wrote', () => {
+describe("regions that overwrite and delete each other's writes", () => {
   // Set `OVERWRITES=first-last` or `OVERWRITES=seed` to run other seeds.
   const [first = 1, last = first] = (process.env['OVERWRITES'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   for (const seed of seeds)
     it(
-      `come together, and show nothing that was replaced (I9, I11, I12): seed ${seed}`,
+      `converge, and show no overwritten value (I9, I11, I12): seed ${seed}`,
       { tags: seed === last ? [] : 'slow' },
       () => {
         expect(livesThrough(seed, false)).toEqual([]);
       },
     );
   for (const seed of seeds)
-    it(`so they do where keys are of two types at once: seed ${seed}`, { tags: seed === last ? [] : 'slow' }, () => {
-      expect(livesThrough(seed, true)).toEqual([]);
-    });
+    it(
+      `converge when keys are written as two types concurrently: seed ${seed}`,
+      { tags: seed === last ? [] : 'slow' },
+      () => {
+        expect(livesThrough(seed, true)).toEqual([]);
+      },
+    );
 });

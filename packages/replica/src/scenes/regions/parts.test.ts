@@ -371,13 +371,13 @@ function livesThrough(seed: number): string[] {
   return problems.length > 0 ? [...problems, ...story.lines] : [];
 }
 
-describe('regions that take each other’s state, as logs were cut for their length', () => {
+describe('regions that exchange states because their logs exceeded the size limit', () => {
   // Set `PARTS=first-last` or `PARTS=seed` to run other seeds.
   const [first = 1, last = first] = (process.env['PARTS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   for (const seed of seeds)
     it(
-      `come together, and show what is written and nothing that was removed (I9, I11, I12): seed ${seed}`,
+      `converge, with every write and no removed value (I9, I11, I12): seed ${seed}`,
       { tags: seed === last ? [] : 'slow' },
       () => {
         expect(livesThrough(seed)).toEqual([]);

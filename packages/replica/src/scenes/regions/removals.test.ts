@@ -103,7 +103,7 @@ function beginRemovals(world: RegionsWorld): ReturnType<RegionsWorld['call']>[] 
   return calls;
 }
 
-describe('I19: a majority removal in a region that lags', () => {
+describe('I19: a removal with `regions: majority` in a lagging region', () => {
   it.each([
     ['direct links', {}],
     [
@@ -149,7 +149,7 @@ describe('I19: a majority removal in a region that lags', () => {
     expect(valueOf(world.ask('r3', get('there'), majority))).toBe('v');
   });
 
-  it('removes what the region itself wrote before it was rebuilt', () => {
+  it("removes the region's own writes from before it was rebuilt", () => {
     const world = withoutR3();
     world.heal();
     world.ask('r3', update('k', add(1)));
@@ -168,7 +168,7 @@ describe('I19: a majority removal in a region that lags', () => {
     expect(textOf(world.ask('r1', { kind: 'read', key: 'k', type: 'counter', consistent: true }, majority))).toBe('4');
   });
 
-  it("waits until a majority has a third region's delete that left it nothing to do", () => {
+  it("is not confirmed until a majority has the third region's delete that already removed the key", () => {
     const world = withoutR3();
     world.heal();
     world.ask('r1', set('k', 'v'), { regions: 'all' });

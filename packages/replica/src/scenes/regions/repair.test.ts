@@ -23,7 +23,7 @@ const metric = (world: RegionsWorld, region: string, name: string): number =>
       0,
     );
 
-describe('a region beyond the retention of the logs', () => {
+describe('a region that lags beyond the retention of the region logs', () => {
   it('catches up by state exchange, and only with the keys that differ', () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const world = new RegionsWorld({ nodes: [1, 1, 1], limits });
@@ -48,7 +48,7 @@ describe('a region beyond the retention of the logs', () => {
     expect(exchanged).toBeLessThan(160);
   });
 
-  it('catches up over links on which an answer takes longer than the patience for it', { tags: 'slow' }, () => {
+  it('catches up over links whose round trip exceeds the retry timeout', { tags: 'slow' }, () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const world = new RegionsWorld({
       nodes: [1, 1, 1],
@@ -109,12 +109,12 @@ describe('digests', () => {
   });
 });
 
-describe('I11: what was deleted stays deleted', () => {
+describe('I11: deleted keys stay deleted', () => {
   const timing = { tombstoneKeepMs: 100 };
   const hasRecord = (world: RegionsWorld, region: string, key: string): boolean =>
     [...partitionsOf(world, region)][0]!.state.read(key) !== null;
 
-  it('tombstones go once every region has applied the delete, and not before (Cassandra, Riak)', () => {
+  it('tombstones are collected once every region has applied the delete, and not before (Cassandra, Riak)', () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
     world.awaitLeaders();
     world.ask('r1', set('k', '1'));
@@ -130,7 +130,7 @@ describe('I11: what was deleted stays deleted', () => {
     for (const region of world.regions) expect(valueOf(world.ask(region, get('k')))).toBeNull();
   });
 
-  it('a concurrent write with an older stamp does not come back after the tombstone is gone', () => {
+  it('a concurrent write with an older timestamp does not reappear after the tombstone is collected', () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
     world.awaitLeaders();
     world.ask('r2', set('k', '1'));
@@ -150,7 +150,7 @@ describe('I11: what was deleted stays deleted', () => {
     expect(world.isConverged()).toBe(true);
   });
 
-  it('a tombstone waits for what a region had written before it saw the delete', () => {
+  it('a tombstone is kept until the writes that a region made before it saw the delete have arrived', () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
     world.awaitLeaders();
     world.run(1_000);
@@ -172,7 +172,7 @@ describe('I11: what was deleted stays deleted', () => {
     expect(world.isConverged()).toBe(true);
   });
 
-  it('a tombstone comes with the state where both sides look the same: what it buried may still be on its way', () => {
+  it('a state exchange transfers a tombstone even if the receiver lacks the key, because the deleted write may still be in flight', () => {
     const world = new RegionsWorld({
       nodes: [1, 1, 1],
       timing,
@@ -198,7 +198,7 @@ describe('I11: what was deleted stays deleted', () => {
     for (const region of world.regions) expect(valueOf(world.ask(region, get('k')))).toBeNull();
   });
 
-  it('a node that was cut off for longer than tombstones live does not bring back what it overwrote', () => {
+  it('a write from a node that was partitioned for longer than the tombstone retention does not restore a deleted key', () => {
     const world = new RegionsWorld({ nodes: [3], timing });
     world.awaitLeaders();
     world.ask('r1', set('k', '1'));
@@ -224,7 +224,7 @@ describe('I11: what was deleted stays deleted', () => {
 });
 
 describe('the region log', () => {
-  it('is kept until every region has applied it, and then goes', () => {
+  it('is kept until every region has applied it, and is then trimmed', () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1] });
     world.awaitLeaders();
     world.cut('r1', 'r3');
@@ -243,7 +243,7 @@ describe('the region log', () => {
 });
 
 describe('sessions across regions (I13)', () => {
-  it('wait until the node has applied what they saw elsewhere, or say that it is behind', () => {
+  it('wait until the node has applied the writes that they saw in another region, or report `behind`', () => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
     world.ask('r1', set('k', 'old'));
@@ -274,7 +274,7 @@ describe('an evicted region', () => {
   const timing = { tombstoneKeepMs: 100 };
 
   it.each(casesInCi([1], [1, 2]))(
-    'that comes back brings what it had not sent, and brings nothing deleted back (%i partitions)',
+    'delivers its unsent writes when it returns, and restores no deleted key (%i partitions)',
     (partitionCount) => {
       const world = new RegionsWorld({ nodes: [1, 1, 3], timing, partitionCount });
       world.awaitLeaders();
@@ -323,8 +323,8 @@ describe('an evicted region', () => {
   );
 });
 
-describe('an evicted region whose log was cut for its size', () => {
-  it('comes back with all that it has written', () => {
+describe('an evicted region whose log was truncated at its size limit', () => {
+  it('delivers all its writes when it returns', () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], limits: { ...defaultLimits, regionLogBytesMax: 2_000 } });
     world.awaitLeaders();
     world.run(1_000);

@@ -36,7 +36,7 @@ function backUp(world: RegionsWorld): (...missing: string[]) => void {
   };
 }
 
-it('I11: each half of a split still knows what it had deleted and forgotten', () => {
+it('I11: after --restored, a key that one half of a split had deleted and collected stays deleted', () => {
   const world = started(2);
   world.run(2_000);
   world.ask('r1', { kind: 'splitPartitions', count: 2 });
@@ -54,7 +54,7 @@ it('I11: each half of a split still knows what it had deleted and forgotten', ()
 });
 
 // Found by the simulator: `--voters`, seed 22.
-it('I12: a backup from just after an earlier restore does not continue the log that this restore began', () => {
+it("I12: restoring a backup taken just after an earlier restore does not continue that restore's region log", () => {
   const world = started(2);
   const r1 = world.world('r1');
   const { origin } = header(world, 'r1');
@@ -73,7 +73,7 @@ it('I12: a backup from just after an earlier restore does not continue the log t
   expect(world.regions.map((region) => valueOf(world.ask(region, get('after'))))).toEqual(['v', 'v']);
 });
 
-it('the holder of a lease of the backup hears that it is over, as its lock is free', () => {
+it('after --restored, a lease from the backup is reported as ended and its lock is free', () => {
   const world = started(2);
   world.ask('r1', { kind: 'leaseGrant', lease: 'l', ttlMs: 600_000, key: 'lock' });
   world.ask('r1', { ...swap('lock', 'holder', null), lease: 'l' } as Operation);
@@ -83,21 +83,25 @@ it('the holder of a lease of the backup hears that it is over, as its lock is fr
   expect(world.ask('r1', { kind: 'renewLeases', leases: ['l'], key: 'lock' })).toMatchObject({ ended: ['l'] });
 });
 
-it('I12: it writes while a node is missing, under new names also where partitions move', { tags: 'slow' }, () => {
-  const partitionCount = 4;
-  const world = new RegionsWorld({ nodes: [5, 1], partitionCount, replication: 3 });
-  world.awaitLeaders();
-  world.run(15_000);
-  const keys = [0, 1, 2, 3].map((one) => manyKeys.find((key) => partitionOf(key, partitionCount) === one)!);
-  const restore = backUp(world);
-  for (const key of keys) world.ask('r1', addElement(key, 'b'));
-  world.run(2_000);
-  restore('n5');
-  world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')] }, { client: 'operator' });
-  world.run(20_000);
-  for (const key of keys)
-    expect(world.ask('r1', addElement(key, 'c'), { client: key })).toMatchObject({ outcome: 'applied' });
-  world.heal();
-  world.run(15_000);
-  expect(keys.map((key) => elements(world, 'r2', key)?.join())).toEqual(keys.map(() => 'b,c'));
-});
+it(
+  'I12: a restored region accepts writes while a node is missing, and reuses no dots even if partitions move',
+  { tags: 'slow' },
+  () => {
+    const partitionCount = 4;
+    const world = new RegionsWorld({ nodes: [5, 1], partitionCount, replication: 3 });
+    world.awaitLeaders();
+    world.run(15_000);
+    const keys = [0, 1, 2, 3].map((one) => manyKeys.find((key) => partitionOf(key, partitionCount) === one)!);
+    const restore = backUp(world);
+    for (const key of keys) world.ask('r1', addElement(key, 'b'));
+    world.run(2_000);
+    restore('n5');
+    world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')] }, { client: 'operator' });
+    world.run(20_000);
+    for (const key of keys)
+      expect(world.ask('r1', addElement(key, 'c'), { client: key })).toMatchObject({ outcome: 'applied' });
+    world.heal();
+    world.run(15_000);
+    expect(keys.map((key) => elements(world, 'r2', key)?.join())).toEqual(keys.map(() => 'b,c'));
+  },
+);

@@ -7,13 +7,13 @@ import { addElement, del, elements, evict, hasRecord, connectOnly } from '../../
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-describe('a region whose nodes were all put back to an old backup', () => {
+describe('a region whose nodes were all restored from an old backup', () => {
   it.each([
     [2, 1, 'as soon as it is back'],
     [2, 3, 'as soon as it is back'],
     [3, 1, 'while it is alone'],
   ])(
-    '%i regions, %i nodes: loses nothing that it acknowledges %s, and brings nothing back (I9, I11, I12)',
+    '%i regions, %i nodes: loses no write that it acknowledges %s, and restores no deleted key (I9, I11, I12)',
     (regionCount, nodeCount, when) => {
       const world = new RegionsWorld({
         nodes: Array.from({ length: regionCount }, (_, index) => (index === 0 ? nodeCount : 1)),
@@ -71,7 +71,7 @@ describe('a region whose nodes were all put back to an old backup', () => {
   );
 });
 
-describe('a region whose nodes were all put back to a backup from before it began another log', () => {
+describe('a region whose nodes were all restored from a backup that predates its current region log', () => {
   const headers = (world: RegionsWorld, region: string): readonly StateHeader[] =>
     Array.from(world.world(region).replica('n1').partitionsForTests, ({ state }) => state.header);
   const origins = (world: RegionsWorld): readonly number[] => headers(world, 'r1').map(({ origin }) => origin);
@@ -126,37 +126,40 @@ describe('a region whose nodes were all put back to a backup from before it bega
         [1, 1, 'while it is alone'],
       ],
     ),
-  )('%i nodes, %i partitions: begins another one by itself, put back %s (I9, I11, I12)', (nodes, partitions, where) => {
-    const { world, first, restore } = rebuiltAfterBackup(nodes, partitions);
-    const second = origins(world);
-    if (where === 'while it is alone') connectOnly(world, 'r2r3');
-    restore();
-    const isTaken = (key: string): boolean => {
-      const answer = world.ask('r1', set(key, 'mine'), { timeoutMs: 1_000 });
-      return answer.kind === 'key' && answer.outcome === 'applied';
-    };
-    world.until(() => isTaken('new'), 30_000, 'a write is taken');
-    world.ask('r1', addElement('set', 'x'));
-    world.heal();
-    world.until(() => isBackWithout(world, [...first, ...second]), 60_000, 'another log');
-    world.until(() => world.isConverged(), 60_000, 'convergence');
-    world.run(5_000);
-    for (const region of world.regions) {
-      expect([region, valueOf(world.ask(region, get('deleted')))]).toEqual([region, null]);
-      expect([region, valueOf(world.ask(region, get('kept')))]).toEqual([region, '1']);
-      expect([region, valueOf(world.ask(region, get('changed')))]).toEqual([region, '2']);
-      expect([region, valueOf(world.ask(region, get('later')))]).toEqual([region, '1']);
-      expect([region, valueOf(world.ask(region, get('new')))]).toEqual([region, 'mine']);
-      expect([region, elements(world, region, 'set')]).toEqual([region, ['x']]);
-    }
-    // r1 replicates normally again: other regions receive its writes and accept its positions.
-    world.ask('r1', set('again', '1'));
-    world.until(() => valueOf(world.ask('r2', get('again'))) === '1', 10_000, 'what it writes arrives');
-    world.ask('r2', del('kept'));
-    world.until(() => world.regions.every((region) => !hasRecord(world, region, 'kept')), 60_000, 'collection');
-  });
+  )(
+    '%i nodes, %i partitions: starts a new log automatically when it is restored %s (I9, I11, I12)',
+    (nodes, partitions, where) => {
+      const { world, first, restore } = rebuiltAfterBackup(nodes, partitions);
+      const second = origins(world);
+      if (where === 'while it is alone') connectOnly(world, 'r2r3');
+      restore();
+      const isTaken = (key: string): boolean => {
+        const answer = world.ask('r1', set(key, 'mine'), { timeoutMs: 1_000 });
+        return answer.kind === 'key' && answer.outcome === 'applied';
+      };
+      world.until(() => isTaken('new'), 30_000, 'a write is taken');
+      world.ask('r1', addElement('set', 'x'));
+      world.heal();
+      world.until(() => isBackWithout(world, [...first, ...second]), 60_000, 'another log');
+      world.until(() => world.isConverged(), 60_000, 'convergence');
+      world.run(5_000);
+      for (const region of world.regions) {
+        expect([region, valueOf(world.ask(region, get('deleted')))]).toEqual([region, null]);
+        expect([region, valueOf(world.ask(region, get('kept')))]).toEqual([region, '1']);
+        expect([region, valueOf(world.ask(region, get('changed')))]).toEqual([region, '2']);
+        expect([region, valueOf(world.ask(region, get('later')))]).toEqual([region, '1']);
+        expect([region, valueOf(world.ask(region, get('new')))]).toEqual([region, 'mine']);
+        expect([region, elements(world, region, 'set')]).toEqual([region, ['x']]);
+      }
+      // r1 replicates normally again: other regions receive its writes and accept its positions.
+      world.ask('r1', set('again', '1'));
+      world.until(() => valueOf(world.ask('r2', get('again'))) === '1', 10_000, 'what it writes arrives');
+      world.ask('r2', del('kept'));
+      world.until(() => world.regions.every((region) => !hasRecord(world, region, 'kept')), 60_000, 'collection');
+    },
+  );
 
-  it('is not taken for one that is long on another log and of which old frames come, one by one or in a row', () => {
+  it("is not wrongly inferred from delayed frames of a healthy region's earlier log", () => {
     const { world, first } = rebuiltAfterBackup();
     const before = origins(world);
     expect(before).not.toEqual(first);

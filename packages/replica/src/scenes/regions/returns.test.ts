@@ -77,7 +77,7 @@ describe.each([
     ],
     ['a multi-value register', 'multiRegister', [{ type: 'multiRegister', value: utf8Encode('x'), context: null }]],
     ['a document', 'document', [{ type: 'document', action: 'change', bytes: utf8Encode('x'), operations: 1 }]],
-  ])('I11: drops %s whose delete is forgotten', (_what, type, changes) => {
+  ])('I11: drops %s that was deleted in its absence, although the tombstone was collected', (_what, type, changes) => {
     const world = started(2, options);
     for (const change of changes) world.ask('r2', update('k', change));
     deleteWhileEvicted(world);
@@ -85,7 +85,7 @@ describe.each([
     expect([views(world, type), losers(world)]).toEqual([[null, null], []]);
   });
 
-  it('I11: drops a value whose delete is forgotten', () => {
+  it('I11: drops a register that was deleted in its absence, although the tombstone was collected', () => {
     const world = started(2, options);
     world.ask('r2', set('k', 'x'));
     deleteWhileEvicted(world);
@@ -93,7 +93,7 @@ describe.each([
     expect([shown(world), losers(world)]).toEqual([[null, null], []]);
   });
 
-  it('brings what that delete had not seen, under the version that it was written with', () => {
+  it('delivers a write that the collected delete had not seen, with its original version', () => {
     const world = started(2, options);
     world.ask('r2', set('k', 'x'));
     deleteWhileEvicted(world, [set('k', 'y')]);
@@ -102,7 +102,7 @@ describe.each([
     expect([shown(world), versionIn(world.ask('r1', get('k')))]).toEqual([['y', 'y'], written]);
   });
 
-  it('I11, I12: brings the element that it added to a set which was deleted, and no other', () => {
+  it('I11, I12: delivers the element that it added to a deleted set, and no other', () => {
     const world = started(2, options);
     world.ask('r2', addElement('k', 'x'));
     deleteWhileEvicted(world, [addElement('k', 'y')]);
@@ -110,7 +110,7 @@ describe.each([
     expect(world.regions.map((region) => elements(world, region))).toEqual([['y'], ['y']]);
   });
 
-  it('I12: finds its change of a document that was deleted in a ledger', () => {
+  it('I12: has its change to a deleted document recorded in a conflict ledger', () => {
     const world = started(2, options);
     const change = (text: string): Operation =>
       update('k', { type: 'document', action: 'change', bytes: utf8Encode(text), operations: 1 });
@@ -122,7 +122,7 @@ describe.each([
   });
 });
 
-describe('a counter that is deleted and forgotten, while an evicted region counts on', () => {
+describe('a counter that is deleted and collected while an evicted region keeps incrementing it', () => {
   function counted(options = {}): RegionsWorld {
     const world = started(2, options);
     for (const amount of [2, 3]) world.ask('r2', count(amount));
@@ -131,19 +131,19 @@ describe('a counter that is deleted and forgotten, while an evicted region count
     return world;
   }
 
-  it('has what was counted since, if the log of that is there', () => {
+  it("keeps the later increments if that region's log still has them", () => {
     const world = counted();
     expect([views(world, 'counter'), losers(world)]).toMatchObject([[{ total: '30' }, { total: '30' }], []]);
   });
 
-  it('I11, I12: else goes to the ledger as a whole: a sum does not say which part of it was deleted', () => {
+  it('I11, I12: goes to the conflict ledger as a whole without that log, because a sum does not show which part was deleted', () => {
     const world = counted(noLogs);
     expect(views(world, 'counter')).toEqual([null, null]);
     expect(losers(world)).toEqual([{ type: 'counter', total: '35' }]);
   });
 });
 
-it('I12: an older write loses against a delete that one region remembers, in all regions', () => {
+it('I12: an older write loses in all regions to a delete whose tombstone one region still has', () => {
   const world = started(3);
   connectOnly(world, 'r1r2');
   world.ask('r3', set('k', 'older'));
@@ -161,7 +161,7 @@ it('I12: an older write loses against a delete that one region remembers, in all
   expect(losers(world)).toContainEqual({ type: 'register', value: utf8Encode('older') });
 });
 
-it('I11: an entry that comes while a state is taken does not bring what is deleted and forgotten in that state', () => {
+it('I11: a log entry that arrives during a state exchange does not restore a key that the sender deleted and collected', () => {
   const world = started(3);
   connectOnly(world, 'r1r2');
   world.ask('r2', set('k', 'x'));
@@ -196,7 +196,7 @@ it('I11: an entry that comes while a state is taken does not bring what is delet
   expect(valueOf(world.ask('r3', get('k')))).toBeNull();
 });
 
-it('a region that returns takes every consistent write meanwhile', () => {
+it('a returning region accepts every consistent write while it catches up', () => {
   const world = started(2);
   world.ask('r1', set('k', 'x'));
   deleteWhileEvicted(world);
@@ -208,8 +208,8 @@ it('a region that returns takes every consistent write meanwhile', () => {
   }
 });
 
-describe('a region that has burned down and is evicted', () => {
-  it('is kept no log and no tombstone', () => {
+describe('a region that is permanently lost and evicted', () => {
+  it('causes no log entries or tombstones to be retained', () => {
     const world = started(3);
     world.stopRegion('r3');
     evict(world, 'r1', 'r3');
@@ -226,7 +226,7 @@ describe('a region that has burned down and is evicted', () => {
     world.until(() => isTidy('r1') && isTidy('r2'), 10_000, 'nothing is kept');
   });
 
-  it('does not come back by late frames, be they of an earlier return', () => {
+  it('is not readmitted by late frames, even those of an earlier return', () => {
     const world = started(2);
     const said: LinkMessage[] = [];
     world.passes = (from, _to, message) => from !== 'r2' || said.push(message) > 0;
@@ -243,7 +243,7 @@ describe('a region that has burned down and is evicted', () => {
     expect(header(world, 'r1').regions.get(regionId('r2'))).toMatchObject({ evicted: true });
   });
 
-  it('keeps no tombstone waiting for entries of it that nobody has', () => {
+  it('does not block tombstone collection with log entries that no region has', () => {
     const world = started(2, noLogs);
     world.ask('r2', set('k', 'x'));
     world.until(() => world.isConverged());

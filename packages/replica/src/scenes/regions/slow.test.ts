@@ -37,13 +37,13 @@ function catchUp(options: RegionsOptions, bytesOf: (message: LinkMessage) => num
 const sum = (parts: readonly (Uint8Array | null)[]): number =>
   parts.reduce((all, part) => all + (part?.length ?? 0), 0);
 
-describe('nothing is sent twice to a region because its answer is slow', () => {
-  it('of the log', () => {
+describe('a slow response from a region', () => {
+  it('does not cause log entries to be sent twice', () => {
     const bytes = catchUp({}, (message) => (message.kind === 'entries' ? sum(message.entries) : 0));
     expect(bytes / (keys * valueBytes)).toBeLessThan(1.1);
   });
 
-  it('of the state', { tags: 'slow' }, () => {
+  it('does not cause the values of a state exchange to be sent twice', { tags: 'slow' }, () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const bytes = catchUp({ limits }, (message) =>
       message.kind === 'values' ? sum(message.values.map(({ value }) => value)) : 0,
@@ -52,7 +52,7 @@ describe('nothing is sent twice to a region because its answer is slow', () => {
     expect(bytes / (keys * valueBytes)).toBeLessThan(1.1);
   });
 
-  it('and what was lost is sent again all the same', () => {
+  it('is not assumed forever: a lost frame is sent again', () => {
     let entries = 0;
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();

@@ -52,8 +52,8 @@ function isSettled(world: RegionsWorld): boolean {
   });
 }
 
-describe('where there are other regions, a transaction over several partitions', () => {
-  it('is seen there once all of it has come, whatever came first', () => {
+describe('in a cluster of several regions, a cross-partition transaction', () => {
+  it('becomes visible in another region once all its parts have arrived, in any order', () => {
     for (const late of [0, 1, 2]) {
       const world = regions();
       const keys = [k0, k1, k2];
@@ -71,7 +71,7 @@ describe('where there are other regions, a transaction over several partitions',
     }
   });
 
-  it('holds up what comes behind it in a key of its own, and nothing else', () => {
+  it('delays later replicated writes to its own keys, but not to other keys', () => {
     const world = regions();
     hold(world, 1);
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x')]));
@@ -86,7 +86,7 @@ describe('where there are other regions, a transaction over several partitions',
     expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('later', 'x'));
   });
 
-  it('keeps nobody there from writing meanwhile', () => {
+  it('does not block local writes in a region that has received only part of it', () => {
     const world = regions();
     hold(world, 1);
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x')]));
@@ -98,7 +98,7 @@ describe('where there are other regions, a transaction over several partitions',
     world.until(() => world.isConverged());
   });
 
-  it('is seen as a whole by readers there, at any moment, while many are under way', { tags: 'slow' }, () => {
+  it('is atomic for readers in another region, while many transactions are in flight', { tags: 'slow' }, () => {
     const world = regions({ nodes: [3, 3], delayMsMax: 40, lossPerMille: 20 });
     const { names } = world.world('r1');
     const keys = [k0, k1, k2];
@@ -119,7 +119,7 @@ describe('where there are other regions, a transaction over several partitions',
     world.until(() => isSettled(world) && world.isConverged());
   });
 
-  it('is seen there although the leaders died when one part had come', () => {
+  it('becomes visible in another region although all its nodes crashed after one part had arrived', () => {
     const world = regions({ nodes: [1, 3] });
     hold(world, 1);
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x')]));
@@ -134,7 +134,7 @@ describe('where there are other regions, a transaction over several partitions',
     expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('x', 'x'));
   });
 
-  it('ends there soon although one part comes by the log, and the other one by a comparison of states', () => {
+  it('completes in another region although one part arrives by the log and the other by anti-entropy', () => {
     const world = regions({ limits: { regionLogBytesMax: 8_000 } });
     hold(world, 0, 1);
     for (let i = 0; i < 15; i++) world.ask('r1', txn([put(k0, 'y'.repeat(1_000)), put(k1, `${i}`)]));
@@ -146,7 +146,7 @@ describe('where there are other regions, a transaction over several partitions',
     expect(valueOf(world.ask('r2', get(k0)))).toBe('x');
   });
 
-  it('is handed on by a third region', { tags: 'slow' }, () => {
+  it('is relayed by a third region', { tags: 'slow' }, () => {
     const world = regions({ nodes: [1, 1, 1] });
     world.cut('r1', 'r2');
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x'), put(k2, 'x')]));
@@ -157,7 +157,7 @@ describe('where there are other regions, a transaction over several partitions',
     });
   });
 
-  it('goes to a region that was evicted when it had one part, and to one that evicted its own', () => {
+  it('completes in a region that had one part when either region evicted the other', () => {
     for (const [by, out] of [
       ['r1', 'r2'],
       ['r2', 'r1'],

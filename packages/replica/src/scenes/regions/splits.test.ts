@@ -34,7 +34,7 @@ function splitApart(all: RegionsWorld, count: number): void {
 
 describe('regions whose partitions split', () => {
   it.each(casesInCi([1], [false, true]))(
-    'follow each other, and go on with their logs (the link has one: %s)',
+    "adopt each other's splits, and continue replicating from their logs (link with a log: %s)",
     (linkHasLog) => {
       const all = regions(linkHasLog);
       all.cut('r1', 'r2');
@@ -54,7 +54,7 @@ describe('regions whose partitions split', () => {
     },
   );
 
-  it('follow while one of their nodes is down', () => {
+  it('adopt a split while one of their nodes is down', () => {
     const all = regions();
     all.world('r1').crash('n3');
     expect(all.ask('r2', { kind: 'splitPartitions', count: 2 })).toEqual({ kind: 'done' });
@@ -62,7 +62,7 @@ describe('regions whose partitions split', () => {
     all.until(() => isSplit(all.world('r1'), 2) && all.isConverged());
   });
 
-  it('take no further region where sessions could not keep what they saw of all', () => {
+  it('refuse another region if session tokens could not hold the positions of all partitions', () => {
     const all = new RegionsWorld({ nodes: [1, 1], joined: 1 });
     all.awaitLeaders();
     expect(all.ask('r1', { kind: 'splitPartitions', count: 32 })).toEqual({ kind: 'done' });
@@ -70,7 +70,7 @@ describe('regions whose partitions split', () => {
     expect(added).toMatchObject({ code: 'LIMIT_EXCEEDED' });
   });
 
-  it('show at once what a transaction wrote in both halves before they were apart', () => {
+  it('show a transaction from before the split atomically in both halves', () => {
     const all = regions();
     all.cut('r1', 'r2');
     all.ask('r1', txn([put(stays, 'new'), put(goes, 'new')]));
@@ -87,7 +87,7 @@ describe('regions whose partitions split', () => {
   });
 
   it.each([true, false])(
-    'let a session read what it saw elsewhere, or say that they cannot (before the split: %s)',
+    'let a session read a write that it saw in another region, or report `behind` (written before the split: %s)',
     (isBefore) => {
       const all = regions();
       all.cut('r1', 'r2');

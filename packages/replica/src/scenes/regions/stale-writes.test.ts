@@ -161,7 +161,7 @@ it.each(
   });
 });
 
-it('uncommitted writes do not take the values that they replaced with them', () => {
+it('discarding uncommitted writes restores the values that they had replaced', () => {
   const world = prepared('n1');
   fork(world, { stale: [...overwrites(world), reset, add(1)], real: [add(100), ...others(9)] });
   healed(world);

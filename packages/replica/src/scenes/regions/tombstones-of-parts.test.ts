@@ -9,7 +9,7 @@ import { set } from '../../testing/world.ts';
  * delete, it would be collected while r4 still shows a. When r4 then exceeds `regionLogBytesMax` during a network
  * partition, anti-entropy would bring a back to r1. No region is evicted.
  */
-it('I11: a key that two deletes took away together waits for both of them', () => {
+it('I11: a key that was removed by two concurrent deletes keeps its tombstone until both are replicated', () => {
   const world = new RegionsWorld({
     nodes: [1, 1, 1, 1],
     timing: { tombstoneKeepMs: 100 },

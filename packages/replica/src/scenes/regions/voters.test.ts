@@ -40,7 +40,7 @@ function rebuild(world: RegionsWorld, region: string): void {
 }
 
 // Found by the simulator: `--voters`, seed 4300197.
-it('I19: rebuilt regions cannot found the cluster again with a region that missed the first set', () => {
+it('I19: rebuilt regions cannot bootstrap a second voter set with a region that missed the first one', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
   // r3 sends its agreement, but never learns that of the others.
   world.passes = (_, to, message) => to === 'r3' || !['voters', 'beat'].includes(message.kind);
@@ -62,7 +62,7 @@ it('I19: rebuilt regions cannot found the cluster again with a region that misse
   untilVoters(world, 'r1', 'r1 r2 r3');
 });
 
-describe('calls with regions', () => {
+describe('calls with the option `regions`', () => {
   it.each([
     ['direct links', {}],
     ['a link with a log', { linkHasLog: true }],
@@ -183,7 +183,7 @@ describe('calls with regions', () => {
 describe('the voting regions', () => {
   const evict = (region: string) => ({ kind: 'evictRegion', region: regionId(region) }) as const;
 
-  it('are not founded while a region is missing', () => {
+  it('are not established while a region is missing', () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1] });
     isolate(world, 'r3');
     world.run(4_000);
@@ -255,7 +255,7 @@ describe('the voting regions', () => {
     expect(valueOf(world.ask('r3', get('k')))).toBe('kept');
   });
 
-  it('are withdrawn by a rebuilt region that was alone, when any of its nodes hears that it is remembered', () => {
+  it('are reset by a rebuilt region that ran alone, when any of its nodes learns that another region knows it', () => {
     const world = new RegionsWorld({ nodes: [3, 1, 1], timing, joined: 1 });
     const add = (by: string, region: string): unknown =>
       world.ask(by, { kind: 'addRegion', region: regionId(region), urls: [`ws://${region}:1`] });
@@ -288,7 +288,7 @@ describe('the voting regions', () => {
     expect(world.settle(call)).toMatchObject({ valid: true, replicatedTo: ['r1'] });
   });
 
-  it('consist of one region that is alone', () => {
+  it('consist of the only region in a single-region cluster', () => {
     const world = new RegionsWorld({ nodes: [3] });
     expect(world.ask('r1', set('k', 'v'), majority)).toMatchObject({ valid: true, replicatedTo: ['r1'] });
     expect(votersOf(world, 'r1')).toMatchObject({ version: 1, mayVote: true });
