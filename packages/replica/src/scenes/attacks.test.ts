@@ -8,8 +8,8 @@ const receiptOf = (answer: Answer | undefined): string => (answer?.kind === 'key
 const update = (key: string, change: ValueChange): Operation => ({ kind: 'update', key, change, consistent: false });
 
 /** Regression tests for scenarios that were designed to break the guarantees. */
-describe('attacks that worked once', () => {
-  it('I12: a quorum-less write that was fenced elsewhere is rejected into the ledger, not lost as promoted', () => {
+describe('regressions found by adversarial testing', () => {
+  it('I12: a quorum-less write that was fenced at another node is recorded as rejected in the conflict ledger', () => {
     const world = new World();
     const other = world.names.find((name) => name !== world.awaitLeader()) as string;
     world.isolate(other);
@@ -29,7 +29,7 @@ describe('attacks that worked once', () => {
     });
   });
 
-  it('I7: a promotion does not bring a forgotten session back to life for its consistent writes', () => {
+  it('I7: promoting a quorum-less write does not revive an expired session for its consistent writes', () => {
     const world = new World({ timing: { sessionIdleMs: 2_000 } });
     const other = world.names.find((name) => name !== world.awaitLeader()) as string;
     const leader = world.awaitLeader();
@@ -46,7 +46,7 @@ describe('attacks that worked once', () => {
     expect(valueOf(world.settle(world.call(leader, get('weak'))))).toBe('v');
   });
 
-  it('I7: cluster time stands still while all are off, whatever their wall clocks say', () => {
+  it('I7: cluster time does not advance while all nodes are down, even if their wall clocks jump', () => {
     const world = new World({ timing: { sessionIdleMs: 60_000 } });
     world.awaitLeader();
     world.settle(world.call('n1', swap('k', 'a', null), { sequence: 1 }));
@@ -63,7 +63,7 @@ describe('attacks that worked once', () => {
     });
   });
 
-  it('a retried write that asks for two copies waits for two copies', () => {
+  it('a retried write with w: 2 still waits for two replicas', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -76,7 +76,7 @@ describe('attacks that worked once', () => {
     expect(world.settle(retry)).toMatchObject({ valid: true });
   });
 
-  it('a watch at a node that got a snapshot and was killed starts over rather than skip changes', () => {
+  it('a watch at a node that installed a snapshot and then crashed is reset, instead of skipping changes', () => {
     const world = new World({ limits: { logKeepEntries: 20 } });
     world.awaitLeader();
     world.crash('n3');
@@ -96,7 +96,7 @@ describe('attacks that worked once', () => {
     world.until(() => late.answers.some((answer) => answer.kind === 'watch' && answer.reset === 'last'));
   });
 
-  it('sends a large state page by page, as fast as the reader takes them', () => {
+  it('a watch and a listing deliver a large state in several pages', () => {
     const world = new World();
     world.awaitLeader();
     const value = 'x'.repeat(100_000);
@@ -119,7 +119,7 @@ describe('attacks that worked once', () => {
     expect(new Set(keys).size).toBe(20);
   });
 
-  it('forgets calls that timed out or were cancelled while there is no quorum', () => {
+  it('a node without a quorum releases calls that have timed out', () => {
     const world = new World();
     world.awaitLeader();
     world.crash('n2');
@@ -134,7 +134,7 @@ describe('attacks that worked once', () => {
     expect(world.replica('n1').metrics()).toMatchObject({ reads_waiting: 0, writes_waiting: 0, requests_open: 0 });
   });
 
-  it('refuses a cursor of another region', () => {
+  it('a watch refuses a cursor of another region', () => {
     const world = new World();
     world.awaitLeader();
     expect(
@@ -145,7 +145,7 @@ describe('attacks that worked once', () => {
     });
   });
 
-  it('blocking: a call that was cancelled and retried at the same node while it waits for a pending write is answered', () => {
+  it('a blocking call completes if it is cancelled and retried at the same node while it waits for a pending write', () => {
     const world = new World();
     const other = world.names.find((name) => name !== world.awaitLeader()) as string;
     world.isolate(other);
@@ -164,7 +164,7 @@ describe('attacks that worked once', () => {
     expect(calls.filter((call) => call.answer === undefined).length).toBe(0);
   });
 
-  it('a retry that waits for two copies of a write that is settled meanwhile is answered', () => {
+  it('a retry with w: 2 completes if its write is promoted in the meantime', () => {
     for (let delay = 0; delay < 12; delay++) {
       const world = new World();
       const leader = world.awaitLeader();
@@ -178,7 +178,7 @@ describe('attacks that worked once', () => {
     }
   });
 
-  it('I13: a local read tells nothing that a crash of its node undoes', () => {
+  it('I13: a local read returns no write that a crash of its node could undo', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -195,7 +195,7 @@ describe('attacks that worked once', () => {
     expect([before, after]).not.toEqual(['v', null]);
   });
 
-  it('I12: a context names no write that its reader did not see, so that it does not replace another one unrecorded', () => {
+  it('I12: a causal context contains no write that its reader did not see, so no sibling is silently replaced', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -223,7 +223,7 @@ describe('attacks that worked once', () => {
     expect(both).toMatchObject({ view: { values: [utf8Encode('acknowledged'), utf8Encode('mine')] } });
   });
 
-  it('a transaction that is too large for the leader alone is refused, and stops nobody', () => {
+  it("a transaction that exceeds only the leader's limits is refused, and no node crashes", () => {
     const world = new World({ limits: { valueBytesMax: 100 } });
     const leader = world.awaitLeader();
     const other = world.names.find((name) => name !== leader) as NodeId;
@@ -246,7 +246,7 @@ describe('attacks that worked once', () => {
     expect(valueOf(world.settle(world.call(leader, get('k'))))).toBeNull();
   });
 
-  it('a write wins over the one that its writer had seen, whatever the clock of that one', () => {
+  it('a write wins over a write that its node had seen, even if that write came from a fast clock', () => {
     const world = new World({ nodeCount: 5 });
     world.awaitLeader();
     for (const name of world.names) world.crash(name);
@@ -284,7 +284,7 @@ describe('attacks that worked once', () => {
     expect([again, valueOf(world.settle(world.call('n1', get('k'))))]).toMatchObject([{ outcome: 'applied' }, null]);
   });
 
-  it('I13: a read that waits for a pending write is answered when that is pushed, without a quorum', () => {
+  it('I13: a read that waits for a pending write completes without a quorum once that write is pushed to its node', () => {
     const world = new World({ nodeCount: 5 });
     world.awaitLeader();
     for (const name of ['n3', 'n4', 'n5']) world.crash(name);

@@ -8,7 +8,7 @@ import { get, set, valueOf, World } from '../testing/world.ts';
  * catch up with its session in time, and that node served a consistent get from its local view.
  */
 
-it('I3: a consistent read at a node that lags behind its session is no local one, whatever the deadline', () => {
+it('I3: a consistent read at a node that lags behind its session never falls back to a local read', () => {
   const world = new World();
   const leader = world.awaitLeader();
   world.settle(world.call(leader, set('k', 'old')));
@@ -28,7 +28,7 @@ it('I3: a consistent read at a node that lags behind its session is no local one
   expect(answer).not.toHaveProperty('behind');
 });
 
-it('I3: what another region never sent makes a consistent read behind, and no less linearizable in its own', () => {
+it('I3: a consistent read reports `behind` for a missing write of another region, and stays linearizable in its own region', () => {
   const world = new RegionsWorld({ nodes: [1, 3] });
   world.awaitLeaders();
   world.ask('r1', set('k', 'old'));

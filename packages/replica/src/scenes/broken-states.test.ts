@@ -25,7 +25,7 @@ function known(answers: readonly Answer[]): string[] | null {
 
 const isLast = (answer: Answer): boolean => answer.kind === 'watch' && answer.reset === 'last';
 
-it('a snapshot that comes between two pages of a state ends the watch', () => {
+it('a watch ends with an error if a snapshot is installed between two pages of its initial state', () => {
   const world = new World({ limits: { logKeepEntries: 10 } });
   world.awaitLeader();
   for (let i = 0; i < 10; i++) world.settle(world.call('n1', set(`k${i}`, 'x'.repeat(100_000))));
@@ -48,7 +48,7 @@ it('a snapshot that comes between two pages of a state ends the watch', () => {
   expect(known(again.answers)).not.toContain('k0');
 });
 
-it('a state of which a part is at a node that is away is told once, and goes on when that is back', () => {
+it('a watch whose initial state needs a node that is down pauses, and completes when that node is back', () => {
   const world = region({ nodeCount: 4, replication: 1 });
   for (const key of [k0, k1, k2]) world.settle(world.call('n1', set(key, 'v')));
   const holderOf = (partition: number): string | undefined => {

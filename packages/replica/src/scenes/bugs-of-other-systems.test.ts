@@ -4,7 +4,7 @@ import type { Operation } from '@skerry/api';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 /** Regression tests for bugs that were reported in other systems and that a single region can reproduce. */
-describe('bugs of others', () => {
+describe('bugs known from other systems', () => {
   it('jetcd 0.8.2: a swap whose answer was lost and that is sent again takes effect once, whatever others wrote meanwhile', () => {
     const world = new World();
     const leader = world.awaitLeader();

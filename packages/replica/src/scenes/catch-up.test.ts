@@ -34,7 +34,7 @@ describe('a follower that needs a snapshot from a busy leader', () => {
     expect(entryCount()).toBeLessThan(100);
   });
 
-  it('holds the log for at most ten seconds without progress', () => {
+  it("stops the log's compaction for at most ten seconds without progress", () => {
     const { world, follower, write, transfers, entryCount } = lagging();
     while (transfers.size === 0) write(1);
     world.pause(follower);
@@ -44,7 +44,7 @@ describe('a follower that needs a snapshot from a busy leader', () => {
     expect(entryCount()).toBeLessThan(20);
   });
 
-  it('holds the log up to 16 times logKeepBytes', { tags: 'slow' }, () => {
+  it("stops the log's compaction until the log reaches 16 times logKeepBytes", { tags: 'slow' }, () => {
     const { world, leader, follower, write, transfers, partitionOf } = lagging();
     while (transfers.size === 0) write(1);
     world.pause(follower);

@@ -12,8 +12,8 @@ function worldWithoutOneDisk(): { world: World; behind: string; gone: string } {
   return { world, behind, gone };
 }
 
-describe('a change of members', () => {
-  it('is under way for a node, and not answered by it, until its disk has the end of it', () => {
+describe('a membership change', () => {
+  it('is reported as in progress, and not acknowledged, until the node has stored its final entry', () => {
     const { world, behind, gone } = worldWithoutOneDisk();
     const call = world.call(behind, { kind: 'changeMembers', add: [], remove: [nodeId(gone)] });
     const voters = (): readonly string[] => world.replica(behind).status().partitions[0]?.voters ?? [];
@@ -27,7 +27,7 @@ describe('a change of members', () => {
     expect(world.replica(behind).metrics()).toMatchObject({ joint_configurations: 0 });
   });
 
-  it('is over for good where nothing is written after it: nodes that start again do without whom they let go', () => {
+  it('is durable without a later write, so that restarted nodes elect a leader without the removed members', () => {
     const world = new World({ nodeCount: 4 });
     const leader = world.awaitLeader();
     world.run(1_000);

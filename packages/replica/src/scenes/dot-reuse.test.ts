@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
 /** Found by the simulator, seed 19. */
-it('I7: shows a quorum-less write to nobody before it is durable, so a crash cannot give its dot to another write', () => {
+it('I7: a quorum-less write is not acknowledged before it is durable, so a crash cannot give its dot to another write', () => {
   const world = new World();
   const leader = world.awaitLeader();
   const node = world.names.find((name) => name !== leader) as string;

@@ -5,7 +5,7 @@ import { World } from '../testing/world.ts';
  * n1 has the data and is down. n2 lost its disk and waits for a snapshot. n3 also lost its disk, but does not know
  * that.
  */
-it('a node that waits for its first state votes for nobody, so that two empty disks elect no leader', () => {
+it('a node that waits for its first state grants no vote, so that two nodes with empty disks elect no leader', () => {
   const world = new World();
   world.awaitLeader();
   world.run(500);

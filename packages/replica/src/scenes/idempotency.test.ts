@@ -60,7 +60,7 @@ describe('a consistent write with an idempotency key', () => {
 
   const failure = { code: 'PATCH_CONFLICT', detail: 'the test failed' } as const;
 
-  test('repeats a condition that failed in the server, also without a quorum and after a restart', () => {
+  test('returns the same failed server-side condition to a retry, also without a quorum and after a restart', () => {
     const world = started();
     world.run(2_000);
     const failed = { kind: 'error', ...failure };
@@ -72,14 +72,14 @@ describe('a consistent write with an idempotency key', () => {
     expect(total(world, 'n1', 'c')).toBeNull();
   });
 
-  test('records no such condition before finalization', () => {
+  test('does not record a failed server-side condition before the upgrade is finalized', () => {
     const world = new World({ initialRelease: 3 });
     world.awaitLeader();
     expect(attempt(world, 'n1', add('c'), { mode: 'fail', failure })).toMatchObject({ outcome: 'refused' });
     expect(attempt(world, 'n2', add('c'))).toMatchObject({ view: { total: '1' } });
   });
 
-  test('repeats a refusal, but not an error', () => {
+  test('returns the same refusal to a retry, but runs again after an error', () => {
     const world = started();
     const refused = attempt(world, 'n1', swap('k', 'new', 'old'));
     world.settle(world.call('n1', set('k', 'old')));
@@ -89,7 +89,7 @@ describe('a consistent write with an idempotency key', () => {
     expect(attempt(world, 'n1', add('k'), { name: 'b' })).toMatchObject({ outcome: 'applied' });
   });
 
-  test('is remembered for its time and no longer', () => {
+  test('is remembered for its retention time and no longer', () => {
     const world = started();
     attempt(world, 'n1', add('c'), { keepMs: 3_000 });
     world.run(2_500);
@@ -127,7 +127,7 @@ describe('a consistent write with an idempotency key', () => {
     expect([k0, k1].map((key) => valueOf(world.settle(world.call('n3', get(key)))))).toEqual(['later', 'later']);
   });
 
-  test('changes nothing in the modes lookup and mark', () => {
+  test('writes no value in the modes `lookup` and `mark`', () => {
     const world = started();
     expect(attempt(world, 'n1', add('c'), { mode: 'lookup' })).toMatchObject({ outcome: 'refused' });
     expect(attempt(world, 'n1', add('c', false), { mode: 'lookup' })).toMatchObject({ outcome: 'refused' });
@@ -137,7 +137,7 @@ describe('a consistent write with an idempotency key', () => {
   });
 });
 
-describe('the stored results', () => {
+describe('the stored results of writes with idempotency keys', () => {
   const large = 'x'.repeat(400_000);
   const full = { kind: 'error', code: 'OVERLOADED', detail: expect.stringContaining('limits.idempotencyBytesMax') };
   const failing: Operation = {
@@ -216,7 +216,7 @@ describe('the stored results', () => {
     expect(refuse('a')).toEqual(first);
   });
 
-  test('refuse new writes with a key at their limit, and none is dropped before its time', () => {
+  test('refuse new idempotency keys at their size limit, and none is dropped before it expires', () => {
     const world = withValue(large, { limits: { idempotencyBytesMax: 300_000 } });
     const refuse = (): object => shown(attempt(world, 'n1', swap(goes, 'new', 'other'), { keepMs: 3_000 }));
     const first = refuse();

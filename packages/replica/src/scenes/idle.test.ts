@@ -43,7 +43,7 @@ test('the leader of an idle partition is heard every 50 ms', () => {
   }
 });
 
-test('the parts of an idle partition are visited four times a second, however many turns the node takes', () => {
+test('the components of an idle partition are polled four times a second, however many turns the node takes', () => {
   const world = idleWorld();
   expect(countVisits(world, () => world.run(1_000))).toEqual(Array.from({ length: partitionCount }, () => 4));
 });
@@ -80,7 +80,7 @@ test.each([1_010, 1_130, 1_240])('a lease of %i ms in an idle partition ends wit
   expect(valueOf(world.settle(world.call(leader, get('k', false))))).toBeNull();
 });
 
-test('a write whose wake-up is missing is reported, and the next upkeep commits it', () => {
+test('a missed wake-up for a write is detected, and the next periodic upkeep commits the write', () => {
   const world = idleWorld(1);
   const leader = world.awaitLeader();
   const replica = world.replica(leader);
@@ -91,7 +91,7 @@ test('a write whose wake-up is missing is reported, and the next upkeep commits 
   expect(world.settle(call, 260)).toMatchObject({ valid: true });
 });
 
-test('a node rests while the timeout of a finished call is pending, and wakes for it', () => {
+test('a node stays idle while the timer of a finished call is pending, and wakes when it is due', () => {
   const restsWith = (timeoutMs: number | null): number[] => {
     const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 19 } });
     const node = world.awaitLeader();

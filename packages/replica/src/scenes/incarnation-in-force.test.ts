@@ -6,7 +6,7 @@ import { World } from '../testing/world.ts';
  * Found by the simulator, seeds 3, 11, 27 and 34: the empty replacement node got the old node's heartbeats, and could
  * have voted in its place.
  */
-it('names the new incarnation of a replaced member to the server only when the old one has left the group', () => {
+it('the new incarnation of a replaced member is published only after the old one has left the Raft group', () => {
   const world = new World({ partitionCount: 2 });
   world.awaitLeader();
   world.run(1_000);

@@ -5,7 +5,7 @@ import { set, World } from '../testing/world.ts';
 
 const keepAlive = (lease: string): Operation => ({ kind: 'leaseKeepAlive', lease, key: 'k' });
 
-it('leases that end together while the log is full spare one whose renewal waits for room', () => {
+it('when many leases expire while the log is full, a lease whose renewal is waiting for room survives', () => {
   const world = new World({ limits: { batchBytesMax: 4_000, uncommittedBytesMax: 8_000, queuedBytesMax: 32_000 } });
   const leader = world.awaitLeader();
   const { proposals } = world.replica(leader).partitionsForTests[0]!;

@@ -40,7 +40,7 @@ function countReads(state: Partition['state']): { count: number } {
   return reads;
 }
 
-it('tombstones beyond the limit of one command are collected without delay, and then the log rests', () => {
+it('more tombstones than fit in one command are collected without delay, and then the log stops growing', () => {
   const { world, state } = emptied(2_500, { timing: { tombstoneKeepMs: 5_000 } });
   world.skip(5_000);
   world.until(() => state.read(keyOf(0)) === null);

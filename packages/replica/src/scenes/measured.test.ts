@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { set, World } from '../testing/world.ts';
 
-it('a leader counts its elections, and how long its entries took', () => {
+it("a leader's metrics count the elections that it won and the commit latency of its entries", () => {
   const world = new World();
   const leader = world.awaitLeader();
   for (let i = 0; i < 5; i++) world.settle(world.call(leader, set('k', String(i))));

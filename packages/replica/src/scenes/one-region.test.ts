@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { get, set, swap, valueOf, World } from '../testing/world.ts';
 
 describe('a region', () => {
-  it('elects, sets, gets and swaps', () => {
+  it('elects a leader, and serves set, get and swap at every node', () => {
     const world = new World();
     world.awaitLeader();
     for (const name of world.names) {

@@ -91,7 +91,7 @@ describe('operations', () => {
     expect(valueOf(world.settle(world.call('n1', get('s'))))).toBeNull();
   });
 
-  it('keys on a lease go when it ends, through the log of every node', () => {
+  it('keys attached to a lease are deleted on every node when it expires', () => {
     world.settle(world.call('n1', { kind: 'leaseGrant', lease: 'L', ttlMs: 500, key: 'e' }));
     expect(world.settle(world.call('n1', { ...set('e', 'here'), lease: 'L' } as Operation))).toMatchObject({
       valid: true,
@@ -113,7 +113,7 @@ describe('operations', () => {
     });
   });
 
-  it('renews many leases at once, and says which have ended', () => {
+  it('renews many leases in one call, and reports which have expired', () => {
     const leases = ['R0', 'R1', 'R2', 'R3'];
     for (const lease of leases) world.settle(world.call('n1', { kind: 'leaseGrant', lease, ttlMs: 500, key: 'r' }));
     for (let i = 0; i < 4; i++) {
@@ -138,7 +138,7 @@ describe('operations', () => {
     });
   });
 
-  it('a key that was set again without the lease stays', () => {
+  it('a key that was overwritten without its lease outlives that lease', () => {
     world.settle(world.call('n1', { kind: 'leaseGrant', lease: 'M', ttlMs: 300, key: 'f' }));
     world.settle(world.call('n1', { ...set('f', 'leased'), lease: 'M' } as Operation));
     world.settle(world.call('n1', set('f', 'kept')));
@@ -146,7 +146,7 @@ describe('operations', () => {
     expect(valueOf(world.settle(world.call('n1', get('f'))))).toBe('kept');
   });
 
-  it('refuses bad input with its own code', () => {
+  it('refuses each kind of invalid input with its specific error code', () => {
     const code = (operation: Operation): unknown => {
       const answer = world.settle(world.call('n1', operation));
       return answer.kind === 'error' ? answer.code : answer.kind;
@@ -179,7 +179,7 @@ describe('watch', () => {
     );
   const cursorOf = (answer: Answer | undefined): string => (answer?.kind === 'watch' ? answer.cursor : '');
 
-  it('tells every change in order and goes on by cursor at another node', () => {
+  it('delivers every change in order, and resumes from a cursor at another node', () => {
     const world = new World();
     world.awaitLeader();
     const call = world.call('n1', watch('w/', true));
@@ -195,7 +195,7 @@ describe('watch', () => {
     expect(eventsOf(second.answers)).toEqual(['w/k=']);
   });
 
-  it('tells one that goes on by cursor every change that it missed, also several of one key', () => {
+  it('delivers every missed change after a resume, including several changes of one key', () => {
     const world = new World();
     world.awaitLeader();
     const first = world.call('n1', watch('w', false));
@@ -207,7 +207,7 @@ describe('watch', () => {
     expect(eventsOf(late.answers)).toEqual(['w=0', 'w=1', 'w=2', 'w=3', 'w=4', 'w=5']);
   });
 
-  it('tells one that goes on by cursor a value of another type as it is by now, in order with the others', () => {
+  it('delivers a CRDT value in its current state after a resume, in order with the other changes', () => {
     const world = new World();
     world.awaitLeader();
     const first = world.call('n1', watch('w/', true));
@@ -229,7 +229,7 @@ describe('watch', () => {
     expect(events[1]?.view).toEqual({ type: 'counter', total: '4' });
   });
 
-  it('tells of much that was missed page by page, and of what comes meanwhile behind it', { tags: 'slow' }, () => {
+  it('delivers a large backlog page by page, followed by the changes made in the meantime', { tags: 'slow' }, () => {
     const world = new World();
     world.awaitLeader();
     const first = world.call('n1', watch('', true));
@@ -272,7 +272,7 @@ describe('watch', () => {
     world.until(() => eventsOf(late.answers).includes('k1=after'));
   });
 
-  it('refuses a cursor that is none', () => {
+  it('refuses a malformed cursor', () => {
     const world = new World();
     world.awaitLeader();
     expect(world.settle(world.call('n1', watch('k', false, 'no!')))).toMatchObject({ code: 'CURSOR_INVALID' });

@@ -9,17 +9,20 @@ function leadersAt(world: World, name: string): readonly (string | null)[] {
     .partitions.map(({ leader }) => leader);
 }
 
-it.each(['n1', 'n2', 'n3'])('all partitions go to the node that is named, when %s is asked', (asked) => {
-  const world = new World({ partitionCount: 3 });
-  world.until(() => leadersAt(world, asked).every((leader) => leader !== null));
-  for (const to of ['n1', 'n2']) {
-    const answer = world.settle(world.call(asked, { kind: 'transferLeadership', partition: null, to: nodeId(to) }));
-    expect(answer).toEqual({ kind: 'done' });
-    expect(leadersAt(world, asked)).toEqual([to, to, to]);
-  }
-});
+it.each(['n1', 'n2', 'n3'])(
+  'a leadership transfer moves all partitions to the named node when it is requested at %s',
+  (asked) => {
+    const world = new World({ partitionCount: 3 });
+    world.until(() => leadersAt(world, asked).every((leader) => leader !== null));
+    for (const to of ['n1', 'n2']) {
+      const answer = world.settle(world.call(asked, { kind: 'transferLeadership', partition: null, to: nodeId(to) }));
+      expect(answer).toEqual({ kind: 'done' });
+      expect(leadersAt(world, asked)).toEqual([to, to, to]);
+    }
+  },
+);
 
-it('a node that leads nothing refuses to hand over to a stranger, too', () => {
+it('a follower also refuses to transfer leadership to an unknown member', () => {
   const world = new World({});
   const leader = world.awaitLeader();
   const follower = world.names.find((name) => name !== leader)!;
@@ -27,7 +30,7 @@ it('a node that leads nothing refuses to hand over to a stranger, too', () => {
   expect(answer).toMatchObject({ kind: 'error', code: 'MEMBER_UNKNOWN' });
 });
 
-it('a node that has not heard of a member does not say that it is none', () => {
+it('a lagging node does not report MEMBER_UNKNOWN for a member that it has not heard of yet', () => {
   const world = new World({});
   const leader = world.awaitLeader();
   const lagging = world.names.find((name) => name !== leader)!;

@@ -5,7 +5,7 @@ import { get, set, swap, valueOf, World } from '../testing/world.ts';
 const ticketOf = (answer: Answer | undefined): string => (answer?.kind === 'key' ? (answer.ticket ?? '') : '');
 
 describe('outcomes', () => {
-  it('a node without quorum answers notApplied and puts nothing in a log', () => {
+  it('a node without a quorum responds with notApplied and appends nothing to its log', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -38,7 +38,7 @@ describe('outcomes', () => {
     expect(ticketOf(answer)).not.toBe('');
   });
 
-  it('says undecided when quorum is lost in the window, and the ticket tells the truth later', () => {
+  it('a write is undecided if quorum is lost while it is in flight, and its ticket later gives the real outcome', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const others = world.names.filter((name) => name !== leader);
@@ -57,7 +57,7 @@ describe('outcomes', () => {
     );
   });
 
-  it('a request that wins against its fence is applied', () => {
+  it('a request that commits before its fence is applied', () => {
     const world = new World({ timing: { fenceGraceMs: 5_000 } });
     const leader = world.awaitLeader();
     for (const name of world.names) if (name !== leader) world.hangDisk(name, true);
@@ -68,7 +68,7 @@ describe('outcomes', () => {
     expect(world.settle(call)).toMatchObject({ valid: true, outcome: 'applied' });
   });
 
-  it('a fence that wins makes the late copy harmless', () => {
+  it('a request that arrives after its fence has no effect', () => {
     const world = new World();
     world.awaitLeader();
     const ticket = `r:0:${world.clientOf('a')}:7`;
@@ -96,7 +96,7 @@ describe('outcomes', () => {
     expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('b');
   });
 
-  it('a refused swap returns what is there and changes nothing, and its retry says the same', () => {
+  it('a refused swap returns the current value and changes nothing, and its retry is refused too', () => {
     const world = new World();
     world.awaitLeader();
     world.settle(world.call('n1', set('k', 'there'), { sequence: 1 }));

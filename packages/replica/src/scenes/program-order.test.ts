@@ -66,11 +66,11 @@ function collectLater(world: World, leader: string): void {
   world.run(3_000);
 }
 
-describe('what a node wrote alone, to keys that nobody else wrote, is what all read after its promotion (I6, I9, I11)', () => {
+describe("an isolated node's uncontended writes read the same everywhere after their promotion (I6, I9, I11)", () => {
   for (const { title, clockMs, tombstoneKeepMs } of [
-    { title: 'by itself', clockMs: 0, tombstoneKeepMs: 3_600_000 },
+    { title: 'with no other fault', clockMs: 0, tombstoneKeepMs: 3_600_000 },
     { title: 'with a clock in the future', clockMs: 100_000_000, tombstoneKeepMs: 3_600_000 },
-    { title: 'when a later tombstone has been forgotten', clockMs: 0, tombstoneKeepMs: 0 },
+    { title: 'when a later tombstone has been collected', clockMs: 0, tombstoneKeepMs: 0 },
   ]) {
     it(title, () => {
       for (let seed = 1; seed <= 15; seed++) {
@@ -98,16 +98,20 @@ describe('what a node wrote alone, to keys that nobody else wrote, is what all r
     });
   }
 
-  it('a set over its own delete of nothing, when a later tombstone has been forgotten', { tags: 'slow' }, () => {
-    const world = new World({ timing: { tombstoneKeepMs: 0 } });
-    const leader = world.awaitLeader();
-    const alone = world.names.find((name) => name !== leader) as string;
-    world.isolate(alone);
-    world.settle(world.call(alone, remove('k')));
-    world.settle(world.call(alone, set('k', 'v', false)));
-    collectLater(world, leader);
-    world.heal();
-    world.until(() => world.replica(alone).status().partitions[0]?.pending === 0);
-    expect(valueOf(world.settle(world.call(leader, get('k'))))).toBe('v');
-  });
+  it(
+    "for a set that follows the node's own delete of a missing key, after a later tombstone was collected",
+    { tags: 'slow' },
+    () => {
+      const world = new World({ timing: { tombstoneKeepMs: 0 } });
+      const leader = world.awaitLeader();
+      const alone = world.names.find((name) => name !== leader) as string;
+      world.isolate(alone);
+      world.settle(world.call(alone, remove('k')));
+      world.settle(world.call(alone, set('k', 'v', false)));
+      collectLater(world, leader);
+      world.heal();
+      world.until(() => world.replica(alone).status().partitions[0]?.pending === 0);
+      expect(valueOf(world.settle(world.call(leader, get('k'))))).toBe('v');
+    },
+  );
 });

@@ -21,7 +21,7 @@ function nested(depth: number): ProgramStep {
   return depth === 0 ? put('k', 'deep') : { kind: 'branch', conditions: [], then: [nested(depth - 1)], otherwise: [] };
 }
 
-describe('a program that writes', () => {
+describe('a transaction program that writes', () => {
   it('takes one revision, reports it with the term, and has its author in the history', () => {
     const { world, ask } = withHistory();
     const answer = ask(program(put('a', '1'), put('b', '2')), { author: 'ann' });
@@ -76,7 +76,7 @@ describe('a program that writes', () => {
     expect(ask(replace, { client: 'c', sequence: 1, retry: true })).toMatchObject({ code: 'SEQUENCE_ANSWERED' });
   });
 
-  it('is undecided while the followers stand still, and its ticket then gives its result', () => {
+  it('is undecided while the followers are paused, and its ticket later gives its result', () => {
     const { world, ask } = withHistory();
     world.run(1_000);
     const leader = world.awaitLeader();
@@ -88,7 +88,7 @@ describe('a program that writes', () => {
     expect(ask({ kind: 'resolve', ticket })).toMatchObject({ kind: 'program', outcome: 'applied', revision: 2 });
   });
 
-  it('comes after the quorum-less writes that its node holds in its range', () => {
+  it("runs after the node's pending quorum-less writes in its range", () => {
     const { world, ask } = withHistory();
     world.run(1_000);
     world.isolate('n1');
@@ -100,7 +100,7 @@ describe('a program that writes', () => {
   });
 });
 
-describe('a program that only reads', () => {
+describe('a transaction program that only reads', () => {
   it('takes no log entry', () => {
     const { world, ask } = withHistory();
     ask(set('k', 'v'));
@@ -124,7 +124,7 @@ describe('a program that only reads', () => {
   });
 });
 
-describe('a program is rejected', () => {
+describe('a transaction program is rejected', () => {
   const many = Array.from({ length: programLimits.stepsMax + 1 }, () => put('k', ''));
   const large = Array.from({ length: 9 }, () => put('k', 'x'.repeat(500_000)));
   const isNaN = { ...isMissing('k'), operand: { kind: 'modRevision', number: Number.NaN } } as const;

@@ -47,7 +47,7 @@ function promotedOn(first: ValueChange, late: ValueChange): { then: unknown[]; a
   return { then, after: shown() };
 }
 
-it('I9, I11: a change to a document that was deleted meanwhile does not make it where the delete is forgotten', () => {
+it('I9, I11: promoting a change to a deleted document does not recreate it in a region that has collected the tombstone', () => {
   const change = (text: string): ValueChange => ({
     type: 'document',
     action: 'change',
@@ -58,12 +58,12 @@ it('I9, I11: a change to a document that was deleted meanwhile does not make it 
   expect({ then, after }).toEqual({ then: [null, null], after: [null, null] });
 });
 
-it('I9, I11: a disable that is older than the delete of the flag does not make it where that is forgotten', () => {
+it("I9, I11: promoting a disable that predates the flag's delete does not recreate it in a region that has collected the tombstone", () => {
   const { then, after } = promotedOn({ type: 'flag', action: 'enable' }, { type: 'flag', action: 'disable' });
   expect({ then, after }).toEqual({ then: [null, null], after: [null, null] });
 });
 
-it('I11: nor does it make the document where nobody knows of it any more: what it was made over is gone', () => {
+it('I11: promoting a change to a deleted document does not recreate it after every node has collected the tombstone', () => {
   const world = new RegionsWorld({ nodes: [3], timing: { tombstoneKeepMs: 100 } });
   world.awaitLeaders();
   const change = (text: string): ValueChange => ({

@@ -68,7 +68,7 @@ it('I11: a quorum-less write that its own node overwrote does not come back afte
   expect(shown(world)).toBeNull();
 });
 
-it('a node that refused a push for want of room takes nothing that its origin wrote later before it has that', () => {
+it('a node that refused a push for lack of room accepts no later write of the same origin before the refused one', () => {
   const world = new World({ limits: { ...defaultLimits, pendingCountMax: 3 } });
   // Drop the pushes of n2, so that n1 stays below its limit of pending writes.
   world.passes = (from, _to, message) => !(from === 'n2' && message.kind === 'push');

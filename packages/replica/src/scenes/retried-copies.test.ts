@@ -5,7 +5,7 @@ import { set, World } from '../testing/world.ts';
 const receiptOf = (answer: Answer): string => (answer.kind === 'key' ? (answer.receipt ?? '') : '');
 
 /** Found by the simulator, seed 20084. */
-it('tells of both copies of a retried write that they were superseded', () => {
+it('the receipts of both copies of a retried quorum-less write report `superseded`', () => {
   const world = new World({ nodeCount: 5 });
   world.awaitLeader();
   world.isolate('n1');
@@ -24,7 +24,7 @@ it('tells of both copies of a retried write that they were superseded', () => {
 });
 
 /** Found by the simulator, daily seed 78. */
-it('tells so of the second copy also when the result of the first is forgotten', () => {
+it("the receipt of a retried write's second copy reports `superseded`, even after the first result was dropped", () => {
   const world = new World({ nodeCount: 5 });
   world.awaitLeader();
   world.isolate('n1');

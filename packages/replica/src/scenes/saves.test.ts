@@ -47,7 +47,7 @@ describe.each(casesInCi([0, 1], ['n1', 'n2', 'n3']))('the applied state of %s', 
     expect(localCount(world, name)).toBeGreaterThanOrEqual(earlier.count);
   });
 
-  it.each([1_000, 1_030, 1_060, 1_090])('is whole 200 ms after a load of %i ms', (ms) => {
+  it.each([1_000, 1_030, 1_060, 1_090])('is completely saved 200 ms after a load of %i ms ends', (ms) => {
     const world = new World();
     const { reads } = countUp(world, name, ms);
     world.run(200);

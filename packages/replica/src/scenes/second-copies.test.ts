@@ -37,14 +37,14 @@ function retriedAtSecondNode(
 const add = update('s', { type: 'set', action: 'add', element: utf8Encode('x') });
 const remove = update('s', { type: 'set', action: 'remove', element: utf8Encode('x') });
 
-it('I7, I11: what a session removed after an add that it retried at another node stays removed', () => {
+it('I7, I11: a set element stays removed if its add was retried at another node', () => {
   retriedAtSecondNode(add, [remove], {
     read: { kind: 'read', key: 's', type: 'set', consistent: true },
     check: (answer) => expect(answer).toMatchObject({ view: { elements: [] } }),
   });
 });
 
-it('I7: a counter that was reset after a retried increment, and counted on, has what came after', () => {
+it('I7: a counter that is reset after a retried increment keeps only the later increments', () => {
   const count = (amount: number): Operation => update('c', { type: 'counter', action: 'add', amount });
   retriedAtSecondNode(count(5), [count(3), update('c', { type: 'counter', action: 'reset' }), count(4)], {
     read: { kind: 'read', key: 'c', type: 'counter', consistent: true },
@@ -63,14 +63,14 @@ it('I11: a flag that was disabled after a retried enable stays disabled', () => 
   );
 });
 
-it('I11: a delete takes away the retried add that it saw', () => {
+it('I11: a delete removes the retried add that it saw', () => {
   retriedAtSecondNode(add, [{ kind: 'delete', key: 's', consistent: false }], {
     read: { kind: 'read', key: 's', type: 'set', consistent: true },
     check: (answer) => expect(answer).toMatchObject({ valid: true, version: null }),
   });
 });
 
-it('I11: a register keeps what was written over a retried write', () => {
+it('I11: a register keeps the value that overwrote a retried write', () => {
   const set = (value: string): Operation => ({ kind: 'set', key: 'r', value: utf8Encode(value), consistent: false });
   retriedAtSecondNode(set('first'), [set('second')], {
     read: { kind: 'get', key: 'r', consistent: true },
@@ -79,7 +79,7 @@ it('I11: a register keeps what was written over a retried write', () => {
   });
 });
 
-it('I7: a context that names the retried copy replaces the sibling that was promoted in its place', () => {
+it("I7: a write whose causal context has a retry's dot replaces the sibling that was promoted as the original", () => {
   const world = new World();
   const leader = world.awaitLeader();
   const [a = '', b = ''] = world.names.filter((name) => name !== leader);
@@ -99,7 +99,7 @@ it('I7: a context that names the retried copy replaces the sibling that was prom
   expect(after.kind === 'key' && after.view?.type === 'multiRegister' ? after.view.values.length : 0).toBe(1);
 });
 
-it('I7: a context that names the retried copy replaces its sibling also before that copy is known to be one', () => {
+it("I7: a write whose causal context has a retry's dot replaces the original, even before the retry is known to be a duplicate", () => {
   const world = new World();
   const leader = world.awaitLeader();
   const [a = '', b = ''] = world.names.filter((name) => name !== leader);
@@ -125,7 +125,7 @@ it('I7: a context that names the retried copy replaces its sibling also before t
   }
 });
 
-it('I9: other regions also see the sibling replaced that a context named by its copy', () => {
+it('I9: other regions also replace a sibling that a causal context named by the dot of its retry', () => {
   const world = new RegionsWorld({ nodes: [3, 1] });
   world.awaitLeaders();
   const home = world.world('r1');

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { World } from '../testing/world.ts';
 
 /** Found by the simulator, seeds 1155 and 1161. */
-it('writes the first members of a new cluster into one entry, since whoever the directory does not have is removed', () => {
+it('a new cluster writes its first members in one entry, so that none is removed for being absent from the directory', () => {
   const world = new World({ limits: { batchCommandsMax: 1, uncommittedBytesMax: 40 } });
   const leader = world.awaitLeader();
   const first = world.replica(leader).status().partitions[0]?.lastIndex ?? 0;

@@ -122,7 +122,7 @@ it('reads that are narrowed to different prefixes share nothing', () => {
   }
 });
 
-it('the results stay within their limit, and are dropped when unused', () => {
+it('cached read results stay within their size limit, and are dropped when unused', () => {
   const { world, ask } = withKeys(0);
   const held = (): number | undefined => world.replica('n1').metrics()['read_cache_bytes'];
   ask(set('app/large', 'v'.repeat(500_000)));

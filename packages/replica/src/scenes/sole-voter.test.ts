@@ -6,7 +6,7 @@ import { get, set, valueOf, World } from '../testing/world.ts';
  * n2 loses its disk. During its removal from the members, n3 loses its disk too, and the operator restarts n1 as the
  * sole survivor.
  */
-it('a sole voter leads although its log ends with a change of members that nobody agreed on', () => {
+it('a sole voter becomes leader although its log ends with an uncommitted membership change', () => {
   const world = new World();
   expect(world.awaitLeader()).toBe('n1');
   world.settle(world.call('n1', set('k', 'v')));

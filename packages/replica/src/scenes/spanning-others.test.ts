@@ -36,8 +36,8 @@ function goOn(world: World): void {
   world.passes = () => true;
 }
 
-describe('while a transaction over several partitions holds a key', () => {
-  it('consistent reads and lists wait for its end, local ones show what was before', () => {
+describe('while a cross-partition transaction has locked a key', () => {
+  it('consistent reads and lists wait for it to finish, and local reads return the previous value', () => {
     const world = led();
     world.settle(world.call('n1', set(k0, 'old')));
     held(world);
@@ -56,7 +56,7 @@ describe('while a transaction over several partitions holds a key', () => {
     });
   });
 
-  it('writes of the key wait, in their order, and others do not', () => {
+  it('writes to that key wait in order, and writes to other keys do not wait', () => {
     const world = led();
     const transaction = held(world);
     const writes = ['a', 'b', 'c'].map((value, i) =>
@@ -70,7 +70,7 @@ describe('while a transaction over several partitions holds a key', () => {
     expect(valueOf(world.settle(world.call('n1', get(k0))))).toBe('c');
   });
 
-  it('a write without a quorum is accepted at once, and promoted after it', () => {
+  it('a quorum-less write is accepted immediately, and promoted after the transaction', () => {
     const world = led();
     held(world);
     const accepted = world.settle(world.call('n3', set(k0, 'late', false)));
@@ -80,7 +80,7 @@ describe('while a transaction over several partitions holds a key', () => {
     expect(valueOf(world.settle(world.call('n3', get(k0))))).toBe('late');
   });
 
-  it('a lease that ends takes the key away after it, or leaves what it has written', () => {
+  it('an expiring lease waits for the transaction, and does not delete the value that it wrote', () => {
     const world = led();
     world.settle(world.call('n1', { kind: 'leaseGrant', lease: 'l', ttlMs: 500, key: k0 }));
     const leased: Operation = { kind: 'set', key: k0, value: utf8Encode('mine'), consistent: true, lease: 'l' };
@@ -97,7 +97,7 @@ describe('while a transaction over several partitions holds a key', () => {
     });
   });
 
-  it('others may read it if it only reads', () => {
+  it('other calls can read the key if the transaction only reads', () => {
     const world = led();
     world.passes = (_, __, message) => !isForward(message, 1);
     world.call('n1', read(k0, k1), { client: 't' });
@@ -108,7 +108,7 @@ describe('while a transaction over several partitions holds a key', () => {
 });
 
 describe('the ticket of a transaction over several partitions', () => {
-  it('is resolved when the node that was asked shows all that was written', () => {
+  it('resolves only once the resolving node shows all writes of the transaction', () => {
     const world = led();
     for (const key of [k0, k1]) world.settle(world.call('n1', set(key, 'old')));
     world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });

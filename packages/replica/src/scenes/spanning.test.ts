@@ -5,7 +5,7 @@ import { k0, k1, k2, put, read, region, txn, valuesOf } from '../testing/spannin
 import { get, set, valueOf } from '../testing/world.ts';
 
 describe('a transaction over several partitions', () => {
-  it('changes all of its keys, wherever its home is', () => {
+  it('changes all of its keys, whichever partition coordinates it', () => {
     for (const keys of [
       [k0, k1, k2],
       [k1, k0, k2],
@@ -21,7 +21,7 @@ describe('a transaction over several partitions', () => {
     }
   });
 
-  it('is answered when the local view of that node has all of it, and what it read', () => {
+  it("responds only once the node's local view includes all its writes and the values that it read", () => {
     const world = region();
     for (const [i, name] of [...world.names, ...world.names].entries()) {
       const keys = [k0, k1, k2].map((_, j, all) => all[(i + j) % 3]!);
@@ -33,7 +33,7 @@ describe('a transaction over several partitions', () => {
     }
   });
 
-  it('does nothing anywhere where a comparison fails or one part would be refused', () => {
+  it('has no effect in any partition if a comparison fails or one part would be refused', () => {
     const world = region();
     world.settle(world.call('n1', set(k0, 'old')));
     const compares = [{ kind: 'value' as const, key: k0, equals: utf8Encode('new') }];
@@ -52,7 +52,7 @@ describe('a transaction over several partitions', () => {
     expect(valuesOf(world.settle(world.call('n1', read(k0, k1))))).toEqual(['old', null]);
   });
 
-  it('answers each operation as if they had been done one after the other', () => {
+  it('returns results as if its operations had run sequentially', () => {
     const world = region();
     const answer = world.settle(
       world.call(
@@ -71,7 +71,7 @@ describe('a transaction over several partitions', () => {
     expect(valuesOf(world.settle(world.call('n1', read(k0, k1))))).toEqual(['b', null]);
   });
 
-  it('ends although every leader it came to died before it told anybody', () => {
+  it('completes although the leaders crash after preparing it and before notifying other partitions', () => {
     const world = region();
     let isMute = true;
     // Drop the messages between partitions, so that the transaction can resume only from replicated state.
@@ -98,7 +98,7 @@ describe('a transaction over several partitions', () => {
       }
   });
 
-  it('is not applied, and lets go of its keys, if its fence comes first', () => {
+  it('is not applied, and unlocks its keys, if its fence commits first', () => {
     const world = region();
     world.passes = (_, __, message) => message.kind !== 'forward' || message.partition !== 1;
     // The two participants need different leaders, or the second would receive the command locally.
@@ -126,7 +126,7 @@ describe('a transaction over several partitions', () => {
     expect(valuesOf(world.settle(world.call('n1', read(k0, k1))))).toEqual(['later', 'later']);
   });
 
-  it('waits for others that hold its keys, and they for it, without a deadlock', () => {
+  it('does not deadlock with other transactions that lock the same keys in a different order', () => {
     const world = region();
     const calls = Array.from({ length: 60 }, (_, i) => {
       const keys = [k0, k1, k2].map((_, j, all) => all[(i + j) % 3]!);

@@ -9,7 +9,7 @@ function stalenessAt(world: World, node: string, operation: Operation = get('k',
   return answer.kind === 'key' || answer.kind === 'list' ? answer.stalenessMs : expect.unreachable();
 }
 
-it.each(['leader', 'follower'])('a local read at a %s reports for how long it has been cut off', (role) => {
+it.each(['leader', 'follower'])('a local read at a %s reports for how long the node has been partitioned', (role) => {
   const world = new World({ partitionCount: 2 });
   const [leader] = [world.awaitLeader(0), world.awaitLeader(1)];
   const node = world.names.find((name) => (name === leader) === (role === 'leader'))!;

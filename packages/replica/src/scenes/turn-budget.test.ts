@@ -5,8 +5,8 @@ import { encodeLinkFrame, type LinkMessage } from '../regions/link-message.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
-describe('a turn that has no time for all that is committed', () => {
-  it.each([1, 3])('applies %i entries, and the next turns the rest', (pieces) => {
+describe('a turn (event-loop iteration) whose work exceeds its time budget', () => {
+  it.each([1, 3])('applies %i entries, and leaves the rest to later turns', (pieces) => {
     const world = new World({ limits: { batchCommandsMax: 1 } });
     const leader = world.awaitLeader();
     world.run(100);
@@ -54,7 +54,7 @@ describe('a turn that has no time for all that is committed', () => {
     world.until(() => calls.every(({ answer }) => answer !== undefined));
   });
 
-  it('sends its heartbeats all the same: nobody is elected', () => {
+  it('still sends heartbeats, so no election starts', () => {
     const world = new World({ limits: { batchCommandsMax: 1 } });
     const leader = world.awaitLeader();
     world.piecesPerTurn = 1;
@@ -65,7 +65,7 @@ describe('a turn that has no time for all that is committed', () => {
     expect(world.replica(leader).status().partitions[0]?.term).toBe(term);
   });
 
-  it('answers as many new watches as it has time for, and the next turns the others', () => {
+  it('responds to as many new watches as it has time for, and leaves the rest to later turns', () => {
     const world = new World({ nodeCount: 1 });
     const leader = world.awaitLeader();
     world.run(100);
@@ -91,8 +91,8 @@ const add = (key: string, element: string): Operation => ({
 });
 
 /** A node must decode a set before it can change it, which takes about 1 ms per 8 KiB. */
-describe('many large sets that change at once', () => {
-  it('are not changed by one entry, unless they are at hand', () => {
+describe('work on many large values', () => {
+  it('is spread over several log entries, unless the sets are already decoded', () => {
     const world = new World({ nodeCount: 1 });
     const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
     /** Adds `element` to every set, and returns how many log entries that took. */
@@ -117,7 +117,7 @@ describe('many large sets that change at once', () => {
     expect(entries('second')).toBeLessThan(5);
   });
 
-  it('and not in other regions either', { tags: 'slow' }, () => {
+  it('is also spread over several log entries in a region that replicates the changes', { tags: 'slow' }, () => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
     const addAll = (element: string): void => {
@@ -146,33 +146,36 @@ describe('many large sets that change at once', () => {
     ['one by one', (key) => ({ kind: 'delete', key, consistent: true })],
     ['in transactions', (key) => ({ kind: 'txn', compares: [], then: [{ kind: 'delete', key }], otherwise: [] })],
   ];
-  it.each(deletes)('are not deleted by one entry, and not listed in one turn: %s', (_, remove) => {
-    const world = new World({ nodeCount: 1 });
-    const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
-    world.awaitLeader();
-    for (let i = 0; i < 40; i++)
-      for (const call of keys.map((key) => world.call('n1', add(key, `${i}`.padEnd(1_000))))) world.settle(call);
-    world.run(200);
-    world.crash('n1');
-    world.start('n1');
-    world.awaitLeader();
-    world.run(100);
+  it.each(deletes)(
+    'is spread over several turns for a listing, and over several entries for deletes: %s',
+    (_, remove) => {
+      const world = new World({ nodeCount: 1 });
+      const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
+      world.awaitLeader();
+      for (let i = 0; i < 40; i++)
+        for (const call of keys.map((key) => world.call('n1', add(key, `${i}`.padEnd(1_000))))) world.settle(call);
+      world.run(200);
+      world.crash('n1');
+      world.start('n1');
+      world.awaitLeader();
+      world.run(100);
 
-    world.piecesPerTurn = 1;
-    world.step();
-    const list = { kind: 'list', prefix: '', after: '', limit: 1_000, consistent: false, keysOnly: true } as const;
-    const listing = world.call('n1', list);
-    let turns = 0;
-    for (; listing.answer === undefined; turns++) world.step();
-    expect(turns).toBeGreaterThan(keys.length / 2);
-    expect(listing.answer).toMatchObject({ entries: { length: keys.length } });
+      world.piecesPerTurn = 1;
+      world.step();
+      const list = { kind: 'list', prefix: '', after: '', limit: 1_000, consistent: false, keysOnly: true } as const;
+      const listing = world.call('n1', list);
+      let turns = 0;
+      for (; listing.answer === undefined; turns++) world.step();
+      expect(turns).toBeGreaterThan(keys.length / 2);
+      expect(listing.answer).toMatchObject({ entries: { length: keys.length } });
 
-    const before = applied();
-    for (const call of keys.map((key) => world.call('n1', remove(key)))) world.settle(call);
-    expect(applied() - before).toBeGreaterThanOrEqual(keys.length);
-  });
+      const before = applied();
+      for (const call of keys.map((key) => world.call('n1', remove(key)))) world.settle(call);
+      expect(applied() - before).toBeGreaterThanOrEqual(keys.length);
+    },
+  );
 
-  it('are read in several turns where many are asked for', () => {
+  it('is spread over several turns for many concurrent reads', () => {
     const world = new World();
     world.awaitLeader();
     world.settle(world.call('n1', set('k', 'large'.repeat(10_000))));
@@ -184,7 +187,7 @@ describe('many large sets that change at once', () => {
     for (const read of reads) expect(world.settle(read)).toMatchObject({ valid: true });
   });
 
-  it('are not all compared at once where another region asks how they differ', () => {
+  it('is spread over several pages when another region requests their digests', () => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
     for (let i = 0; i < 40; i++)

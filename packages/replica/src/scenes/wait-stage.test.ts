@@ -41,7 +41,7 @@ describe('a write that waits for its session', () => {
     expect(valueOf(world.settle(world.call(node, get('k', false))))).toBe('second');
   });
 
-  it('stops waiting when a later write of its client needs the time', () => {
+  it('stops waiting in time for a later write of its client to meet its deadline', () => {
     const { world, leader, node } = lagging();
     world.call(node, swap('other', 'v', null), { after: afterOf(world, leader, null) });
     const later = world.call(node, set('k', 'v', false), { timeoutMs: 200 });

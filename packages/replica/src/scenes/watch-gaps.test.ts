@@ -46,8 +46,8 @@ function betweenPages(options: WorldOptions = {}): { world: World; watch: Call; 
 
 const small = (events: readonly string[]): string[] => events.filter((event) => !event.startsWith('b'));
 
-describe('a state that takes several pages', () => {
-  it('is that at its cursor, and every later change follows once, also after a resume', () => {
+describe("a watch's initial state that takes several pages", () => {
+  it('is the state at its cursor, and every later change follows once, also after a resume', () => {
     const { world, watch, readOn } = betweenPages();
     const writes = [set('a', '1'), set('z', '1'), set('a', '2'), set('z', '2'), remove('y'), set('x', '1'), add('zc')];
     for (const operation of writes) write(world, operation);
@@ -177,23 +177,26 @@ describe('after a recovery has reused log indices', () => {
 });
 
 describe('a watch on a node that is partitioned from its region', () => {
-  it.each(['leader', 'follower'])('says behind on a %s, until it has delivered what it missed', (role) => {
-    const world = filled();
-    world.run(100);
-    const name = world.names.find((one) => (one === world.leader()) === (role === 'leader'))!;
-    const other = world.names.find((one) => one !== name)!;
-    const [watch, healthy] = [world.call(name, watchAll(null)), world.call(other, watchAll(null))];
-    world.settle(watch);
-    world.isolate(name);
-    write(world, set('missed', '1'), other);
-    world.until(() => pagesOf(watch).at(-1)?.behind === true, 5_000, 'a page that says behind');
-    world.heal();
-    world.until(() => pagesOf(watch).at(-1)?.behind === undefined);
-    expect(received(watch, 'changes')).toEqual(['missed=1']);
-    expect(pagesOf(healthy).filter(({ behind }) => behind)).toEqual([]);
-  });
+  it.each(['leader', 'follower'])(
+    'reports `behind` on a %s, until it has delivered the changes that it missed',
+    (role) => {
+      const world = filled();
+      world.run(100);
+      const name = world.names.find((one) => (one === world.leader()) === (role === 'leader'))!;
+      const other = world.names.find((one) => one !== name)!;
+      const [watch, healthy] = [world.call(name, watchAll(null)), world.call(other, watchAll(null))];
+      world.settle(watch);
+      world.isolate(name);
+      write(world, set('missed', '1'), other);
+      world.until(() => pagesOf(watch).at(-1)?.behind === true, 5_000, 'a page that says behind');
+      world.heal();
+      world.until(() => pagesOf(watch).at(-1)?.behind === undefined);
+      expect(received(watch, 'changes')).toEqual(['missed=1']);
+      expect(pagesOf(healthy).filter(({ behind }) => behind)).toEqual([]);
+    },
+  );
 
-  it('says behind for a partition that other nodes host', () => {
+  it('reports `behind` for a partition that other nodes host', () => {
     const world = filled({ nodeCount: 5, partitionCount: 2, replication: 3 });
     const outsiders = (): string[] =>
       world.names.filter((name) => !world.replica(name).partitionsForTests[1]!.hasState);
@@ -211,7 +214,7 @@ describe('a watch on a node that is partitioned from its region', () => {
   });
 });
 
-it('a watch says behind until its region is synchronized', () => {
+it('a watch reports `behind` until its region is synchronized', () => {
   const world = filled({ nodeCount: 1, regions: [{ region: regionId('unreachable'), urls: [] }] });
   const watch = world.call('n1', watchAll(''));
   expect(world.settle(watch)).toMatchObject({ reset: 'last', behind: true });
@@ -222,7 +225,7 @@ it('a watch says behind until its region is synchronized', () => {
   expect(pagesOf(watch).map(({ behind }) => behind)).toEqual([true, undefined]);
 });
 
-it('a state does not read the tombstones that an earlier one has read', () => {
+it("a watch's initial state does not rescan the tombstones that an earlier one has read", () => {
   const world = new World({ nodeCount: 1 });
   world.awaitLeader();
   for (const operation of [...manyKeys.map((key) => set(key, key)), ...manyKeys.map(remove)]) write(world, operation);
@@ -264,7 +267,7 @@ describe('a split', () => {
     }
   });
 
-  it('that a node has yet to apply does not make it repeat what a cursor covers of one half', () => {
+  it('that a node has not applied yet does not make a watch repeat changes that its cursor covers in one half', () => {
     const world = filled();
     const leader = world.awaitLeader();
     const lagging = world.names.find((name) => name !== leader)!;

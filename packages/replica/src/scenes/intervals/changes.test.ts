@@ -49,7 +49,7 @@ describe('a watch of changes', () => {
     expect(eventsOf(now)[0]).toMatchObject({ deleted: true });
   });
 
-  it('sends no second page of events before its client is ready, and holds no news for a stalled client', () => {
+  it('sends no second page of events before its client is ready, and buffers no events for a stalled client', () => {
     const { world, ask } = withRevisions();
     world.watchersRead = false;
     const call = world.call('n1', changes(allKeys));

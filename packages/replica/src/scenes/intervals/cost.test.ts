@@ -52,7 +52,7 @@ describe('with 4,000 keys under a prefix', () => {
     ['a listing of its directories', directories('app/'), 3],
     ['a listing of the readable directories', directories('app/', { within: ['app/0/', 'app/2/'] }), 2],
     ['the count that starts a blocking query', select({ ...app, countOnly: true }, { lastChange: true }), 4_000],
-  ])('%s skips them, also after a write', (_, operation, count) => {
+  ])('%s does not scan them, also after a write', (_, operation, count) => {
     const { ask } = region();
     ask(writeAll([[keyAt(1_500), 'new']]));
     ask(writeAll(['a', 'z'].map((key) => [key, 'later'])));
@@ -71,7 +71,7 @@ describe('with 4,000 keys under a prefix', () => {
       ['a limit in descending order', { limit: 1, descending: true }, [keyAt(3_998)]],
       ['a limit and a filter', { limit: 1, minModRevision: 1, keysOnly: true }, [keyAt(0)]],
       ['only a count', { countOnly: true }, []],
-    ])('skips them with %s', (__, selection, keys) => {
+    ])('does not scan them with %s', (__, selection, keys) => {
       const { ask } = region();
       const visits = countVisits();
       expect(resultOf(ask, [...before, { kind: 'read', read: { ...app, ...selection } }])).toMatchObject({
@@ -83,7 +83,7 @@ describe('with 4,000 keys under a prefix', () => {
     });
   });
 
-  it('a transaction that reads a page of a past revision skips them', () => {
+  it('a transaction that reads a page of a past revision does not scan them', () => {
     const { ask } = region();
     const { revision } = answerOf(ask(program(put('other', 'x'))), 'program');
     write(ask, [0], null);

@@ -53,7 +53,7 @@ describe('the last change of a prefix', () => {
     expect([indexOf('app/'), markerCount()]).toEqual([unrelated, 0]);
   });
 
-  it('is exact for every prefix that has a key, and the markers end with the keys', () => {
+  it('is exact for every prefix that has a key, and deletion markers are removed with the keys', () => {
     const key = fc.string({ unit: fc.constantFrom('a', '😀', '😁'), minLength: 1, maxLength: 3 });
     const steps = fc.array(fc.uniqueArray(key, { minLength: 1, maxLength: 8 }), { minLength: 6, maxLength: 10 });
     const prefixesOf = (text: string): string[] =>

@@ -45,7 +45,7 @@ it.each(
   expect(readsPerKey(3_000, kind)).toBeLessThan(4);
 });
 
-it('the first keys of a lease are those in storage, whatever was attached and detached since the last look', () => {
+it("keysOf() returns a lease's first keys in order, after any sequence of attaches and detaches", () => {
   const { world } = withHistory({ nodeCount: 1 });
   const { leases } = stateAt(world);
   const random = new SeededRandom(1);

@@ -92,7 +92,7 @@ describe('a session', () => {
       expect([failureOf(ask(program(step))), holding(world, 'k')]).toEqual([failure, after]);
   });
 
-  it('and a lease do not take a key from each other', () => {
+  it('cannot lock a leased key, and a lease cannot take a key that a session has locked', () => {
     const { world, ask } = withHistory();
     for (const operation of [session('s'), grant('lease')]) ask(operation);
     const leasedPut = (key: string) => ({ kind: 'put', key, value: new Uint8Array(1), lease: 'lease' }) as const;

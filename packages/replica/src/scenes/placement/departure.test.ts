@@ -6,7 +6,7 @@ import type { PeerMessage } from '../../turn/peer-message.ts';
 
 const partition = 1;
 
-it('what a node acknowledged before it emptied its folder does not count for it when it comes again', () => {
+it('an acknowledgement that a node sent before it deleted its replica is ignored after it rejoins the group', () => {
   const world = region({ nodeCount: 4, replication: 3, timing: { replaceAfterMs: 1_000 } });
   const isHere = (name: string): boolean => world.replica(name).partitionsForTests[partition]!.hasState;
   world.until(() => world.names.filter(isHere).length === 3 && world.leader(partition) !== null, 60_000);

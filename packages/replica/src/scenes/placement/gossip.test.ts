@@ -14,7 +14,7 @@ function placed(): World {
 }
 
 describe('gossip', () => {
-  it('tells every node within 2 s of one that stands still, though its connections are up, and then that it is back', () => {
+  it('informs every node within 2 s of an unresponsive node whose connections stay open, and then of its recovery', () => {
     const world = placed();
     const others = world.names.filter((name) => name !== 'n4');
     const told = (count: number) => (): boolean =>
@@ -26,7 +26,7 @@ describe('gossip', () => {
     world.until(told(0), 2_000, 'that it is back');
   });
 
-  it('keeps its copies for a node that the leader of partition 0 alone cannot reach', () => {
+  it('lets a node keep its replicas if only the leader of partition 0 cannot reach it', () => {
     const world = placed();
     const first = world.awaitLeader(0);
     const holder = world.names.find((name) => name !== first && isHere(world, name))!;
@@ -43,7 +43,7 @@ describe('gossip', () => {
     ).toContain(holder);
   });
 
-  it('tells who leads to a node that is cut off from that leader', () => {
+  it("announces a partition's leader to a node that cannot reach that leader", () => {
     const world = placed();
     world.settle(world.call('n1', set(k1, 'there')));
     const asked = world.names.find((name) => !isHere(world, name))!;
@@ -55,7 +55,7 @@ describe('gossip', () => {
     expect(valueOf(world.settle(world.call(asked, get(k1))))).toBe('there');
   });
 
-  it('is not spoken where every node holds everything', () => {
+  it('is not used if every node hosts every partition', () => {
     const world = region({ replication: 3 });
     const kinds = new Set<string>();
     world.passes = (_, __, { kind }) => kinds.add(kind).size > 0;

@@ -49,8 +49,8 @@ describe.each(casesInCi([0], ['crash', 'pause'] as const))(
   'after a %s of every replica, a quorum-less write',
   (fault) => {
     it.each([
-      ['says behind if its session has seen a write that the node may lack', 1, true],
-      ['does not say behind if its session has seen only other partitions', 2, undefined],
+      ['reports `behind` if its session has seen a write that the node may lack', 1, true],
+      ['does not report `behind` if its session has seen only other partitions', 2, undefined],
     ])('%s', (_, seenIn, behind) => {
       const { world, holders, rest } = placed();
       for (const name of holders) world[fault](name);
@@ -63,8 +63,8 @@ describe.each(casesInCi([0], ['crash', 'pause'] as const))(
   },
 );
 
-describe('a region in which all holders of a partition are away', () => {
-  it('takes writes without a quorum at every other node, shows them there, and promotes each once when the holders are back', () => {
+describe('a region in which all replicas of a partition are down', () => {
+  it('accepts and serves quorum-less writes at every other node, and promotes each once when the replicas are back', () => {
     const { world, holders, rest } = placed();
     const before = world.settle(world.call(rest[0]!, set(k1, 'before')));
     crashAll(world, holders);
@@ -98,31 +98,37 @@ describe('a region in which all holders of a partition are away', () => {
 
   // Depending on the delay, the other nodes are about to leave the group, have not yet learned that they must, or have
   // just deleted their replicas.
-  it.each([10, 60, 150, 250, 400])('does so %i ms after it has moved to the holders', { tags: 'slow' }, (ms) => {
-    for (const seed of [3, 5, 7]) {
-      const world = region({ nodeCount: 7, replication: 3, seed });
-      const voters = (): readonly string[] =>
-        world.replica(world.leader(partition) ?? nodeId('n1')).status().partitions[partition]?.voters ?? [];
-      world.until(() => voters().length === 3, 60_000);
-      world.run(ms);
-      const holders = voters();
-      const rest = world.names.filter((name) => !holders.includes(name));
-      crashAll(world, holders);
-      for (const name of rest)
-        expect(world.settle(world.call(name, set(k1, `of ${name}`, false), { timeoutMs: 1_000 }))).toMatchObject({
-          valid: true,
-        });
-      world.run(5_000);
-      for (const name of rest)
-        expect(valueOf(world.settle(world.call(name, get(k1, false), { timeoutMs: 1_000 })))).toBe(`of ${rest.at(-1)}`);
-      expect(Math.min(...kept(world, rest))).toBeGreaterThan(0);
-      startAll(world, holders);
-      expect(valueOf(world.settle(world.call(rest[0]!, get(k1))))).toBe(`of ${rest.at(-1)}`);
-      world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
-    }
-  });
+  it.each([10, 60, 150, 250, 400])(
+    'accepts and later promotes quorum-less writes if the replicas fail %i ms after the partition moved to them',
+    { tags: 'slow' },
+    (ms) => {
+      for (const seed of [3, 5, 7]) {
+        const world = region({ nodeCount: 7, replication: 3, seed });
+        const voters = (): readonly string[] =>
+          world.replica(world.leader(partition) ?? nodeId('n1')).status().partitions[partition]?.voters ?? [];
+        world.until(() => voters().length === 3, 60_000);
+        world.run(ms);
+        const holders = voters();
+        const rest = world.names.filter((name) => !holders.includes(name));
+        crashAll(world, holders);
+        for (const name of rest)
+          expect(world.settle(world.call(name, set(k1, `of ${name}`, false), { timeoutMs: 1_000 }))).toMatchObject({
+            valid: true,
+          });
+        world.run(5_000);
+        for (const name of rest)
+          expect(valueOf(world.settle(world.call(name, get(k1, false), { timeoutMs: 1_000 })))).toBe(
+            `of ${rest.at(-1)}`,
+          );
+        expect(Math.min(...kept(world, rest))).toBeGreaterThan(0);
+        startAll(world, holders);
+        expect(valueOf(world.settle(world.call(rest[0]!, get(k1))))).toBe(`of ${rest.at(-1)}`);
+        world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
+      }
+    },
+  );
 
-  it('adds to a counter once, whoever was asked again', () => {
+  it('counts an increment once, whichever nodes receive its retries', () => {
     const { world, holders, rest } = placed();
     crashAll(world, holders);
     const [a, b, c] = rest as [string, string, string];
@@ -135,7 +141,7 @@ describe('a region in which all holders of a partition are away', () => {
     expect(world.settle(world.call(a, read))).toMatchObject({ view: { type: 'counter', total: '5' } });
   });
 
-  it('has the writes after a crash of all that are left, and when the one that took them never comes back', () => {
+  it('keeps hinted writes if all remaining nodes crash and the accepting node never returns', () => {
     const { world, holders, rest } = placed();
     crashAll(world, holders);
     const [taker, ...keepers] = rest as [string, ...string[]];
@@ -150,7 +156,7 @@ describe('a region in which all holders of a partition are away', () => {
     expect(valueOf(world.settle(world.call(holders[0]!, get(k1))))).toBe('kept');
   });
 
-  it('lists the writes that a node keeps as soon as one holder is back, which needs no majority', () => {
+  it("lists a node's hinted writes as soon as one replica is back, without a majority", () => {
     const { world, holders, rest } = placed();
     crashAll(world, holders);
     const [taker] = rest as [string];
@@ -181,7 +187,7 @@ describe('a region in which all holders of a partition are away', () => {
     world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
   });
 
-  it('keeps no copy for ever, also if only the holder that accepted the write confirms it', () => {
+  it('eventually drops every hint, even if only the replica that accepted the write confirms it', () => {
     const world = region({ nodeCount: 4, replication: 2 });
     const holders = (): string[] =>
       world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.hasState);
@@ -200,7 +206,7 @@ describe('a region in which all holders of a partition are away', () => {
     world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
   });
 
-  it('says nothing of a key that nobody there was handed, and answers once a holder is back', () => {
+  it('does not serve a key for which it has no hint, and responds once a replica is back', () => {
     const { world, holders, rest } = placed();
     world.settle(world.call(rest[0]!, set(k1, 'before')));
     // Wait until the applied state is saved.
@@ -217,7 +223,7 @@ describe('a region in which all holders of a partition are away', () => {
     expect(valueOf(world.settle(waiting))).toBe('before');
   });
 
-  it('promotes what a node took before it serves a consistent call for the key there', () => {
+  it("promotes a node's hinted write before serving a consistent call for that key at that node", () => {
     const { world, holders, rest } = placed();
     crashAll(world, holders);
     const [a] = rest as [string];
@@ -233,7 +239,7 @@ describe('a region in which all holders of a partition are away', () => {
     expect(world.settle(swapped)).toMatchObject({ outcome: 'applied' });
   });
 
-  it('takes a write when the holder that was asked stands still, and counts it once', () => {
+  it('accepts a write if the replica that it was forwarded to is paused, and applies it once', () => {
     const { world, holders, rest } = placed();
     for (const name of holders) world.pause(name);
     const answer = world.settle(world.call(rest[0]!, add(k1, 5), { timeoutMs: 1_000 }), 700);
@@ -244,7 +250,7 @@ describe('a region in which all holders of a partition are away', () => {
     expect(world.settle(world.call(rest[0]!, read))).toMatchObject({ view: { total: '5' } });
   });
 
-  it('calls a write undecided that a holder was handed and has committed, if no answer comes back', () => {
+  it('reports a write as undecided if a replica committed it but the response was lost', () => {
     const { world, holders, rest } = placed();
     world.passes = (from, to) => to !== rest[0] || !holders.includes(from);
     const answer = world.settle(world.call(rest[0]!, set(k1, 'handed'), { timeoutMs: 300 }));
@@ -252,7 +258,7 @@ describe('a region in which all holders of a partition are away', () => {
     expect(valueOf(world.settle(world.call(holders[0]!, get(k1))))).toBe('handed');
   });
 
-  it('takes nothing out of a set that it cannot see', () => {
+  it('delays the removal of a set element until a replica is back', () => {
     const { world, holders, rest } = placed();
     const element = (action: 'add' | 'remove'): Operation => ({
       kind: 'update',
@@ -272,14 +278,14 @@ describe('a region in which all holders of a partition are away', () => {
     expect(world.settle(world.call(rest[0]!, read))).toMatchObject({ view: { elements: [] } });
   });
 
-  it('goes on serving the others', () => {
+  it('keeps serving the other partitions', () => {
     const { world, holders, rest } = placed();
     crashAll(world, holders);
     world.awaitLeader(0);
     expect(world.settle(world.call(rest[0]!, set(k0, 'x')))).toMatchObject({ outcome: 'applied' });
   });
 
-  it('hands over to new holders when the old ones never come back as such', () => {
+  it('hands hinted writes off to the new replicas if the partition moves', () => {
     const { world, holders, rest } = placed({ timing: { replaceAfterMs: 1_000 } });
     crashAll(world, holders);
     world.settle(world.call(rest[0]!, set(k1, 'kept', false)));

@@ -65,7 +65,7 @@ function entriesOf(answer: Answer): readonly string[] {
   return answer.entries.map(({ key }) => key);
 }
 
-it('a partition stays with those who have it while no majority of its next holders is there', () => {
+it('a partition stays on its current replicas while a majority of its target replicas is unavailable', () => {
   const world = new World({ partitionCount, replication: 2 });
   world.until(
     () => world.leader() !== null && world.replica('n1').partitionsForTests[0]?.state.placement.table() != null,
@@ -101,7 +101,7 @@ describe('a region that grows', () => {
     }
   });
 
-  it('has every node lead some of them', () => {
+  it('makes every node the leader of some partition', () => {
     const world = grown();
     addAll(world);
     const leaders = (): Set<NodeId | null> =>
@@ -136,7 +136,7 @@ describe('a region that grows', () => {
     for (const call of open) expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
   });
 
-  it('tells a watcher every change once, wherever the partitions are', () => {
+  it('delivers every change to a watcher once while partitions move', () => {
     const world = grown();
     const watch = world.call('n1', { kind: 'watch', key: 'k', prefix: true, cursor: null });
     world.settle(watch);
@@ -156,7 +156,7 @@ describe('a region that grows', () => {
   });
 
   it(
-    'has all of it on three nodes again when the others are drained, which then hold nothing that anybody counts on',
+    'moves all data back to three nodes when the others are drained, and no longer needs the drained nodes',
     { tags: 'slow' },
     () => {
       const world = grown();
@@ -173,7 +173,7 @@ describe('a region that grows', () => {
     },
   );
 
-  it('makes the copies of a node anew that stays away, and takes it back', () => {
+  it('recreates the replicas of a node that stays down, and lets that node rejoin', () => {
     const world = grown({ timing: { replaceAfterMs: 2_000 } });
     addAll(world);
     const gone = 'n5';
@@ -191,33 +191,29 @@ describe('a region that grows', () => {
   });
 });
 
-describe('a node that gets a partition back before it has let go of its copy', () => {
-  it(
-    'serves nothing from that copy until it votes again: it has missed what was written meanwhile',
-    { tags: 'slow' },
-    () => {
-      const world = grown();
-      for (const key of keys) world.settle(world.call('n1', set(key, 'old')));
-      // Drop n1's requests to leave, so that it keeps its replicas.
-      const isLeave = (from: string, { kind }: PeerMessage): boolean => from === 'n1' && kind === 'leave';
-      world.passes = (from, _, message) => !isLeave(from, message);
-      for (const node of ['n4', 'n5', 'n6'])
-        world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf(node)], remove: [] }));
-      world.until(() => forwardedPartitionCount(world, 'n1') === 5, 60_000, 'its share to be elsewhere');
-      const given = keys.filter((key) => !votesIn(world, 'n1', key));
-      // n1 receives Raft messages only for partition 0, so it learns only that its former partitions are assigned to it
-      // again.
-      world.passes = (from, to, message) =>
-        !isLeave(from, message) && (to !== 'n1' || message.kind !== 'raft' || message.partition === 0);
-      world.call('n2', { kind: 'changeMembers', add: [], remove: ['n4', 'n5', 'n6'].map((name) => nodeId(name)) });
-      world.run(2_000);
-      for (const key of given) world.settle(world.call('n2', set(key, 'new')));
-      for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
-      world.passes = () => true;
-      world.until(() => forwardedPartitionCount(world, 'n1') === 0, 60_000, 'everything to be back');
-      for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
-    },
-  );
+describe('a node that is assigned a partition again before it has deleted its old replica', () => {
+  it('serves nothing from that stale replica until it is a voter again', { tags: 'slow' }, () => {
+    const world = grown();
+    for (const key of keys) world.settle(world.call('n1', set(key, 'old')));
+    // Drop n1's requests to leave, so that it keeps its replicas.
+    const isLeave = (from: string, { kind }: PeerMessage): boolean => from === 'n1' && kind === 'leave';
+    world.passes = (from, _, message) => !isLeave(from, message);
+    for (const node of ['n4', 'n5', 'n6'])
+      world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf(node)], remove: [] }));
+    world.until(() => forwardedPartitionCount(world, 'n1') === 5, 60_000, 'its share to be elsewhere');
+    const given = keys.filter((key) => !votesIn(world, 'n1', key));
+    // n1 receives Raft messages only for partition 0, so it learns only that its former partitions are assigned to it
+    // again.
+    world.passes = (from, to, message) =>
+      !isLeave(from, message) && (to !== 'n1' || message.kind !== 'raft' || message.partition === 0);
+    world.call('n2', { kind: 'changeMembers', add: [], remove: ['n4', 'n5', 'n6'].map((name) => nodeId(name)) });
+    world.run(2_000);
+    for (const key of given) world.settle(world.call('n2', set(key, 'new')));
+    for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
+    world.passes = () => true;
+    world.until(() => forwardedPartitionCount(world, 'n1') === 0, 60_000, 'everything to be back');
+    for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
+  });
 });
 
 /** The number of partitions whose requests the node forwards to other nodes. */

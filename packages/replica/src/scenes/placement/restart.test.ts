@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { k1, region } from '../../testing/spanning.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-it('a node that starts with the old copy of a partition which has moved away does not read from it', () => {
+it('a restarted node does not read from its old replica of a partition that has moved away', () => {
   const world = region({ replication: 1 });
   world.settle(world.call('n1', set(k1, 'old')));
   // Drop the requests to leave, so that a departing node keeps its replica.

@@ -18,7 +18,7 @@ function placed(options: WorldOptions = {}): World {
 }
 
 describe('a transaction over several partitions that are on different nodes', () => {
-  it('is taken by every node, whichever of them it has', () => {
+  it('is accepted by every node, whichever partitions that node hosts', () => {
     const world = placed();
     expect(holdersOf(world, 1)).not.toEqual(holdersOf(world, 2));
     for (const [i, name] of world.names.entries()) {
@@ -33,7 +33,7 @@ describe('a transaction over several partitions that are on different nodes', ()
     }
   });
 
-  it('is shown by the node that resolves its ticket, although its home is elsewhere', () => {
+  it('is visible at the node that resolves its ticket, although another node hosts its coordinating partition', () => {
     const world = placed();
     const [home] = holdersOf(world, 1);
     const asked = world.names.find((name) => name !== home && name !== world.leader(0))!;
@@ -58,7 +58,7 @@ describe('a transaction over several partitions that are on different nodes', ()
     expect(valuesOf(world.settle(world.call('n1', read(k0, k1))))).toEqual([null, 'x'.repeat(60)]);
   });
 
-  it('goes on while a node is away that holds none of them', () => {
+  it('succeeds while a node is down that hosts none of them', () => {
     const world = placed();
     const [away, asked] = world.names.filter((name) => ![1, 2].some((id) => holdersOf(world, id).includes(name)));
     world.crash(away!);
@@ -67,7 +67,7 @@ describe('a transaction over several partitions that are on different nodes', ()
     expect(answer).toMatchObject({ outcome: 'applied' });
   });
 
-  it('ends as not applied where one of them has no node left, and holds nothing', () => {
+  it('ends as notApplied if one of them has no replica left, and leaves no key locked', () => {
     const world = placed();
     const [holder] = holdersOf(world, 2);
     const asked = world.names.find((name) => name !== holder)!;

@@ -22,28 +22,31 @@ const totalOf = (world: World, key: string): unknown =>
   ask(world, 'n1', { kind: 'read', key, type: 'counter', consistent: true });
 
 describe('a partition that splits', () => {
-  it.each([2, 8])('leaves %i with each key once, in the one that its hash names, also after a restart', (count) => {
-    const world = filled();
-    expect(split(world, count)).toEqual({ kind: 'done' });
-    world.until(() => isSplit(world, count));
-    world.run(200);
-    for (const name of world.names) world.crash(name);
-    for (const name of world.names) world.start(name);
-    for (const name of world.names) {
-      expect(keysIn(ask(world, name, listAll))).toEqual(manyKeys.toSorted());
-      for (const { id, state } of world.replica(name).partitionsForTests) {
-        const stored = [...state.store.scan(state.keys.range('k'))].map(({ key }) => key.slice(11));
-        expect(stored).toEqual(manyKeys.filter((key) => hashText(key) % count === id).toSorted());
+  it.each([2, 8])(
+    'yields %i partitions, with each key only in the one that its hash selects, also after a restart',
+    (count) => {
+      const world = filled();
+      expect(split(world, count)).toEqual({ kind: 'done' });
+      world.until(() => isSplit(world, count));
+      world.run(200);
+      for (const name of world.names) world.crash(name);
+      for (const name of world.names) world.start(name);
+      for (const name of world.names) {
+        expect(keysIn(ask(world, name, listAll))).toEqual(manyKeys.toSorted());
+        for (const { id, state } of world.replica(name).partitionsForTests) {
+          const stored = [...state.store.scan(state.keys.range('k'))].map(({ key }) => key.slice(11));
+          expect(stored).toEqual(manyKeys.filter((key) => hashText(key) % count === id).toSorted());
+        }
       }
-    }
-    const { stored } = world.replica('n1');
-    expect(storedFacts(stored, 1 as never)).toMatchObject({ partitionCount: 1, isWhole: true });
-    expect(storedPartitions(stored).flatMap((one) => [...storedEntries(stored, one, '')])).toHaveLength(
-      manyKeys.length,
-    );
-  });
+      const { stored } = world.replica('n1');
+      expect(storedFacts(stored, 1 as never)).toMatchObject({ partitionCount: 1, isWhole: true });
+      expect(storedPartitions(stored).flatMap((one) => [...storedEntries(stored, one, '')])).toHaveLength(
+        manyKeys.length,
+      );
+    },
+  );
 
-  it('counts each write once that is made meanwhile, with a quorum or without', () => {
+  it('applies each concurrent write once, whether consistent or quorum-less', () => {
     const world = filled();
     const [a, b] = [0, 1].map((half) => ['c1', 'c2', 'c3', 'c4', 'c5'].find((key) => hashText(key) % 2 === half)!);
     const done = world.call('n1', { kind: 'splitPartitions', count: 4 }, { client: 'operator' });
@@ -57,7 +60,7 @@ describe('a partition that splits', () => {
     for (const key of [a!, b!]) expect(totalOf(world, key)).toMatchObject({ view: { total: `${calls.length / 2}` } });
   });
 
-  it('answers a retry as it answered the write, and a ticket likewise, though the key has gone', () => {
+  it('gives a retry or a ticket the original result, although the key has moved to another partition', () => {
     const world = filled();
     const first = ask(world, 'n1', set(goes, 'first'), { sequence: 1 });
     ask(world, 'n1', set(goes, 'second'), { client: 'b' });
@@ -76,7 +79,7 @@ describe('a partition that splits', () => {
     expect(ask(world, 'n1', set(goes, 'late'), { sequence: 3 })).toMatchObject({ outcome: 'notApplied' });
   });
 
-  it('takes from a node that was cut off what that accepted for the whole, and gives it both halves', () => {
+  it('promotes the writes that a partitioned node accepted before the split, and gives that node both halves', () => {
     const world = filled({ limits: { logKeepEntries: 4 } });
     const away = world.names.find((name) => name !== world.leader())!;
     world.isolate(away);
@@ -100,7 +103,7 @@ describe('a partition that splits', () => {
       world.until(() => context.prefixEndOf((world.names.indexOf(away) + 1) as never) === 2);
   });
 
-  it('goes on with one node that has the half and one that missed it', () => {
+  it('stays available with one node that has the new half and one that missed it', () => {
     const world = filled({ limits: { logKeepEntries: 4 } });
     const leader = world.awaitLeader();
     const [late, other] = world.names.filter((name) => name !== leader) as unknown as [string, string];
@@ -115,7 +118,7 @@ describe('a partition that splits', () => {
     expect(valueOf(ask(world, world.isUp(other) ? other : leader, get(goes)))).toBe(goes);
   });
 
-  it('tells a watcher each change once, without a new state, also from a cursor older than the split', () => {
+  it('delivers each change to a watcher once, without a reset, also from a cursor older than the split', () => {
     const world = filled();
     world.run(100);
     const watch = world.call('n2', { kind: 'watch', key: 'k', prefix: true, cursor: null });
@@ -136,7 +139,7 @@ describe('a partition that splits', () => {
     expect(resumed.flatMap(({ events }) => events)).toEqual(pages.flatMap(({ events }) => events));
   });
 
-  it('carries out transactions whose keys it parts, each once and whole', () => {
+  it('applies transactions atomically although the split separates their keys', () => {
     const world = filled();
     const done = world.call('n1', { kind: 'splitPartitions', count: 8 }, { client: 'operator' });
     const keys = manyKeys.slice(0, 6);
@@ -151,7 +154,7 @@ describe('a partition that splits', () => {
   });
 
   it(
-    'keeps a session small that hears of every other number, and still knows an old write again',
+    "bounds a session's size when a half sees only every second sequence number, and still deduplicates an old write",
     { tags: 'slow' },
     () => {
       const world = filled();
@@ -175,8 +178,8 @@ describe('a partition that splits', () => {
   );
 });
 
-describe('a split and what else goes wrong', () => {
-  it('keeps the half that one node alone has when it loses its disk: who has the entry goes on with its log', () => {
+describe('a split combined with other faults', () => {
+  it("recovers the new half from another node's log if the only node that had it loses its disk", () => {
     const world = filled({ limits: { logKeepEntries: 4 } });
     const a = world.awaitLeader();
     const [b, c] = world.names.filter((name) => name !== a) as unknown as [string, string];
@@ -206,7 +209,7 @@ describe('a split and what else goes wrong', () => {
   });
 
   it(
-    'serves a client that is older than sessions are kept: leases, and transactions over both halves',
+    'serves leases and transactions over both halves to a client that is older than the session retention',
     { tags: 'slow' },
     () => {
       const world = filled({ timing: { sessionIdleMs: 120_000 }, nodeCount: 1 });
@@ -237,7 +240,7 @@ describe('a lease in a partition that has split', () => {
   }
 
   it.each([true, false])(
-    'holds keys of all parts while it is renewed, and no longer (granted before: %s)',
+    'keeps its keys in all partitions while it is renewed, and no longer (granted before the split: %s)',
     (isBefore) => {
       const world = leased(isBefore);
       for (let i = 0; i < 6; i++) {
@@ -254,7 +257,7 @@ describe('a lease in a partition that has split', () => {
     },
   );
 
-  it('is revoked in the rest by a second call, if the node of the first one died half-way', () => {
+  it('is revoked in the remaining partitions by a second call, if the node of the first call crashed midway', () => {
     const world = leased(false);
     const at = world.names.find((name) => name !== world.leader(hashText(goes) % 4))!;
     world.passes = (_, __, message) => message.kind !== 'forward' || message.partition === 3;
@@ -270,7 +273,7 @@ describe('a lease in a partition that has split', () => {
     expect(onLease(world)).toEqual([null, null]);
   });
 
-  it('is not ended by a late word of the one that had its name before', () => {
+  it('is not ended by a late retry that revokes an earlier lease of the same name', () => {
     const world = leased(false);
     ask(world, 'n1', { kind: 'leaseRevoke', lease: 'l', key: stays }, { client: 'b', sequence: 1 });
     ask(world, 'n1', { kind: 'leaseGrant', lease: 'l', key: stays, ttlMs: 3_000 });
@@ -279,7 +282,7 @@ describe('a lease in a partition that has split', () => {
     expect(valueOf(ask(world, 'n2', get(goes)))).toBe('l');
   });
 
-  it('is revoked in all parts before anybody hears so, also by a ticket', () => {
+  it('is revoked in all partitions before the revocation is confirmed, also through a ticket', () => {
     const world = leased(false);
     world.passes = (_, __, message) => !(message.kind === 'raft' && message.partition === hashText(goes) % 4);
     const revoked = ask(world, 'n1', { kind: 'leaseRevoke', lease: 'l', key: stays }, { timeoutMs: 100 });
@@ -297,7 +300,7 @@ describe('a lease in a partition that has split', () => {
   });
 });
 
-describe('how many partitions a region has', () => {
+describe('the partition count of a region', () => {
   it.each([
     [3, 'BAD_REQUEST', 'each split doubles the partition count: 2 can become 4, then 8'],
     [1, 'BAD_REQUEST', 'the cluster already has 2 partitions, and partitions cannot be merged'],
@@ -312,7 +315,7 @@ describe('how many partitions a region has', () => {
     expect(split(world, count)).toEqual({ kind: 'error', code, detail });
   });
 
-  it('doubles by itself until none is too large', () => {
+  it('doubles automatically until no partition is too large', () => {
     const world = filled({ limits: { splitAboveBytes: 30_000 } });
     world.run(70_000);
     expect(isSplit(world, 1)).toBe(true);
@@ -322,7 +325,7 @@ describe('how many partitions a region has', () => {
     expect(isSplit(world, 4)).toBe(true);
   });
 
-  it('doubles by itself under a load that lasts, and not for a burst', { tags: 'slow' }, () => {
+  it('doubles automatically under sustained load, but not for a burst', { tags: 'slow' }, () => {
     const world = filled({ limits: { splitAboveWritesPerSecond: 10 } });
     const load = (seconds: number): void => {
       for (let i = 0; i < seconds * 15; i++) {

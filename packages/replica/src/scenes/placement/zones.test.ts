@@ -36,31 +36,35 @@ function holders(world: World, copies = copiesOf(world, 'n1')): string[][] {
   return found();
 }
 
-it('puts the copies of a partition into different zones', () => {
+it('placement puts the replicas of a partition in different zones', () => {
   const world = started({ traitsOf: (name) => ({ zone: zones[name] ?? '' }) });
   for (const names of holders(world)) expect(names.map((name) => zones[name]).sort()).toEqual(['a', 'b', 'c']);
   expect(world.settle(world.call('n1', set(k1, 'x')))).toMatchObject({ outcome: 'applied' });
 });
 
-it('gives a member of more weight more of them', () => {
+it('placement gives more replicas to a member with a higher weight', () => {
   const world = started({ traitsOf: (name) => ({ weight: name === 'n6' ? 3 : 1 }) });
   const counts = world.names.map((name) => holders(world).filter((names) => names.includes(name)).length);
   expect(counts.at(-1)).toBeGreaterThan(1.4 * Math.max(...counts.slice(0, -1)));
 });
 
-it('changes the number of copies once all members say so, up and down', { tags: 'slow' }, () => {
-  let replication = 3;
-  const world = started({ traitsOf: () => ({ replication }) });
-  world.settle(world.call('n1', set(k1, 'x')));
-  for (replication of [5, 2]) {
-    const before = holders(world)[0]?.length;
-    for (const name of world.names) {
-      expect(holders(world)[0]).toHaveLength(before ?? 0);
-      world.crash(name);
-      world.start(name);
+it(
+  'the replication factor changes, up or down, once all members are configured with the new value',
+  { tags: 'slow' },
+  () => {
+    let replication = 3;
+    const world = started({ traitsOf: () => ({ replication }) });
+    world.settle(world.call('n1', set(k1, 'x')));
+    for (replication of [5, 2]) {
+      const before = holders(world)[0]?.length;
+      for (const name of world.names) {
+        expect(holders(world)[0]).toHaveLength(before ?? 0);
+        world.crash(name);
+        world.start(name);
+      }
+      world.until(() => world.names.every((name) => copiesOf(world, name) === replication), 60_000);
+      for (const names of holders(world, replication)) expect(names).toHaveLength(replication);
+      expect(valueOf(world.settle(world.call('n1', get(k1))))).toBe('x');
     }
-    world.until(() => world.names.every((name) => copiesOf(world, name) === replication), 60_000);
-    for (const names of holders(world, replication)) expect(names).toHaveLength(replication);
-    expect(valueOf(world.settle(world.call('n1', get(k1))))).toBe('x');
-  }
-});
+  },
+);

@@ -196,7 +196,7 @@ describe('the version record', () => {
     expect(decoded(announcementLayout, bytes)).toEqual({ clusterVersion, lineage });
   });
 
-  it('of a region that 0.5 created is that of a new region to 0.4', () => {
+  it('of a region that 0.5 created is read by 0.4 as that of a new region', () => {
     const bytes = encoded(announcementLayout, { lineage: 5 });
     expect(layoutOf04.read(new ByteReader(bytes))).toEqual({ lineage: 'new' });
     expect(decoded(announcementLayout, bytes)).toEqual({ lineage: 5 });

@@ -70,7 +70,7 @@ function disguisesOf(world: RegionsWorld, voting: boolean): string[] {
   return [...found].toSorted();
 }
 
-it('an upgraded cluster writes the disguises of 0.3 until it is finalized, and none afterwards', () => {
+it('an upgraded cluster writes 0.3-compatible encodings of newer data until it is finalized, and none afterwards', () => {
   const world = started({ upgraded: all });
   // Regions stop pulling the features log once they know each other's release, and a new leader does not know it yet.
   world.stopRegion('r2');
