@@ -10,7 +10,7 @@ const origin2 = replicaId(202);
 
 /** The part of the link suite for links that have a log per origin. */
 export function describeLinkLog(get: () => TestEndpoints): void {
-  it('delivers what was published, from the first entry on, and acknowledges it', async () => {
+  it('delivers published entries from the first one on, and acknowledges them', async () => {
     const [a, b] = await two(get());
     publish(a, { first: 1, last: 3 });
     publish(a, { first: 4, last: 4 });
@@ -21,14 +21,14 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     await awaitEntries(b, a, [1, 9]);
   });
 
-  it('delivers what is published after the subscription to an empty log', async () => {
+  it('delivers entries that are published after a subscription to an empty log', async () => {
     const [a, b] = await two(get());
     subscribe(b, a, 1);
     publish(a, { first: 1, last: 2 });
     await awaitEntries(b, a, [1, 2]);
   });
 
-  it('begins where it is told, or in the batch that has that entry', async () => {
+  it('starts at the requested entry, or at the batch that contains it', async () => {
     const [a, b] = await two(get());
     for (let first = 1; first <= 91; first += 10) publish(a, { first, last: first + 9 });
     await acknowledged(a, 100);
@@ -37,7 +37,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     expect(Math.min(...b.batches.map(({ first }) => first))).toBeGreaterThanOrEqual(51);
   });
 
-  it('goes back to an earlier place when it is told so, and ahead', async () => {
+  it('seeks backward and forward when a new subscription requests it', async () => {
     const [a, b] = await two(get());
     for (let first = 1; first <= 10; first++) publish(a, { first, last: first });
     subscribe(b, a, 8);
@@ -51,7 +51,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     await awaitEntries(b, a, [10, 12]);
   });
 
-  it('takes the same entries twice, cut into other batches, without losing any', async () => {
+  it('loses no entries if they are published twice in different batches', async () => {
     const [a, b] = await two(get());
     publish(a, { first: 1, last: 10 });
     publish(a, { first: 1, last: 10 });
@@ -63,7 +63,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     await awaitEntries(b, a, [1, 20]);
   });
 
-  it('takes the entries of one origin from an old and a new leader', async () => {
+  it('accepts the entries of one origin from both an old and a new leader', async () => {
     const ends = get();
     const [a1, a2, b] = [await ends.start(1, 1), await ends.start(1, 2), await ends.start(2)];
     await ends.meet(a1, a2, b);
@@ -95,7 +95,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     expect([...numbers(c, a)]).toEqual([1, 2, 3]);
   });
 
-  it('delivers no more once it is told to stop', async () => {
+  it('delivers no entries after the subscription is canceled', async () => {
     const ends = get();
     const [a, b, c] = [await ends.start(1), await ends.start(2), await ends.start(3)];
     await ends.meet(a, b, c);
@@ -110,7 +110,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     expect([...numbers(b, a)]).toEqual([1, 2]);
   });
 
-  it('lets nothing of the log pass a cut', async () => {
+  it('delivers no log entries while the link is cut', async () => {
     const ends = get();
     const [a, b, c] = [await ends.start(1), await ends.start(2), await ends.start(3)];
     await ends.meet(a, b, c);
@@ -130,7 +130,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     await awaitEntries(b, a, [1, 4]);
   });
 
-  it('delivers nothing of the log after it was closed', async () => {
+  it('delivers no log entries after the link is closed', async () => {
     const ends = get();
     const [a, b, c] = [await ends.start(1), await ends.start(2), await ends.start(3)];
     await ends.meet(a, b, c);
@@ -143,7 +143,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     expect([...numbers(b, a)]).toEqual([1, 2]);
   });
 
-  it('goes on after the log was purged, with what is published from then on', async () => {
+  it('delivers new entries after the log was purged', async () => {
     const ends = get();
     const [a, b] = await two(ends);
     subscribe(b, a, 1);
@@ -154,7 +154,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     await awaitEntries(b, a, [1, 7]);
   });
 
-  it('goes on after the log was made anew', async () => {
+  it('resumes after the log was deleted and recreated', async () => {
     const ends = get();
     const [a, b] = await two(ends);
     subscribe(b, a, 1);
@@ -169,7 +169,7 @@ export function describeLinkLog(get: () => TestEndpoints): void {
     });
   });
 
-  it('goes on after the log was stalled, and acknowledges nothing wrongly for ever', async () => {
+  it('resumes delivery and acknowledgements after the log was stalled', async () => {
     const ends = get();
     const [a, b] = await two(ends);
     subscribe(b, a, 1);

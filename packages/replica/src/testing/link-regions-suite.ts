@@ -31,17 +31,22 @@ function distortion(name: string, change: Partial<Distortion>): Fault {
 }
 
 const faults: readonly Fault[] = [
-  { name: 'nothing at all', begin: async () => () => {} },
-  distortion('everything comes twice', { duplicate: true }),
-  distortion('everything comes again from the start, again and again', { replay: true }),
-  distortion('a third of everything is lost', { drop: 0.33 }),
-  distortion('nothing keeps its order', { reorder: true }),
+  { name: 'there is no fault', begin: async () => () => {} },
+  distortion('every delivery is duplicated', { duplicate: true }),
+  distortion('deliveries are repeatedly replayed from the start', { replay: true }),
+  distortion('a third of the deliveries is lost', { drop: 0.33 }),
+  distortion('deliveries are reordered', { reorder: true }),
   {
-    ...distortion('all of that at once', { duplicate: true, replay: true, drop: 0.2, reorder: true }),
+    ...distortion('deliveries are duplicated, replayed, lost and reordered', {
+      duplicate: true,
+      replay: true,
+      drop: 0.2,
+      reorder: true,
+    }),
     isEssential: true,
   },
   {
-    name: 'one region is cut off from both others',
+    name: 'one region is partitioned from both others',
     isEssential: true,
     begin: async (linked) => {
       const [r1, r2, r3] = linked.regions as [never, never, never];
@@ -66,7 +71,7 @@ const faults: readonly Fault[] = [
 
 const logFaults: readonly Fault[] = [
   {
-    name: 'the log stands still',
+    name: 'the log is stalled',
     begin: async (_, harness) => logOf(harness).stall(),
   },
   {
@@ -78,7 +83,7 @@ const logFaults: readonly Fault[] = [
     },
   },
   {
-    name: 'the log is deleted and made anew',
+    name: 'the log is deleted and recreated',
     begin: async (linked, harness) => {
       await logOf(harness).recreate(linked.regions[0]!);
       return () => logOf(harness).recreate(linked.regions[1]!);

@@ -37,7 +37,7 @@ export function describeLink(name: string, { create, hasLog }: LinkSuiteOptions)
 }
 
 function describeCarrying(get: () => TestEndpoints): void {
-  it('carries frames of every size unchanged, both ways at once', async () => {
+  it('carries frames of every size unchanged, in both directions concurrently', async () => {
     const { harness, start, meet } = bound(get());
     const [a, b] = [await start(1), await start(2)];
     await meet(a, b);
@@ -52,7 +52,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect([a.frames.length, b.frames.length]).toEqual([sizes.length, sizes.length]);
   });
 
-  it('keeps the order of frames, of one turn and of many', async () => {
+  it('preserves the order of frames, within and across event-loop turns', async () => {
     const { start, meet } = bound(get());
     const [a, b, other] = [await start(1), await start(2), await start(2, 2)];
     await meet(a, b, other);
@@ -67,7 +67,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect(texts(a.framesFrom(b))).toEqual(sent);
   });
 
-  it('tells each frame apart by the region it comes from', async () => {
+  it('attributes each frame to the region that sent it', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];
     await meet(a, b, c);
@@ -83,7 +83,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect(a.frames).toEqual([]);
   });
 
-  it('brings a frame to some node of the region, whichever node of the other region sends', async () => {
+  it('delivers a frame to some node of the target region, whichever node sends it', async () => {
     const { start, meet } = bound(get());
     const [a1, a2] = [await start(1, 1), await start(1, 2)];
     const [b1, b2] = [await start(2, 1), await start(2, 2)];
@@ -98,7 +98,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect(new Set(cameTo(a1, a2))).toEqual(new Set(['b0', 'b1']));
   });
 
-  it('drops a frame above the limit, says so, and carries the next', async () => {
+  it('drops and counts a frame above the size limit, and delivers the next one', async () => {
     const { harness, start, meet } = bound(get());
     const [a, b] = [await start(1), await start(2)];
     await meet(a, b);
@@ -109,7 +109,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect(a.metric('link_frames_dropped_total') - before).toBe(1);
   });
 
-  it('counts what it carried', async () => {
+  it('counts the frames that it sends and receives', async () => {
     const { start, meet } = bound(get());
     const [a, b] = [await start(1), await start(2)];
     await meet(a, b);
@@ -121,7 +121,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     await untilTrue('nothing is held', () => a.metric('link_unsent_bytes') === 0);
   });
 
-  it('drops frames for a region that it was not told of, and says so', async () => {
+  it('drops and counts frames for an unknown region', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];
     await meet(a, b);
@@ -132,7 +132,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect(texts(c.framesFrom(a))).toEqual([]);
   });
 
-  it('reports an unknown region only if that region remembers this one, and carries nothing before it is named', async () => {
+  it('reports an unknown region only if that region remembers this one, and does not connect it until it is configured', async () => {
     const { start, meet } = bound(get());
     const [rebuilt, stranger, old] = [await start(1), await start(2), await start(3)];
     introduce(stranger, rebuilt);
@@ -143,7 +143,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect([...rebuilt.rememberers]).toEqual([old.region]);
   });
 
-  it('lets a region go that it is no longer told of, and takes it back', async () => {
+  it('disconnects a region that is removed from its list, and reconnects when it is added again', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];
     await meet(a, b, c);
@@ -164,7 +164,7 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect(a.changes.filter((change) => change.endsWith(c.region))).toEqual([`up ${c.region}`]);
   });
 
-  it('delivers nothing after it was closed, and is closed in peace', async () => {
+  it('delivers nothing after it is closed, and tolerates further calls', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];
     await meet(a, b, c);
@@ -187,7 +187,7 @@ function describeCarrying(get: () => TestEndpoints): void {
 }
 
 function describeFailing(get: () => TestEndpoints): void {
-  it('lets nothing pass a cut, either way, counts it, and leaves other regions alone', async () => {
+  it('drops and counts frames in both directions while a region is cut, without affecting other regions', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];
     await meet(a, b, c);
@@ -254,7 +254,7 @@ function describeFailing(get: () => TestEndpoints): void {
     await deliver(moved, a, 'here I am');
   });
 
-  it('goes on with another node of a region when one crashes', async () => {
+  it('fails over to another node of a region when one crashes', async () => {
     const { start, meet } = bound(get());
     const [a, b1, b2] = [await start(1), await start(2, 1), await start(2, 2)];
     await meet(a, b1, b2);
@@ -270,7 +270,7 @@ function describeFailing(get: () => TestEndpoints): void {
     await untilTrue('nobody is left', () => !a.sees(b1));
   });
 
-  it('survives what no link would send, says so, and delivers none of it', async () => {
+  it('survives malformed input, counts it, and delivers none of it', async () => {
     const { harness, start, meet } = bound(get());
     const [a, b] = [await start(1), await start(2)];
     await meet(a, b);
@@ -281,7 +281,7 @@ function describeFailing(get: () => TestEndpoints): void {
     expect(new Set(texts(b.frames.map(({ frame }) => frame)))).toEqual(new Set(['sound']));
   });
 
-  it('holds a bounded number of bytes for a slow reader, and goes on with the others meanwhile', async () => {
+  it('buffers a bounded number of bytes for a slow reader, and keeps serving other regions', async () => {
     const { harness, start, meet } = bound(get());
     const [a, slow, other] = [await start(1), await start(2), await start(3)];
     await meet(a, slow, other);

@@ -31,7 +31,7 @@ export function describeStorage(name: string, create: () => Promise<StorageHarne
     const put = (key: string, value: string): StorageWrite => ({ key, value: encode(value) });
     const remove = (key: string): StorageWrite => ({ key, value: null });
 
-    it('answers undefined for a key that was never written', () => {
+    it('returns undefined for a key that was never written', () => {
       expect(harness.storage.get('nobody')).toBeUndefined();
       expect([...harness.storage.scan({ from: '', to: '\u{10ffff}' })]).toEqual([]);
     });
@@ -54,7 +54,7 @@ export function describeStorage(name: string, create: () => Promise<StorageHarne
       expect(dump(harness.storage)).toEqual(['a=two', 'c=y']);
     });
 
-    it('deletes, and takes the deletion of an absent key as done', async () => {
+    it('deletes keys, and accepts the deletion of an absent key', async () => {
       await harness.storage.submit([put('a', '1'), put('b', '2')]);
       await harness.storage.submit([remove('a'), remove('never')]);
       await harness.storage.submit([remove('never')]);
@@ -108,7 +108,7 @@ export function describeStorage(name: string, create: () => Promise<StorageHarne
       expect(seen.size).toBeGreaterThan(1);
     });
 
-    it('keeps the view of one moment while batches go on', async () => {
+    it('keeps a view at its snapshot while later batches are written', async () => {
       await harness.storage.submit([put('a', 'old'), put('b', 'old')]);
       const view = harness.storage.view();
       await harness.storage.submit([put('a', 'new'), remove('b'), put('c', 'new')]);
@@ -141,7 +141,7 @@ export function describeStorage(name: string, create: () => Promise<StorageHarne
       expect(keys({ from: '', to: 'a', reverse: true })).toEqual([]);
     });
 
-    it('lets a scan be left early and several be under way', async () => {
+    it('allows nested scans, and scans that are abandoned early', async () => {
       await harness.storage.submit(['a', 'b', 'c'].map((key) => put(key, key)));
       for (const first of harness.storage.scan({ from: '', to: 'z' })) {
         for (const second of harness.storage.scan({ from: '', to: 'z', reverse: true })) {
@@ -183,7 +183,7 @@ export function describeStorage(name: string, create: () => Promise<StorageHarne
       expect([...fromAstral].map((record) => record.key)).toEqual(['\u{ffff}', '\u{10000}']);
     });
 
-    it('takes keys of the greatest length and tells them apart by their last byte', async () => {
+    it('accepts keys of the maximum length, and distinguishes them by their last byte', async () => {
       const long = 'é'.repeat(storageKeyBytesMax / 2 - 1);
       const keys = [`${long}aa`, `${long}ab`, `${long}é`];
       await harness.storage.submit(keys.map((key) => put(key, key.slice(-1))));
