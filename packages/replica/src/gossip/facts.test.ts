@@ -30,7 +30,7 @@ test.each([
   expect(worstMs).toBeLessThanOrEqual(limitMs);
 });
 
-test('the higher version wins, whichever is spread later', () => {
+test('the fact with the higher version wins, in whatever order the versions are spread', () => {
   const network = new Network({ size: 10, seed: 1 });
   network.repeats = 0.5;
   network.process(network.node(0)).swim.spread(fact(3, 2));
@@ -48,7 +48,7 @@ test('a restarted node has all 1,024 facts within 2 s', () => {
   expect(network.msUntilAll((one) => one.node !== node || one.facts.size === factNamesMax)).toBeLessThanOrEqual(2000);
 });
 
-test('a node that was cut off gets the few facts of 1,024 that it missed within 35 s', () => {
+test('a node that was partitioned gets the few facts of 1,024 that it missed within 35 s', () => {
   const network = knowingAll();
   const away = network.node(3);
   const names = [0, 300, 600, 1023];

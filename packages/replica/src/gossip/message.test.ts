@@ -62,7 +62,7 @@ const largest: GossipMessage = {
   rotation: Array.from({ length: factsMax }, () => fact),
 };
 
-test('a message is read as it was written, and no part of it is a message', () => {
+test('a message round-trips, and every truncation of it is rejected', () => {
   const property = fc.property(messages, fc.nat(), (message, cut) => {
     const bytes = encode(message);
     expect(decode(bytes)).toEqual(message);
@@ -71,7 +71,7 @@ test('a message is read as it was written, and no part of it is a message', () =
   fc.assert(property, { seed: 1 });
 });
 
-test('any bytes are a message that can be written again, or a DecodeError', () => {
+test('arbitrary bytes either decode to a message that round-trips, or throw DecodeError', () => {
   const damaged = fc.tuple(messages, fc.nat(), fc.nat(255)).map(([message, at, byte]) => {
     const bytes = encode(message);
     return bytes.with(at % bytes.length, byte);

@@ -8,7 +8,7 @@ function settled(size: number, seed: number): Network {
   return network;
 }
 
-describe('a death', () => {
+describe('the failure of a node', () => {
   test('is known to every node of 50 within 2 s', () => {
     const worstMs = worstOf(100, (seed) => {
       const network = settled(50, seed);
@@ -36,7 +36,7 @@ describe('a death', () => {
   });
 });
 
-test.each([5, 50])('each of %i nodes at rest sends 4 pings and 4 acks a second', (size) => {
+test.each([5, 50])('each of %i idle nodes sends 4 pings and 4 acks a second', (size) => {
   const network = settled(size, 1);
   let sent = 0;
   network.onSend = () => sent++;
@@ -45,7 +45,7 @@ test.each([5, 50])('each of %i nodes at rest sends 4 pings and 4 acks a second',
 });
 
 describe('a bad network', () => {
-  test.each([3, 50])('that loses and repeats one message in 20 kills none of %i nodes', (size) => {
+  test.each([3, 50])('that loses and repeats one message in 20 gets none of %i nodes declared dead', (size) => {
     const network = settled(size, 1);
     network.loss = 0.05;
     network.repeats = 0.05;
@@ -54,7 +54,7 @@ describe('a bad network', () => {
     expect(network.deaths()).toEqual([]);
   });
 
-  test.each([3, 50])('with one cut line among %i nodes makes nobody suspect', (size) => {
+  test.each([3, 50])('with one broken link among %i nodes causes no suspicion', (size) => {
     const network = settled(size, 1);
     const ends = [network.node(0), network.node(1)];
     network.isCut = (from, to) => ends.includes(from) && ends.includes(to);
@@ -64,7 +64,7 @@ describe('a bad network', () => {
 });
 
 describe('a node that comes back', () => {
-  test('from a restart is alive everywhere within 1 s, life after life', () => {
+  test('from a restart is seen as alive everywhere within 1 s, after each of several restarts', () => {
     const network = settled(50, 1);
     const node = network.node(9);
     for (let life = 0; life < 4; life++) {
@@ -76,7 +76,7 @@ describe('a node that comes back', () => {
     }
   });
 
-  test('from a pause declares nobody dead, also not a node that it suspected before', () => {
+  test('from a pause declares no node dead, not even one that it suspected before', () => {
     const network = settled(10, 1);
     const [paused, suspect] = [network.node(0), network.node(5)];
     const { swim } = network.process(paused);
@@ -92,7 +92,7 @@ describe('a node that comes back', () => {
     expect(new Set(network.deaths().map(({ node }) => node))).toEqual(new Set([paused]));
   });
 
-  test('from pauses of 600 ms was never dead', () => {
+  test('from pauses of 600 ms is never declared dead', () => {
     const network = settled(10, 1);
     for (let round = 0; round < 30; round++) {
       network.pause(network.node(0), 600);
@@ -106,25 +106,28 @@ describe('a node that comes back', () => {
     { what: 'one node for 20 s', minority: 1, cutMs: 20_000, oneWay: false },
     { what: 'one node that can still send', minority: 1, cutMs: 20_000, oneWay: true },
     { what: 'half of the nodes', minority: 25, cutMs: 10_000, oneWay: false },
-  ])('from a cut of $what gets nobody declared dead by their own side', ({ minority, cutMs, oneWay }) => {
-    const worstMs = worstOf(2, (seed) => {
-      const network = settled(50, seed);
-      const away = new Set<NodeId>(network.nodes.slice(0, minority));
-      network.isCut = (from, to) => away.has(from) !== away.has(to) && (away.has(to) || !oneWay);
-      network.run(cutMs);
-      if (cutMs >= 10_000) expect(network.deaths()).toHaveLength(2 * minority * (50 - minority));
-      network.isCut = () => false;
-      const ms = network.msUntilAllAlive();
-      network.run(2000);
-      expect(network.deaths().filter(({ at, node }) => away.has(at) === away.has(node))).toEqual([]);
-      return ms;
-    });
-    expect(worstMs).toBeLessThanOrEqual(3000);
-  });
+  ])(
+    'from a network partition of $what causes no node to be declared dead by its own side',
+    ({ minority, cutMs, oneWay }) => {
+      const worstMs = worstOf(2, (seed) => {
+        const network = settled(50, seed);
+        const away = new Set<NodeId>(network.nodes.slice(0, minority));
+        network.isCut = (from, to) => away.has(from) !== away.has(to) && (away.has(to) || !oneWay);
+        network.run(cutMs);
+        if (cutMs >= 10_000) expect(network.deaths()).toHaveLength(2 * minority * (50 - minority));
+        network.isCut = () => false;
+        const ms = network.msUntilAllAlive();
+        network.run(2000);
+        expect(network.deaths().filter(({ at, node }) => away.has(at) === away.has(node))).toEqual([]);
+        return ms;
+      });
+      expect(worstMs).toBeLessThanOrEqual(3000);
+    },
+  );
 });
 
 describe('members', () => {
-  test('that are removed are neither pinged nor judged, also in the middle of a suspicion', () => {
+  test('that are removed are neither pinged nor declared dead, even if they were suspected', () => {
     const network = settled(5, 1);
     const gone = network.node(4);
     network.kill(gone);
@@ -137,7 +140,7 @@ describe('members', () => {
     expect(network.deaths()).toEqual([]);
   });
 
-  test('that do not know the directory yet sleep, answer, and are watched', () => {
+  test('that have no member list yet send no pings, but respond to pings and are monitored', () => {
     const network = settled(5, 1);
     const added = nodeId('new');
     for (const { swim } of network.running) swim.setMembers([...network.nodes, added], network.nowMs);

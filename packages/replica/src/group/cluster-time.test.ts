@@ -2,7 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
-it('ends a lease in time where the leader had its state by snapshot and has applied nothing since', () => {
+it('a lease expires on time under a leader that got its state from a snapshot and has applied nothing since', () => {
   const world = new World({ limits: { logKeepEntries: 5 } });
   world.awaitLeader();
   world.crash('n3');

@@ -13,7 +13,7 @@ const receiverName = nodeId('n2');
 const partition = partitionId(0);
 
 /** Found by the simulator, seeds 1035, 1091, 1172 and 1187. */
-it('takes nothing into a snapshot from a transfer that broke off before it', () => {
+it('a snapshot contains no records from an earlier, interrupted transfer', () => {
   const options = {
     node: receiverName,
     region: regionId('r'),

@@ -13,7 +13,7 @@ const add = (key: string, element: string) =>
   }) as const;
 
 describe('a node without a quorum that takes many writes of one key', () => {
-  it('adds each to the view that it has, and does not put together all of them again', () => {
+  it('updates its local view incrementally, instead of rebuilding it from all pending writes', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');

@@ -71,7 +71,7 @@ class Node {
   }
 }
 
-it('I5: what one turn brought is one record, and all of it is there after a crash', () => {
+it('I5: the pending writes of one turn are stored as one record, and all survive a crash', () => {
   const node = new Node();
   for (const sequence of [1, 2, 3]) node.hold(sequence);
   node.sync();
@@ -84,7 +84,7 @@ it('I5: what one turn brought is one record, and all of it is there after a cras
   expect(node.pending.count).toBe(4);
 });
 
-it('tells that a write is held when it is durable, and not before', () => {
+it('a pending write is acknowledged only once it is durable', () => {
   const node = new Node();
   const held = node.hold(1);
   const push = { kind: 'pushHeld', from: options.node, dots: [node.dot(1)] } as const;
@@ -98,7 +98,7 @@ it('tells that a write is held when it is durable, and not before', () => {
   expect(node.durable).toEqual([{ kind: 'packWritten', writes: [held], acknowledgements: [push] }, push]);
 });
 
-it('I5, I7: a record goes with the state that settled the last of its writes, not before', () => {
+it('I5, I7: a record of pending writes is deleted only with the saved state that settled its last write', () => {
   const node = new Node();
   for (const sequence of [1, 2]) node.hold(sequence);
   node.sync();
@@ -116,7 +116,7 @@ it('I5, I7: a record goes with the state that settled the last of its writes, no
   expect(node.records()).toEqual([]);
 });
 
-it('numbers records on where it stopped', () => {
+it('record numbers continue after a restart, so no pending write is overwritten', () => {
   const node = new Node();
   node.hold(1);
   node.sync();
@@ -127,7 +127,7 @@ it('numbers records on where it stopped', () => {
   expect(node.pending.count).toBe(2);
 });
 
-it('keeps nothing of a write that was settled in the turn that brought it', () => {
+it('a write that is settled in the turn in which it arrived is never stored', () => {
   const node = new Node();
   node.hold(1);
   node.pending.release(node.dot(1));
@@ -135,7 +135,7 @@ it('keeps nothing of a write that was settled in the turn that brought it', () =
   expect(node.records()).toEqual([]);
 });
 
-it('hands out the command of a write as it was encoded, before and after a crash', () => {
+it('a pending write returns the same encoded command before and after a crash', () => {
   const node = new Node();
   const held = [node.hold(1), node.hold(2)];
   node.sync();

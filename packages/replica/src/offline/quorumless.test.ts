@@ -7,7 +7,7 @@ const receiptOf = (answer: Answer | undefined): string => (answer?.kind === 'key
 const conflicts = { kind: 'conflicts', prefix: '', limit: 100 } as const;
 
 describe('quorum-less writes', () => {
-  it('I5: answers only when the write is durable, and has it after a crash', () => {
+  it('I5: are acknowledged only when durable, and survive a crash', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -33,7 +33,7 @@ describe('quorum-less writes', () => {
     expect(valueOf(world.settle(world.call('n1', get('k', false))))).toBeNull();
   });
 
-  it('promotes each of 2,000 writes once, in the order of the node, when quorum returns', () => {
+  it("are each promoted once, in the node's order, when quorum returns (2,000 writes)", () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -53,7 +53,7 @@ describe('quorum-less writes', () => {
     expect(world.settle(world.call('n1', conflicts))).toMatchObject({ entries: [] });
   });
 
-  it('does not push to the other nodes what it is about to promote, however slow their disks are', () => {
+  it("are not pushed to other nodes just before their promotion, however slow those nodes' disks are", () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -70,7 +70,7 @@ describe('quorum-less writes', () => {
     expect(copies).toBe(0);
   });
 
-  it('pushes what it handed to a leader that does not commit it', () => {
+  it('are pushed to other nodes if the leader that received them does not commit them', () => {
     const world = new World({ nodeCount: 5 });
     const leader = world.awaitLeader();
     const [origin, holder, ...rest] = world.names.filter((name) => name !== leader) as [NodeId, NodeId, ...NodeId[]];
@@ -80,7 +80,7 @@ describe('quorum-less writes', () => {
     world.until(() => (world.replica(holder).status().partitions[0]?.pending ?? 0) === 1);
   });
 
-  it('keeps the later stamp and the loser in the ledger when both sides wrote', () => {
+  it('resolve a conflict with the majority side by the later timestamp, and record the loser in the ledger', () => {
     const world = new World();
     world.awaitLeader();
     world.settle(world.call('n2', set('early', 'base')));
@@ -120,7 +120,7 @@ describe('quorum-less writes', () => {
     ).toMatchObject({ state: 'promoted' });
   });
 
-  it('lets another holder promote when the origin of five is gone for good', () => {
+  it('are promoted by another replica if the accepting node, one of five, is permanently lost', () => {
     const world = new World({ nodeCount: 5 });
     world.awaitLeader();
     for (const name of ['n3', 'n4', 'n5']) world.crash(name);
@@ -133,7 +133,7 @@ describe('quorum-less writes', () => {
     expect(valueOf(world.settle(world.call('n4', get('k'))))).toBe('v');
   });
 
-  it('a consistent read or write first promotes what its node holds for the key', () => {
+  it('are promoted before a consistent read or write of the same key at the same node', () => {
     const world = new World();
     world.awaitLeader();
     const quorumless = world.call('n1', set('k', 'first', false));
@@ -160,7 +160,7 @@ describe('quorum-less writes', () => {
     expect(world.settle(world.call('n1', conflicts))).toMatchObject({ entries: [] });
   });
 
-  it('a stamp from a fast clock is clamped, so a later consistent write wins', () => {
+  it('have a timestamp from a fast clock clamped, so a later consistent write wins', () => {
     const world = new World();
     const fast = world.names.find((name) => name !== world.awaitLeader()) as string;
     world.isolate(fast);
@@ -177,7 +177,7 @@ describe('quorum-less writes', () => {
     expect(wallMs).toBeLessThan(1_700_000_000_000 + world.nowMs + 1_000);
   });
 
-  it('w: waits for copies, and says undecided with a receipt when there are too few', () => {
+  it('wait for `w` replicas, and time out as undecided if too few are reachable', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -203,7 +203,7 @@ describe('quorum-less writes', () => {
     for (const name of world.names) expect(valueOf(world.settle(world.call(name, get('weak'))))).toBe('kept');
   });
 
-  it('refuses with PENDING_FULL beyond the limit and goes on when there is room', () => {
+  it('are refused with PENDING_FULL beyond the limit, and accepted again when there is room', () => {
     const world = new World({ limits: { pendingCountMax: 10 } });
     world.awaitLeader();
     world.isolate('n1');
@@ -217,7 +217,7 @@ describe('quorum-less writes', () => {
     expect(world.settle(world.call('n1', set('k10', 'v', false)))).toMatchObject({ valid: true });
   });
 
-  it('gathers writes while others are on their way to the leader, and holds none back for long', () => {
+  it('are batched while others are in flight to the leader, and none is delayed for long', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const node = world.names.find((name) => name !== leader) as NodeId;
@@ -245,7 +245,7 @@ describe('quorum-less writes', () => {
     world.until(() => pendingCount() === 1, 200);
   });
 
-  it('promotes first what a consistent call waits for, however much is pending', () => {
+  it('are promoted first if a consistent call waits for them, however many others are pending', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -256,7 +256,7 @@ describe('quorum-less writes', () => {
     expect(world.replica('n1').status().partitions[0]?.pending).toBeGreaterThan(0);
   });
 
-  it('tells a retry what its write came to, also when its receipt is forgotten', () => {
+  it('return the original result to a retry, even after their receipt has been dropped', () => {
     const world = new World({ limits: { receiptCountMax: 1 } });
     const leader = world.awaitLeader();
     const first = world.settle(world.call(leader, set('k', 'v', false), { client: 'a', sequence: 1 }));

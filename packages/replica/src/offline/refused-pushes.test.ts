@@ -12,7 +12,7 @@ function waiting(refused: RefusedPushes, here: readonly number[], nowMs = 0): nu
   );
 }
 
-it('what comes after a refused push waits until that is here, and of several until all are, in their order', () => {
+it('writes that follow refused pushes wait, in order, until the refused writes have arrived', () => {
   const refused = new RefusedPushes();
   expect(waiting(refused, [])).toEqual([]);
   for (const sequence of [2, 4]) refused.refuse(dot(sequence), 0);
@@ -22,13 +22,13 @@ it('what comes after a refused push waits until that is here, and of several unt
   expect(waiting(refused, [1, 2, 3, 4])).toEqual([]);
 });
 
-it('what another node accepted does not wait for it', () => {
+it('a write that another node accepted does not wait for a refused push', () => {
   const refused = new RefusedPushes();
   refused.refuse(dot(2), 0);
   expect(refused.followsRefusedWrite(dot(3, 2), () => false, 0)).toBe(false);
 });
 
-it('what is not pushed again for long is waited for no more', () => {
+it('later writes stop waiting for a refused push that is not repeated for a long time', () => {
   const refused = new RefusedPushes();
   refused.refuse(dot(2), 0);
   refused.refuse(dot(2), 9_000);

@@ -41,7 +41,7 @@ function stale(change: Operation = set('k', 'new'), options: WorldOptions = {}):
   return world;
 }
 
-describe('w', () => {
+describe('the write quorum `w`', () => {
   it('waits for that many replicas, although fewer have committed the write', () => {
     const world = divided();
     const call = world.call('n1', write('new', 4));
@@ -92,7 +92,7 @@ describe('w', () => {
   });
 });
 
-describe('r', () => {
+describe('the read quorum `r`', () => {
   it.each(['n1', 'n4'])('repairs the replicas that a read at %s consulted with a committed value', (reader) => {
     const world = stale();
     expect(valueAt(world, reader, 3)).toBe('new');

@@ -15,16 +15,16 @@ function groupsOf(leaders: readonly number[], voters: readonly number[]): LedGro
 }
 
 describe('leadership', () => {
-  it('goes to the holder that leads least', () => {
+  it('moves to the replica whose node leads the fewest partitions', () => {
     expect(nextLeaderTransfer(node(1), groupsOf([1, 1, 1, 2], [1, 2, 3]))).toEqual({ partition: 0, to: node(3) });
   });
 
-  it('stays where another one would lead as much', () => {
+  it('does not move if that would not improve the balance', () => {
     expect(nextLeaderTransfer(node(1), groupsOf([1, 1, 2], [1, 2]))).toBeNull();
     expect(nextLeaderTransfer(node(2), groupsOf([1, 1, 1], [1, 2]))).toBeNull();
   });
 
-  it('is on every node in the end, wherever it was, and comes to rest', () => {
+  it('spreads to every node from any initial assignment, and then stops moving', () => {
     fc.assert(
       fc.property(fc.integer({ min: 3, max: 9 }), fc.infiniteStream(fc.nat()), (nodeCount, chance) => {
         const members = Array.from({ length: nodeCount }, (_, i) => ({ node: node(i), zone: `${i}`, weight: 1 }));

@@ -2,7 +2,7 @@ import { nodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import { placePartitions } from './place.ts';
 
-it('places 4,096 partitions on 50 nodes in much less time than an election takes', () => {
+it('placing 4,096 partitions on 50 nodes takes less than 200 ms', () => {
   const members = Array.from({ length: 50 }, (_, i) => ({ node: nodeId(`n${i + 1}`), zone: `z${i}`, weight: 1 }));
   placePartitions(members, 4_096, 3);
   const startMs = performance.now();

@@ -21,7 +21,7 @@ function moved(before: readonly NodeId[][], after: readonly NodeId[][], newcomer
   return [toNewcomer, gained.length - toNewcomer];
 }
 
-describe('place', () => {
+describe('partition placement', () => {
   it.each([8, 32, 256, 1_024])('gives no node above 1.25 times the mean of %i partitions', (partitions) => {
     for (let count = copies + 1; count <= 24; count++) {
       const mean = (partitions * copies) / count;
@@ -30,7 +30,7 @@ describe('place', () => {
     }
   });
 
-  it('gives a node that joins about its share, and moves little between the others', () => {
+  it('gives a joining node about its share, and moves few replicas between the other nodes', () => {
     for (let count = copies; count <= 20; count++) {
       const all = members(count + 1);
       const before = placePartitions(all.slice(0, count), 1_024, copies);
@@ -42,7 +42,7 @@ describe('place', () => {
     }
   });
 
-  it('is the same in whatever order the members are named', () => {
+  it('does not depend on the order of the members', () => {
     const random = new SeededRandom(1);
     const all = members(9, 4);
     const expected = placePartitions(all, 64, copies);
@@ -58,19 +58,19 @@ describe('place', () => {
     [4, 3],
     [2, 2],
     [1, 1],
-  ])('puts the copies into as many zones as there are: of %i, into %i', (zones, expected) => {
+  ])('spreads replicas over as many zones as possible: with %i zones, over %i', (zones, expected) => {
     const all = members(12, zones);
     const zoneOf = new Map(all.map(({ node, zone }) => [node, zone]));
     for (const holders of placePartitions(all, 256, copies))
       expect(new Set(holders.map((node) => zoneOf.get(node))).size).toBe(expected);
   });
 
-  it('holds everything everywhere where there are no more nodes than copies', () => {
+  it('puts every partition on every node if there are no more nodes than replicas', () => {
     expect(placePartitions(members(2), 4, copies)).toEqual(Array.from({ length: 4 }, () => ['n1', 'n2']));
     expect(placePartitions([], 2, copies)).toEqual([[], []]);
   });
 
-  it('gives twice as much to a node of twice the weight', () => {
+  it('gives proportionally more replicas to a node of twice the weight', () => {
     const all = members(8).map((member, i) => ({ ...member, weight: i === 0 ? 2 : 1 }));
     const found = loads(placePartitions(all, 1_024, copies));
     const others = all.slice(1).map(({ node }) => found.get(node) ?? 0);

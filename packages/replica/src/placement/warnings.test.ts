@@ -7,7 +7,7 @@ const traits = new Map([[nodeId('n1'), { node: nodeId('n1'), zone: 'a', weight: 
 const said = (table: Parameters<typeof placementWarnings>[0]) =>
   placementWarnings(table, members).map(({ what }) => what);
 
-it('tells of copies that have no node, and of nodes without a zone beside others that have one', () => {
+it('placement warns about too few nodes for the replication factor, and about nodes that lack a zone when others have one', () => {
   expect(said(null)).toEqual([]);
   expect(said({ copies: 2, drained: [], traits: new Map() })).toEqual([]);
   expect(said({ copies: 3, drained: [], traits: new Map() })).toEqual([

@@ -47,8 +47,8 @@ beforeAll(() => {
   );
 });
 
-describe('pages of the ledger', () => {
-  it('bring each record once, of each partition the newest first, within a limit and within a mebibyte', () => {
+describe('pages of the conflict ledger', () => {
+  it('return each record once, newest first per partition, within the count limit and about 1 MiB', () => {
     for (const limit of [1, 7, 1_000]) {
       const found: [number, number][] = [];
       let pageCount = 0;
@@ -71,14 +71,14 @@ describe('pages of the ledger', () => {
     }
   });
 
-  it('go on below the numbers given, in the partitions named only', () => {
+  it('continue below the positions in the cursor, and only in the partitions that it names', () => {
     const { entries, next } = page({ limit: 10, before: '2:1' });
     expect(entries.map(({ id }) => id)).toEqual(['2:0']);
     expect(next).toBeNull();
     expect(page({ limit: 1, before: '2:2,9:5' })).toMatchObject({ entries: [{ id: '2:1' }], next: '2:1' });
   });
 
-  it('hold the prefix asked for, and tell nothing of what is left of others', () => {
+  it('contain only the requested prefix, and have no next page if only other keys remain', () => {
     const { entries, next } = page({ limit: 100, prefix: 'k15' });
     expect(entries.map(({ key, loser }) => [key, loser?.type === 'register' && loser.value.slice(0, 3)])).toEqual([
       ['k15', utf8Encode('r1 ')],
@@ -109,7 +109,7 @@ describe('pages of the ledger', () => {
     ]);
   });
 
-  it.each(['', 'x', '1', '1:', '1:2,', '1:-2'])('%j is no place to go on from', (before) => {
+  it.each(['', 'x', '1', '1:', '1:2,', '1:-2'])('reject the malformed cursor %j', (before) => {
     expect(world.ask('r1', { kind: 'conflicts', prefix: '', limit: 1, before })).toMatchObject({
       kind: 'error',
       code: 'BAD_REQUEST',

@@ -16,7 +16,7 @@ function number(i: number): string {
 
 describe('a listing of a prefix in which many keys were deleted', () => {
   it.each([true, false])(
-    'takes some turns, in which others are served, and finds all the same; consistent: %s',
+    'is spread over several turns, and still finds every live key (consistent: %s)',
     (consistent) => {
       const world = new World({ nodeCount: 1, partitionCount: 2 });
       const node = world.awaitLeader();
@@ -47,7 +47,7 @@ describe('a listing of a prefix in which many keys were deleted', () => {
     },
   );
 
-  it('is read once for all who ask for the same at once', () => {
+  it('is scanned once for identical concurrent requests', () => {
     const world = new World({ nodeCount: 1 });
     const node = world.awaitLeader();
     const calls = Array.from({ length: 1_000 }, (_, i) => world.call(node, set(`a/${number(i)}`, 'v')));

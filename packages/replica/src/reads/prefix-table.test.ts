@@ -4,8 +4,8 @@ import { PrefixTable } from './prefix-table.ts';
 
 const text = fc.string({ unit: fc.constantFrom('a', 'b', 'ä'), maxLength: 5 });
 
-describe('a table by prefix', () => {
-  it('finds what looking through all would find', () => {
+describe('the prefix table', () => {
+  it('finds the same matches as a linear scan', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(text, fc.boolean())), text, (steps, key) => {
         const table = new PrefixTable<number>();
@@ -24,7 +24,7 @@ describe('a table by prefix', () => {
     );
   });
 
-  it('takes one look for 10,000 prefixes of one length, and none when they are gone', () => {
+  it('needs one lookup for 10,000 prefixes of equal length, and none after they are deleted', () => {
     const table = new PrefixTable<number>();
     for (let i = 10_000; i < 20_000; i++) table.add(`tenant/${i}/`, i);
     expect(table.lengthCount).toBe(1);

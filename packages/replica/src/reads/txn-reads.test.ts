@@ -5,7 +5,7 @@ import { get, set, valueOf, World } from '../testing/world.ts';
 const reads = (count: number): TxnOperation[] => Array.from({ length: count }, () => ({ kind: 'get', key: 'large' }));
 
 describe('a transaction that reads large values', () => {
-  it('is refused with a clear error before it is in the log, and does nothing; one that reads less is answered', () => {
+  it('is refused with TXN_TOO_LARGE and has no effect, whereas one within the read limit succeeds', () => {
     const limits = { valueBytesMax: 1_000, txnReadBytesMax: 5_000 };
     const world = new World({ nodeCount: 1, limits });
     const node = world.awaitLeader();
@@ -30,9 +30,9 @@ describe('a transaction that reads large values', () => {
   });
 
   it.each([
-    { what: 'reads anew when it is repeated, and keeps nothing', then: reads(2), again: 'later', isKept: false },
+    { what: 'reads again on a retry, because its result is not stored', then: reads(2), again: 'later', isKept: false },
     {
-      what: 'and writes is repeated with what it read first',
+      what: 'and also writes returns its original reads on a retry',
       then: [...reads(2), { kind: 'set', key: 'k', value: new Uint8Array(1) }] satisfies TxnOperation[],
       again: 'x'.repeat(100_000),
       isKept: true,

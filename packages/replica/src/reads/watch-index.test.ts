@@ -10,7 +10,7 @@ const watched: fc.Arbitrary<Watched> = fc.oneof(
   fc.record({ key: text, end: text }),
 );
 
-it('finds each watcher of a key once, while watchers come and go', () => {
+it('the watch index finds each watcher of a key once, while watchers are added and removed', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.oneof(watched, watched, fc.nat()), text), { size: 'medium' }), (steps) => {
       const index = new WatchIndex<number>();

@@ -20,11 +20,11 @@ function lastTold(answers: readonly WatchAnswer[]): string {
 
 const cases: readonly (readonly [string, readonly Operation[], string])[] = [
   ['created again', [count, remove, count], 'counter'],
-  ['a register for a while', [count, remove, set('k', 'v'), remove, count], 'counter'],
-  ['gone in the end', [count, remove, count, remove], 'nothing'],
+  ['temporarily replaced by a register', [count, remove, set('k', 'v'), remove, count], 'counter'],
+  ['deleted again', [count, remove, count, remove], 'nothing'],
 ];
 
-it.each(cases)('a counter that is deleted and %s in one turn is told as it is in the end', (_, writes, last) => {
+it.each(cases)('a watch reports the final state of a counter that is deleted and %s in one turn', (_, writes, last) => {
   const world = new World({ nodeCount: 1 });
   world.awaitLeader();
   const watch = (cursor: string | null) =>
@@ -40,7 +40,7 @@ it.each(cases)('a counter that is deleted and %s in one turn is told as it is in
   expect(lastTold(resumed)).toBe(last);
 });
 
-describe('many who watch the same', () => {
+describe('many watchers of the same key', () => {
   const watchAll: Operation = { kind: 'watch', key: '', prefix: true, cursor: null } as unknown as Operation;
   const watching = (world: World, count: number): (readonly WatchAnswer[])[] => {
     const calls = Array.from({ length: count }, () => world.call('n1', watchAll));
@@ -48,7 +48,7 @@ describe('many who watch the same', () => {
     return calls.map(({ answers }) => answers as WatchAnswer[]);
   };
 
-  it('are told the same objects: to make each for everyone stops a node for seconds', () => {
+  it('share the same event objects, because building them per watcher would stall the node', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     const [one, other] = watching(world, 2) as [WatchAnswer[], WatchAnswer[]];
@@ -60,7 +60,7 @@ describe('many who watch the same', () => {
     }
   });
 
-  it('hear all in order, though the turns have time for one of them, and more waits than is kept', () => {
+  it('receive every event, even if each turn serves only one watcher and the backlog exceeds the buffer', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     const all = watching(world, 30);

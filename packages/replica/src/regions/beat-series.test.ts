@@ -42,7 +42,7 @@ const step = fc.oneof(
   fc.record({ kind: fc.constantFrom('acknowledge', 'restartSender', 'restartReceiver') }),
 );
 
-describe('beats', () => {
+describe('beats (incremental heartbeats between regions)', () => {
   it('give the receiver exactly a report that the sender made, whatever is lost, repeated or reordered', () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 20, maxLength: 60 }), (steps) => {
@@ -87,7 +87,7 @@ describe('beats', () => {
     expect(series.changesAfter(1)).toEqual({ positions: [], items: {} });
   });
 
-  it('do not renew a copy when they are repeated', () => {
+  it("do not refresh the receiver's copy of the report when they are duplicated", () => {
     const beat = beatOf(seriesAt(reportOf([1, 2, 3])), 1, 0);
     const copies = new BeatCopies();
     copies.apply(sender, beat, 100);
@@ -95,7 +95,7 @@ describe('beats', () => {
     expect(copies.of(sender)?.atMs).toBe(100);
   });
 
-  it('can be completed for a replica that has no copy', () => {
+  it('can be expanded to a full report for a replica that has no copy of it', () => {
     const series = seriesAt(reportOf([1, 2, 3]));
     const [leader, follower] = [new BeatCopies(), new BeatCopies()];
     leader.apply(sender, beatOf(series, 1, 0), 0);

@@ -114,7 +114,7 @@ function shown(message: LinkMessage): unknown {
 }
 
 describe('a link frame', () => {
-  it.each(Object.values(messages))('carries all that is said: $kind', (message) => {
+  it.each(Object.values(messages))('round-trips with all its fields: $kind', (message) => {
     const frame = encodeLinkFrame(partitionId(258), message);
     expect(partitionOfFrame(frame)).toBe(258);
     const decoded = decodeLinkFrame(frame);
@@ -122,7 +122,7 @@ describe('a link frame', () => {
     expect(encodeLinkFrame(partitionId(258), decoded)).toEqual(frame);
   });
 
-  it('carries empty lists and what is not there', () => {
+  it('round-trips with empty lists and absent fields', () => {
     const empty: LinkMessage[] = [
       { ...messages.heartbeat, positions: [], nodes: [], regions: [] },
       { ...messages.digests, positions: [], context: context(), takenAway: UnseenRemovals.empty() },
@@ -132,16 +132,19 @@ describe('a link frame', () => {
       expect(shown(decodeLinkFrame(encodeLinkFrame(partitionId(0), message)))).toEqual(shown(message));
   });
 
-  it.each(Object.values(messages))('is refused if it is cut off, too long or of another version: $kind', (message) => {
-    const frame = encodeLinkFrame(partitionId(0), message);
-    for (let length = 0; length < frame.length; length++)
-      expect(() => decodeLinkFrame(frame.subarray(0, length))).toThrow(DecodeError);
-    expect(() => decodeLinkFrame(Uint8Array.from([...frame, 0, 0]))).toThrow(DecodeError);
-    const older = Uint8Array.from(frame);
-    older[0] = (frame[0] as number) - 1;
-    expect(() => decodeLinkFrame(older)).toThrow(/unsupported link frame version/);
-    expect(partitionOfFrame(older)).toBeNull();
-  });
+  it.each(Object.values(messages))(
+    'is refused if it is truncated, too long or of another version: $kind',
+    (message) => {
+      const frame = encodeLinkFrame(partitionId(0), message);
+      for (let length = 0; length < frame.length; length++)
+        expect(() => decodeLinkFrame(frame.subarray(0, length))).toThrow(DecodeError);
+      expect(() => decodeLinkFrame(Uint8Array.from([...frame, 0, 0]))).toThrow(DecodeError);
+      const older = Uint8Array.from(frame);
+      older[0] = (frame[0] as number) - 1;
+      expect(() => decodeLinkFrame(older)).toThrow(/unsupported link frame version/);
+      expect(partitionOfFrame(older)).toBeNull();
+    },
+  );
 
   it.each([4, 11, 12, 13])('is refused if it has the code %i of a re-seeding message of 0.1', (code) => {
     const frame = encodeLinkFrame(partitionId(0), messages.entries);

@@ -8,8 +8,8 @@ const garbage = Uint8Array.from({ length: 40 }, (_, i) => 0xf0 ^ i);
 
 it.each([
   ['no list of entries', garbage],
-  ['an entry that nobody can read', encodeEntryList([garbage])],
-])("a link's log that has %s is slow, and stops nobody", (_, bytes) => {
+  ['an undecodable entry', encodeEntryList([garbage])],
+])("regions still converge if the link's log has a batch with %s", (_, bytes) => {
   const world = new RegionsWorld({ linkHasLog: true, nodes: [1, 3] });
   world.awaitLeaders();
   world.ask('r1', set('k', '1'));

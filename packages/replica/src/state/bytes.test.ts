@@ -380,7 +380,7 @@ const results: readonly CommandResult[] = [
 ];
 
 /** The nodes of a region are upgraded one at a time, so old and new versions must read each other's bytes. */
-it('commands and results have the bytes that they always had, and are read again as they were', async () => {
+it('commands and results round-trip, and their encoding matches the recorded bytes', async () => {
   const lines: string[] = [];
   for (const command of Object.values<readonly Command[]>(examples).flat()) {
     const bytes = commandBytes(command);

@@ -110,21 +110,21 @@ function shown(header: StateHeader): unknown {
 
 describe('the header of an applied state', () => {
   it.each<[string, StateHeader]>([
-    ['of which nothing is known', emptyHeader(config, 100, 2)],
-    ['with something in every field', full],
+    ['that is empty', emptyHeader(config, 100, 2)],
+    ['with every field set', full],
     ['of a finalized partition', finalized],
     [
       'of a finalized partition without features',
       { ...emptyHeader(config, 1, 2), clusterVersion: finalized.clusterVersion },
     ],
-  ])('is read as it was written: one %s', (_, header) => {
+  ])('round-trips: a header %s', (_, header) => {
     const bytes = encodeHeader(header);
     const decoded = decodeHeader(bytes);
     expect(shown(decoded)).toEqual(shown(header));
     expect(encodeHeader(decoded)).toEqual(bytes);
   });
 
-  it.each(reseedingStages)('keeps how far a re-seeding is: %s', (stage) => {
+  it.each(reseedingStages)('preserves the re-seeding stage: %s', (stage) => {
     const { reseeding } = decodeHeader(encodeHeader({ ...full, reseeding: { ...full.reseeding!, stage } }));
     expect(reseeding).toEqual({ ...full.reseeding, stage });
   });
@@ -134,7 +134,7 @@ describe('the header of an applied state', () => {
     expect(() => decodeHeader(later)).toThrow(/cluster version 0\.6/);
   });
 
-  it('is refused if it is cut off, too long or of another version', () => {
+  it('is refused if it is truncated, too long or of another version', () => {
     const bytes = encodeHeader(full);
     for (let length = 0; length < bytes.length; length++)
       expect(() => decodeHeader(bytes.subarray(0, length))).toThrow(DecodeError);

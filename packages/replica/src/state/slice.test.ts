@@ -21,7 +21,7 @@ const slices = fc
     return { roots, slice: { id: partitionId(at % modulus), modulus } };
   });
 
-it('each key of a slice is in one of its halves', () => {
+it('each key of a hash range is in exactly one of its halves', () => {
   fc.assert(
     fc.property(slices, fc.string(), ({ roots, slice }, key) => {
       const halves = halvesOf(slice);
@@ -35,7 +35,7 @@ it('each key of a slice is in one of its halves', () => {
   );
 });
 
-it('a slice is found again by its number, and by what is shown of it', () => {
+it('a hash range can be recovered from its number, and from the dots that clients see', () => {
   const replica = fc.integer({ min: 0, max: 2 ** 48 - 1 }).map(replicaId);
   fc.assert(
     fc.property(slices, replica, fc.integer({ min: 0, max: 2 ** 40 - 1 }), ({ roots, slice }, name, sequence) => {

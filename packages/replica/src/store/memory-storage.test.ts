@@ -4,7 +4,7 @@ import { MemoryStorage } from './memory-storage.ts';
 
 describeStorage('MemoryStorage', () => Promise.resolve(memoryHarness()));
 
-it('loses in a crash exactly what was not flushed', () => {
+it('a crash of the in-memory storage loses exactly the writes that were not flushed', () => {
   const storage = new MemoryStorage();
   storage.enqueue([{ key: 'a', value: new Uint8Array([1]) }]);
   storage.enqueue([{ key: 'b', value: new Uint8Array([2]) }]);

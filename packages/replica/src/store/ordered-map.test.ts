@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { OrderedMap } from './ordered-map.ts';
 
 describe('an ordered map', () => {
-  it('gives ranges of one kind and across kinds, as sorting everything would', () => {
+  it('returns the same ranges as a full sort, within and across key prefixes', () => {
     const random = new SeededRandom(7);
     const map: OrderedMap<number> = new OrderedMap();
     const model: Map<string, number> = new Map();
@@ -35,7 +35,7 @@ describe('an ordered map', () => {
     expect(found).toBeGreaterThan(10_000);
   });
 
-  it('keeps the order where ranges are asked for after every few changes', () => {
+  it('stays sorted when range queries are interleaved with changes', () => {
     const random = new SeededRandom(8);
     const map: OrderedMap<number> = new OrderedMap();
     const model: Set<string> = new Set();
@@ -58,7 +58,7 @@ describe('an ordered map', () => {
     }
   });
 
-  it('still knows the order after more keys came than it keeps an index for', () => {
+  it('stays sorted after more insertions than its index tracks', () => {
     const map: OrderedMap<number> = new OrderedMap();
     map.set('w/1', 1);
     expect([...map.range('w/', 'w0')]).toEqual(['w/1']);

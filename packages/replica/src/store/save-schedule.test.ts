@@ -15,13 +15,13 @@ function writesUntilDue(keyOf: (count: number) => string, valueBytes: number): n
   return count;
 }
 
-it('bounds the records and the bytes of a save, and the bytes to replay', () => {
+it('the save schedule bounds the records and bytes of a save, and the bytes to replay', () => {
   expect(writesUntilDue(String, 1)).toBe(16_384);
   expect(writesUntilDue(String, 2 ** 20)).toBe(4);
   expect(writesUntilDue(() => 'k', 2 ** 20)).toBe(16);
 });
 
-it('saves a quiet partition although another one is busy', () => {
+it('a quiet partition is saved although another one is busy', () => {
   const schedule = new SaveSchedule(options, 0);
   const unsaved = { deferredCount: 1, deferredBytes: 1, changedBytes: 1 };
   const isDue = (nowMs: number): boolean =>

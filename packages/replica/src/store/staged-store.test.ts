@@ -13,7 +13,7 @@ const lines = (content: Content): string[] =>
   [...content].flatMap(([key, value]) => (value === null ? [] : [`${key}=${value}`])).sort();
 
 it.each([1, 2, 3])(
-  'shows the last write of each key, and gives the disk no deferred one before its time (seed %i)',
+  'reads return the last write of each key, and deferred writes reach the disk only with a save (seed %i)',
   (seed) => {
     const random = new SeededRandom(seed);
     const memory = new MemoryStorage();
@@ -61,7 +61,7 @@ it.each([1, 2, 3])(
   },
 );
 
-it('holds no write in its overlay once all is durable', () => {
+it('the overlay holds no write once all writes are durable', () => {
   const memory = new MemoryStorage();
   const store = new StagedStore(memory);
   store.put('s/a', utf8Encode('1'));
@@ -72,7 +72,7 @@ it('holds no write in its overlay once all is durable', () => {
   expect(store.get('s/a')).toBeUndefined();
 });
 
-it('forgets the keys of registers that were deleted before their save', () => {
+it('a scan does not look up registers that were deleted before they were saved', () => {
   const memory = new MemoryStorage();
   const store = new StagedStore(memory);
   for (let round = 0; round < 10; round++) {
@@ -100,7 +100,7 @@ it.each([
   expect([...store.scan(range)]).toHaveLength(count);
 });
 
-it('an early write causes no batch, and goes with the next one that holds no earlier save', () => {
+it('deferEarly() triggers no batch, and its write joins the next batch that contains no earlier save', () => {
   const store = new StagedStore(new MemoryStorage());
   const nextBatch = (): string[] | undefined => store.takeBatch()?.writes.map(({ key }) => key);
   store.defer('s/state', utf8Encode('x'));

@@ -9,7 +9,7 @@ const wallOf = (answer: unknown): number =>
 
 describe('the clocks of a region', () => {
   it.each([hourMs, -hourMs])(
-    'a leader whose clock is off by %i ms stamps by the middle clock of the region',
+    "a leader whose clock is off by %i ms takes timestamps from the region's median clock",
     (offsetMs) => {
       const world = new World();
       const leader = world.awaitLeader();
@@ -25,7 +25,7 @@ describe('the clocks of a region', () => {
     },
   );
 
-  it('trusts its own clock where it knows fewer than three', () => {
+  it('a node trusts its own clock if it knows fewer than three clocks', () => {
     const world = new World({ nodeCount: 2 });
     const leader = world.awaitLeader();
     world.run(1_500);
@@ -34,7 +34,7 @@ describe('the clocks of a region', () => {
     expect(world.replica(leader).metrics()).toMatchObject({ clock_skewed: 0, clock_offset_seconds: 0 });
   });
 
-  it("a small difference is nobody's fault", () => {
+  it('a small offset is measured, but not reported as clock skew', () => {
     const world = new World();
     const leader = world.awaitLeader();
     world.setClock(leader, 200);

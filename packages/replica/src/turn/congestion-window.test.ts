@@ -73,9 +73,9 @@ class SimulatedLink {
   }
 }
 
-describe('the pace of what is sent to a region', () => {
+describe('the congestion window for a region', () => {
   test.each(usualLines.filter(({ lossPercent }) => lossPercent === 0))(
-    'fills a line of $mbitPerSecond Mbit/s and $roundTripMs ms, and lets little wait in front of it',
+    'saturates a link of $mbitPerSecond Mbit/s and $roundTripMs ms, with little queuing delay',
     (quality) => {
       const road = new SimulatedLink(quality);
       road.run(3_000);
@@ -95,7 +95,7 @@ describe('the pace of what is sent to a region', () => {
     expect(road.waitedMsMax).toBeLessThan(600);
   });
 
-  test('finds the way that has become longer', () => {
+  test('regains full throughput after the round-trip time increases', () => {
     const road = new SimulatedLink({ mbitPerSecond: 20, roundTripMs: 1 });
     road.run(20_000);
     road.lane.quality = { ...road.lane.quality, roundTripMs: 250 };
@@ -105,7 +105,7 @@ describe('the pace of what is sent to a region', () => {
     expect((road.bytes - before) / 10_000).toBeGreaterThan((0.9 * 20_000) / 8);
   });
 
-  test('does not forget the line while there is little to say', () => {
+  test('does not collapse while there is little traffic', () => {
     const road = new SimulatedLink({ mbitPerSecond: 50, roundTripMs: 80 });
     road.run(5_000);
     const { windowBytes } = road.pace;
@@ -115,7 +115,7 @@ describe('the pace of what is sent to a region', () => {
     expect(road.pace.windowBytes).toBeGreaterThan(windowBytes / 4);
   });
 
-  test('takes for lost what is away for much longer than it should', () => {
+  test('treats a message as lost when its acknowledgement is long overdue', () => {
     const pace = new CongestionWindow();
     const flow = pace.newFlow();
     flow.recordSend(1, 1_000, 0);

@@ -39,11 +39,11 @@ function largestStep(world: World): number {
   return largest;
 }
 
-describe('leases that end together', () => {
+describe('ending leases with many keys', () => {
   it.each([
     ['many leases', 600, 1],
     ['one lease with many keys', 1, 600],
-  ])('%s hold nobody up: a turn ends a few', (_, leaseCount, keyCount) => {
+  ])('deletes a bounded number of keys per turn: %s', (_, leaseCount, keyCount) => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     const leases = Array.from({ length: leaseCount }, (__, i) => `l${i}`);
@@ -62,8 +62,8 @@ describe('leases that end together', () => {
 
   it.each([
     ['waits', null],
-    ['has given it up', 5],
-  ])('and one with many keys that is revoked do so, whether its client %s', (_, timeoutMs) => {
+    ['has timed out', 5],
+  ])('completes a revocation in bounded steps if its client %s', (_, timeoutMs) => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     all(world, [grant('l', 60_000)]);
@@ -80,7 +80,7 @@ describe('leases that end together', () => {
   it.each([
     ['n1', 'undecided'],
     ['n2', 'applied'],
-  ])('and one that is revoked at %s when n1 loses its majority is not said to be as it was', (name, outcome) => {
+  ])('never reports a partial revocation at %s as not applied when n1 loses its majority', (name, outcome) => {
     const world = new World();
     expect(world.awaitLeader()).toBe('n1');
     all(world, [grant('l', 60_000)]);
@@ -100,7 +100,7 @@ describe('leases that end together', () => {
     expect(resolved).toMatchObject({ outcome: 'applied' });
   });
 
-  it('and one of whose revocation no more is known than that it has begun is not said to be as it was', () => {
+  it('resolves the ticket of a revocation as applied if its leader crashed midway', () => {
     const world = new World();
     expect(world.awaitLeader()).toBe('n1');
     all(world, [grant('l', 60_000)]);
@@ -118,7 +118,7 @@ describe('leases that end together', () => {
   });
 
   it.each(['a late copy', 'a note that outlived it'])(
-    'and %s of a revocation takes nothing from a later lease',
+    'does not let %s of a revocation delete the keys of a later lease with the same name',
     (what) => {
       const world = new World();
       expect(world.awaitLeader()).toBe('n1');
@@ -150,7 +150,7 @@ describe('leases that end together', () => {
     },
   );
 
-  it('take no key with them that was set anew meanwhile', () => {
+  it('does not delete a key that was overwritten in the meantime', () => {
     const world = new World();
     const leader = world.awaitLeader();
     all(world, [grant('l', 500)]);
@@ -172,7 +172,7 @@ describe('leases that end together', () => {
   });
 
   it.each(casesInCi([0], [1, 2, 3]))(
-    'spare every one whose renewal was answered, also with a change of leaders (seed %i)',
+    'spares every lease whose renewal was acknowledged, also across a leader change (seed %i)',
     (seed) => {
       const ttlMs = 1_000;
       const world = new World({ seed });

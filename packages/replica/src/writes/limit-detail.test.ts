@@ -10,19 +10,22 @@ const add = (element: string, consistent: boolean): Operation => ({
   consistent,
 });
 
-it.each([true, false])('a set that would be too large says by how much, consistent: %s', (consistent) => {
-  const world = new World({ limits: { valueBytesMax: 100 } });
-  const leader = world.awaitLeader();
-  world.settle(world.call(leader, add('a'.repeat(60), consistent), { sequence: 1 }));
-  expect(world.settle(world.call(leader, add('b'.repeat(60), consistent), { sequence: 2 }))).toMatchObject({
-    code: 'LIMIT_EXCEEDED',
-    detail: expect.stringMatching(
-      /^the value would have 1[2-6]\d bytes, the limit is 100; to allow more, raise limits\.valueBytesMax on the nodes$/,
-    ) as string,
-  });
-});
+it.each([true, false])(
+  'the error for a set that would be too large gives its size and the limit (consistent: %s)',
+  (consistent) => {
+    const world = new World({ limits: { valueBytesMax: 100 } });
+    const leader = world.awaitLeader();
+    world.settle(world.call(leader, add('a'.repeat(60), consistent), { sequence: 1 }));
+    expect(world.settle(world.call(leader, add('b'.repeat(60), consistent), { sequence: 2 }))).toMatchObject({
+      code: 'LIMIT_EXCEEDED',
+      detail: expect.stringMatching(
+        /^the value would have 1[2-6]\d bytes, the limit is 100; to allow more, raise limits\.valueBytesMax on the nodes$/,
+      ) as string,
+    });
+  },
+);
 
-it('a document that is too large from its first change says so, too', () => {
+it('the error for a document whose first change is too large gives its size and the limit', () => {
   const world = new World();
   const change = { type: 'document', action: 'change', bytes: utf8Encode('x'), operations: 100_001 } as const;
   const operation: Operation = { kind: 'update', key: 'd', change, consistent: true };

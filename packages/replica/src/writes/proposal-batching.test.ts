@@ -43,7 +43,7 @@ class Leader {
 }
 
 describe('the leader', () => {
-  test('gathers calls that come at a rate for two to three times the way of an entry', () => {
+  test('batches a steady stream of calls for two to three times the commit latency', () => {
     const leader = new Leader(4);
     for (let ms = 0; ms < 1_000; ms++) leader.step(5);
     const last = leader.entries.slice(-20);
@@ -58,7 +58,7 @@ describe('the leader', () => {
   });
 
   // Including the time for the response, each caller sends a request every 5 ms.
-  test.each([16, 64, 255])('does not wait once %i callers, who wait for their answers, have all asked', (callers) => {
+  test.each([16, 64, 255])('does not wait once all %i closed-loop callers have sent their requests', (callers) => {
     const leader = new Leader(4);
     let coming = callers;
     let done = 0;
@@ -66,7 +66,7 @@ describe('the leader', () => {
     expect(done).toBeGreaterThan(callers * 195);
   });
 
-  test('does not lose more than one way of an entry to callers that leave', () => {
+  test('keeps its throughput after most callers leave', () => {
     const leader = new Leader(4);
     let coming = 200;
     for (let ms = 0; ms < 100; ms++) coming = leader.step(coming);
@@ -79,13 +79,13 @@ describe('the leader', () => {
     expect(done).toBeGreaterThan(40 * 160);
   });
 
-  test('does not wait with a few operations', () => {
+  test('does not wait if there are only a few operations', () => {
     const leader = new Leader(4);
     for (let ms = 0; ms < 100; ms++) leader.step(1);
     expect(leader.entries.length).toBe(100);
   });
 
-  test('does not wait for what an earlier term had under way', () => {
+  test('does not wait for proposals that were in flight in an earlier term', () => {
     const gathering = new ProposalBatching();
     gathering.recordProposal(1, 200, 0);
     expect(gathering.isWorthWaiting(50, 0)).toBe(false); // No commit latency has been measured yet.

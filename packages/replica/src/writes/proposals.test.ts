@@ -23,7 +23,10 @@ function entriesFor(sizes: readonly number[]): number {
   return entries;
 }
 
-test.each([[[3]], [[3, 1]]])('many writes gather before they enter the log, with regions of %j nodes', (sizes) => {
-  // Without batching, nearly each of the 300 turns would have its own entry.
-  expect(entriesFor(sizes)).toBeLessThan(150);
-});
+test.each([[[3]], [[3, 1]]])(
+  'concurrent writes are batched into fewer log entries, with regions of %j nodes',
+  (sizes) => {
+    // Without batching, nearly each of the 300 turns would have its own entry.
+    expect(entriesFor(sizes)).toBeLessThan(150);
+  },
+);

@@ -17,7 +17,7 @@ const recorded = JSON.parse(readFileSync(new URL('testdata/re-seeding.json', imp
   records: string[];
 };
 
-it('the log of a region that 0.1 re-seeded comes to the same records here', () => {
+it('replaying the log of a region that version 0.1 re-seeded produces the same records as 0.1 did', () => {
   const { region, initial, entries, records } = recorded;
   const store = new StagedStore(new MemoryStorage());
   const state = new StateMachine(store, { region, partition: partitionId(0), generation: 0, initial });

@@ -26,7 +26,7 @@ function start(): { legacyTombstones: LegacyTombstones; facts: LegacyTombstoneFa
   };
 }
 
-it('keeps the last delete of each register', () => {
+it('legacy tombstones keep the latest delete of each register', () => {
   const { legacyTombstones, facts } = start();
   legacyTombstones.add('a', deleted(2));
   legacyTombstones.add('a', deleted(5));
@@ -41,14 +41,14 @@ it('keeps the last delete of each register', () => {
   expect([legacyTombstones.keysAfter('', 1), legacyTombstones.keysAfter('a', 9)]).toEqual([['a'], ['b']]);
 });
 
-it('keeps nothing of a deleted set, which no stamp decides on', () => {
+it('legacy tombstones ignore a deleted set, because timestamps do not decide its conflicts', () => {
   const { legacyTombstones, facts } = start();
   const adds = { entries: new Map(), context: undefined as never };
   legacyTombstones.add('a', { parts: [{ type: 'set', adds, writtenAt: stamp(1), deletedAt: stamp(2) } as never] });
   expect([facts.count, legacyTombstones.canDrop]).toEqual([0, false]);
 });
 
-it('keeps so many, and of those beyond that none may be older; all go when no region is out', () => {
+it('legacy tombstones are limited in number, cover further deletes with a timestamp floor, and can all be dropped', () => {
   const { legacyTombstones, facts } = start();
   for (let n = 1; n <= legacyTombstonesMax; n++) legacyTombstones.add(`k${n}`, deleted(n));
   expect(facts).toEqual({ count: legacyTombstonesMax, floor: stampZero });

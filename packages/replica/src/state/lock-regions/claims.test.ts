@@ -147,7 +147,7 @@ function conflictIn({ live }: Model): string | null {
 
 const seedCount = Number(process.env['CLAIM_SEEDS'] ?? quarterInCi(300));
 
-it('no region accepts a key that another has exclusively or has leased, and every rule takes effect in the end', () => {
+it('no region accepts a key that another region owns exclusively or has leased, and every lock-region rule eventually takes effect', () => {
   let exclusiveCount = 0;
   for (let seed = 1; seed <= seedCount; seed++) {
     const model = new Model(new SeededRandom(seed));

@@ -58,7 +58,7 @@ it('a read of the past counts the keys that did not exist yet', () => {
   expectTooLarge(bench, Array<ProgramStep>(100).fill(read), 'reads more than');
 });
 
-it('a result that replicas would keep is limited to less than that of a read', () => {
+it("a program's result has a lower size limit if replicas must store it than if it is only read", () => {
   const bench = filled(1, () => 'large', 'x'.repeat(500_000));
   const reads = (count: number): ProgramStep[] =>
     Array<ProgramStep>(count).fill({ kind: 'read', read: { key: 'large' } });

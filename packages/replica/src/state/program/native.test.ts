@@ -38,7 +38,7 @@ function commandOf(random: Random, bench: StateBench): Command {
 }
 
 /** The checksums were recorded with the evaluators that transactions had before they shared this engine. They must never change. */
-it('logs of native transactions give the results, records and region log that they always gave', () => {
+it('native transactions produce the recorded results, records and region log', () => {
   const random = new SeededRandom(1);
   const bench = new StateBench();
   bench.valueBytesMax = 8;

@@ -127,8 +127,8 @@ const cases: readonly [string, readonly WriteRequest[]][] = [
   ['a counter', [1, 2, 3].map((amount) => ({ type: 'counter', action: 'add', amount }))],
 ];
 
-describe('pending writes of one node, promoted in whatever order, each after tombstones were forgotten', () => {
-  it.each(cases)('of %s: nothing comes back that a later one deleted (I11)', (_, requests) => {
+describe("one node's pending writes, promoted in any order with tombstone collection in between", () => {
+  it.each(cases)('to %s do not restore a value that a later write deleted (I11)', (_, requests) => {
     const [first, ...rest] = writesOf([...requests, remove]) as [Promotion, ...Promotion[]];
     for (const order of ordersOf(rest)) {
       const machine = new Machine();
@@ -138,7 +138,7 @@ describe('pending writes of one node, promoted in whatever order, each after tom
     }
   });
 
-  it.each(cases)('of %s: come to the same as in their order (I9, I12)', (_, requests) => {
+  it.each(cases)('to %s give the same result as in their original order (I9, I12)', (_, requests) => {
     const [first, ...rest] = writesOf(requests) as [Promotion, ...Promotion[]];
     const shown = (order: readonly Promotion[]): unknown => {
       const machine = new Machine();
@@ -148,7 +148,7 @@ describe('pending writes of one node, promoted in whatever order, each after tom
     for (const order of ordersOf(rest)) expect(shown(order)).toEqual(shown(rest));
   });
 
-  it('say superseded of one that was taken away, and keep it in the ledger (I12)', () => {
+  it('are reported as superseded and recorded in the conflict ledger if a later write already removed them (I12)', () => {
     const [first, second, third] = writesOf([...(cases[0]?.[1].slice(0, 2) ?? []), remove]) as [
       Promotion,
       Promotion,

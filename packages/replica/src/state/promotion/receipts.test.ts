@@ -25,11 +25,11 @@ function receiptOf(n: number): SettledReceipt {
 const keyOf = ({ dot }: SettledReceipt): string => `key-${dot.replica}-${dot.sequence}`;
 const all = (count: number): SettledReceipt[] => Array.from({ length: count }, (_, n) => receiptOf(n));
 
-it('encodes and decodes a page', () => {
+it('a page of receipts round-trips', () => {
   expect(decodeReceipts(encodeReceipts(all(receiptsPerPage)))).toEqual(all(receiptsPerPage));
 });
 
-it('finds every receipt by its dot and by its write, before and after it is opened again', () => {
+it('every receipt is found by its dot and by its write ID, before and after reopening', () => {
   const store = new StagedStore(new MemoryStorage());
   const numbers = { first: 0, next: 0 };
   const receipts = new Receipts(keys, store, numbers);
@@ -47,7 +47,7 @@ it('finds every receipt by its dot and by its write, before and after it is open
   }
 });
 
-it('forgets the oldest by whole pages, never so many that fewer than wanted are left', () => {
+it('trimming drops the oldest receipts in whole pages, and keeps at least the configured number', () => {
   const store = new StagedStore(new MemoryStorage());
   const numbers = { first: 0, next: 0 };
   const receipts = new Receipts(keys, store, numbers);
@@ -61,7 +61,7 @@ it('forgets the oldest by whole pages, never so many that fewer than wanted are 
   expect(receipts.find(receiptOf(2 * receiptsPerPage).dot)).toEqual(receiptOf(2 * receiptsPerPage).receipt);
 });
 
-it('continues a page that version 0.2 stored without keys', () => {
+it('receipts are appended to a page that version 0.2 stored without keys', () => {
   const store = new StagedStore(new MemoryStorage());
   store.defer(keys.receipts(0), encodeReceipts(all(3)));
   const numbers = { first: 0, next: 3 };

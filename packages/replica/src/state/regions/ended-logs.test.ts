@@ -25,23 +25,23 @@ function whole(...logs: readonly Log[]): ReplicaId[] {
   return [...fullyReplicatedLogs(origins, positions(logs.map(([name, , common]) => [name, common] as const)))];
 }
 
-describe('a log of which every region has all that there will ever be', () => {
+describe('the set of ended, fully replicated region logs', () => {
   it.each<[string, readonly Log[], readonly number[]]>([
-    ['is not one that goes on', [[1, 5, 5, null]], []],
-    ['has ended, with nothing left over', [[1, 5, 5, []]], [1]],
-    ['is not one of which some region lacks what is applied here', [[1, 5, 4, []]], []],
+    ['excludes a log that is still active', [[1, 5, 5, null]], []],
+    ['includes an ended log that all regions have applied', [[1, 5, 5, []]], [1]],
+    ['excludes a log of which some region lacks entries that are applied here', [[1, 5, 4, []]], []],
     // prettier-ignore
-    ['has ended, and others have the log that took the rest', [[1, 5, 5, [[2, 7]]], [2, 9, 7, null]], [1]],
+    ["includes a log whose remaining entries all regions have through another log", [[1, 5, 5, [[2, 7]]], [2, 9, 7, null]], [1]],
     // prettier-ignore
-    ['is not one of which the rest is under way to somebody', [[1, 5, 5, [[2, 7]]], [2, 9, 6, null]], []],
+    ["excludes a log whose remaining entries have not reached every region", [[1, 5, 5, [[2, 7]]], [2, 9, 6, null]], []],
     // prettier-ignore
-    ['is not one of which the rest is in a log that is not known', [[1, 5, 5, [[2, 1]]]], []],
+    ["excludes a log whose remaining entries are in an unknown log", [[1, 5, 5, [[2, 1]]]], []],
     // prettier-ignore
-    ['counts with what was offered of it, which nobody applies any more', [[1, 5, 5, [[1, 6], [2, 7]]], [2, 7, 7, null]], [1]],
+    ["includes a log whose end position counts its own offered entries, which no region applies", [[1, 5, 5, [[1, 6], [2, 7]]], [2, 7, 7, null]], [1]],
     // prettier-ignore
-    ['is one of two of which the rests were offered to each other', [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[1, 8]]]], [1, 2]],
+    ["includes two ended logs that each took the remaining entries of the other", [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[1, 8]]]], [1, 2]],
     // prettier-ignore
-    ['is none of a chain at the end of which something is missing', [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[3, 8]]], [3, 8, 7, null]], []],
+    ["excludes a chain of dependent logs whose last log is not fully replicated", [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[3, 8]]], [3, 8, 7, null]], []],
   ])('%s', (_, logs, names) => {
     expect(whole(...logs)).toEqual(names);
   });

@@ -59,15 +59,15 @@ class Machine {
   }
 }
 
-describe("entries of another region's log, and what is written for them (I7, I10)", () => {
-  it('are applied in order from the position that the state has', () => {
+describe('applying region-log entries (I7, I10)', () => {
+  it('continues in order from the stored position', () => {
     const machine = new Machine();
     expect(machine.remote(1, 1, 2).changes.map(({ key }) => key)).toEqual(['k1', 'k2']);
     expect(machine.remote(3, 3).changes.map(({ key }) => key)).toEqual(['k3']);
     expect(machine.applied).toBe(3);
   });
 
-  it('leave no trace if they come after a gap', () => {
+  it('ignores entries that come after a gap', () => {
     const machine = new Machine();
     machine.remote(1, 1);
     expect(machine.remote(3, 3, 4).changes).toEqual([]);
@@ -75,7 +75,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(machine.state.read('k3')).toBeNull();
   });
 
-  it('are applied once where two batches overlap, as two leaders may propose them', () => {
+  it('applies each entry once if two batches overlap, as those of two leaders may', () => {
     const machine = new Machine();
     machine.remote(1, 1, 2, 3);
     expect(machine.remote(2, 2, 3, 4).changes.map(({ key }) => key)).toEqual(['k4']);
@@ -84,7 +84,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(machine.state.values.log.read(origin, 1, 10_000)).toEqual([1, 2, 3, 4].map(entry));
   });
 
-  it('are not taken from a region that nobody knows, nor as the own log', () => {
+  it('ignores entries from an unknown region, and entries that claim to be from the local log', () => {
     const machine = new Machine();
     const foreign = machine.apply({
       kind: 'remote',
@@ -133,7 +133,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(machine.state.receipts.find(dot)).toMatchObject({ state: 'superseded' });
   });
 
-  it('remembers every dot that took effect, whichever way it came', () => {
+  it('records every dot that took effect, whether local, promoted or remote', () => {
     const machine = new Machine();
     const id = { client: clientId('0'.repeat(32)), sequence: 1, answeredBelow: 0 };
     const promoted = { replica: replicaId(5), sequence: 1 };
@@ -157,7 +157,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(again.changes).toEqual([]);
   });
 
-  it("clamps the stamp of a promoted write to what the leader's clock allows", () => {
+  it("clamps the timestamp of a promoted write to the limit set by the leader's clock", () => {
     const machine = new Machine();
     const id = { client: clientId('0'.repeat(32)), sequence: 1, answeredBelow: 0 };
     const op: Operation = {
@@ -169,7 +169,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(changes.map(({ stamp }) => stamp.wallMs)).toEqual([1_500]);
   });
 
-  it('takes no offer of an evicted region twice: another region may have passed it on already', () => {
+  it("ignores an evicted region's offered entry that another region has already relayed", () => {
     const machine = new Machine();
     const third = regionId('r3');
     machine.apply({ kind: 'regionSet', region: third, urls: [], nodes: null, evicted: false, changedAt: null });
@@ -245,7 +245,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     ).toHaveLength(1);
   });
 
-  it('tell of stamps that lie further in the future than clocks may differ, and are applied all the same', () => {
+  it('counts timestamps that exceed the allowed clock skew, and still applies their entries', () => {
     const machine = new Machine();
     const op: Operation = {
       dot: { replica: origin, sequence: 1 },
@@ -260,7 +260,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
 });
 
 describe('the log of a region that has just learned of another one', () => {
-  it('begins with what was written after that, also within one batch', () => {
+  it('begins with the first write after that moment, even within one batch', () => {
     const initial = { config: simpleConfig([nodeId('n1')]), applied: 1, term: 1 };
     const state = new StateMachine(new StagedStore(new MemoryStorage()), {
       region: regionId('r1'),
@@ -302,8 +302,8 @@ describe('the log of a region that has just learned of another one', () => {
   });
 });
 
-describe('an offer of an evicted region whose log had been cut off for its length', () => {
-  it('is taken from where it begins, or it would be made for ever', () => {
+describe('entries offered by an evicted region whose log was truncated at its size limit', () => {
+  it('are accepted despite the gap before them, so that the offer does not repeat forever', () => {
     const machine = new Machine();
     machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     machine.apply({ kind: 'offer', region: remote, origin, first: 5, entries: [5, 6].map(entry) });
@@ -313,8 +313,8 @@ describe('an offer of an evicted region whose log had been cut off for its lengt
   });
 });
 
-describe('an offer of an evicted region whose clock was ahead', () => {
-  it('is taken under the stamp that other regions may have it under (I9, simulator, seed 85500339 with evictions)', () => {
+describe('an entry offered by an evicted region whose clock was ahead', () => {
+  it('keeps its original timestamp, which other regions may already have (I9, simulator, seed 85500339 with evictions)', () => {
     const machine = new Machine();
     machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     const stamp = { wallMs: 9_000, counter: 0, replica: origin };
@@ -347,7 +347,7 @@ describe('the ended log of a region that was re-seeded', () => {
     cuts: [],
   });
 
-  it('brings nothing back, be it before the first word of the new one or after it (I11, simulator, seed 1713014289)', () => {
+  it('restores no deleted key, before or after the first report of the new log (I11, simulator, seed 1713014289)', () => {
     for (const reports of [[], [report(78)], [report(origin)]]) {
       const machine = readmitted();
       machine.apply(...reports);
@@ -358,7 +358,7 @@ describe('the ended log of a region that was re-seeded', () => {
     }
   });
 
-  it('brings nothing back over an earlier delete of its own either (I11, simulator, seed 85401054 with evictions)', () => {
+  it('restores no deleted key after an earlier delete in the same log (I11, simulator, seed 85401054 with evictions)', () => {
     const machine = readmitted();
     const at = (n: number, body: Operation['body']): Uint8Array => {
       const op: Operation = {
@@ -376,7 +376,7 @@ describe('the ended log of a region that was re-seeded', () => {
     expect(machine.state.header.conflicts.next).toBe(1);
   });
 
-  it('is spoken for by no late report', () => {
+  it('has its late reports ignored', () => {
     const machine = readmitted();
     machine.apply(report(origin));
     expect(machine.state.header.regions.get(remote)?.report?.positions.size).toBe(0);
@@ -385,8 +385,8 @@ describe('the ended log of a region that was re-seeded', () => {
   });
 });
 
-describe('entries that come while the state is being replaced', () => {
-  it('wait until it is, as the context of before would make removals of what the new values lack (I12, seed 1794783163)', () => {
+describe('entries that arrive while the state is being replaced', () => {
+  it('are not applied until the replacement ends, because the old causal context would cause false removals (I12, seed 1794783163)', () => {
     const machine = new Machine();
     const { header } = machine.state;
     machine.remote(1, 1);
@@ -399,7 +399,7 @@ describe('entries that come while the state is being replaced', () => {
   });
 });
 
-describe('what was taken as an offer', () => {
+describe("an entry that was accepted from an evicted region's offer", () => {
   const out: Command = {
     kind: 'regionSet',
     region: remote,
@@ -409,7 +409,7 @@ describe('what was taken as an offer', () => {
     changedAt: null,
   };
 
-  it('while this region yielded is not applied again if the state that it takes then has had it (I11, seed 1016)', () => {
+  it('during a re-seeding is not applied again if the adopted state has already seen it (I11, seed 1016)', () => {
     const machine = new Machine();
     machine.apply(out);
     const { header } = machine.state;
@@ -438,7 +438,7 @@ describe('what was taken as an offer', () => {
     expect(shown()).toEqual(['k3']);
   });
 
-  it('while this region yielded goes to the ledger if a later delete is forgotten where the state comes from (I11)', () => {
+  it('during a re-seeding goes to the conflict ledger if the source of the state has collected a later delete (I11)', () => {
     const machine = new Machine();
     machine.apply(out);
     const { header } = machine.state;
@@ -477,7 +477,7 @@ describe('what was taken as an offer', () => {
     expect(header.conflicts.next).toBe(5);
   });
 
-  it('stays taken when a state is merged that has less of its log, as others were told of it (I9, seed 1087)', () => {
+  it('stays accepted after merging a state that has less of its log, because other regions were notified of it (I9, seed 1087)', () => {
     const machine = new Machine();
     machine.remote(1, 1);
     machine.apply(out);

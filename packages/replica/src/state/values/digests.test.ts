@@ -24,7 +24,7 @@ function value(sequence: number): Value {
   };
 }
 
-it('equal contents have equal sums, in whatever order they came about', () => {
+it('equal contents have equal digests, whatever the order of the writes', () => {
   const [a, b] = [new Digests(keys, store()), new Digests(keys, store())];
   a.replace('x', null, value(1));
   a.replace('y', null, value(2));
@@ -38,7 +38,7 @@ it('equal contents have equal sums, in whatever order they came about', () => {
   expect(a.root).not.toEqual(b.root);
 });
 
-it('are there again after a restart', () => {
+it('digests survive a restart', () => {
   const kept = store();
   const digests = new Digests(keys, kept);
   for (let i = 1; i <= 500; i++) digests.replace(`k${i}`, null, value(i));
@@ -51,11 +51,11 @@ it('are there again after a restart', () => {
   expect(new Digests(keys, kept).differingBuckets(digests.encode())).toEqual([bucketOf('k7')]);
 });
 
-it('spread keys over all buckets', () => {
+it('keys are spread over nearly all digest buckets', () => {
   const used = new Set(Array.from({ length: 40_000 }, (_, i) => bucketOf(`configuration/service-${i}`)));
   expect(used.size).toBeGreaterThan(0.98 * bucketCount);
 });
 
-it('refuse what is not an encoding of sums', () => {
+it('a malformed encoding of bucket digests is rejected', () => {
   expect(new Digests(keys, store()).differingBuckets(new Uint8Array(10))).toBeNull();
 });

@@ -59,8 +59,8 @@ const requests: Readonly<Record<string, (i: number) => UpdateRequest>> = {
   document: (i) => ({ type: 'document', action: 'change', bytes: utf8Encode(`change ${i}`), operations: 1 }),
 };
 
-describe('a change of a value that consists of many', () => {
-  it.each(Object.entries(requests))('is written once per save, not once per change: %s', (_, requestOf) => {
+describe('a value with many elements', () => {
+  it.each(Object.entries(requests))('is encoded once per save, not once per change: %s', (_, requestOf) => {
     const { store, apply } = made();
     for (let entry = 0; entry < 4; entry++) apply(Array.from({ length: 200 }, (__, i) => requestOf(entry * 200 + i)));
     expect(store.encodings).toBe(0);
@@ -68,7 +68,7 @@ describe('a change of a value that consists of many', () => {
     expect(store.encodings).toBe(1);
   });
 
-  it('counts for what it changes, so that the state is not saved for each of them', () => {
+  it('counts only the size of a change toward the save threshold', () => {
     const { store, apply } = made();
     apply(Array.from({ length: 1_000 }, (_, i) => requests['set']!(i)));
     const before = store.deferredBytes;
@@ -77,7 +77,7 @@ describe('a change of a value that consists of many', () => {
     expect(store.deferredBytes - before).toBeLessThan(1_000);
   });
 
-  it('is there for who looks into storage before it is saved', () => {
+  it('is visible to storage reads before it is saved', () => {
     const { store, apply } = made();
     apply([requests['set']!(1)]);
     const found = [...store.scan({ from: keys.userFrom, to: keys.userTo })];

@@ -5,8 +5,8 @@ import { decodeChanges, encodeChanges, resolveChange, type Change } from './feed
 const stamp = { wallMs: 1, counter: 2, replica: replicaId(3) };
 const changeOf = (key: string, value: Uint8Array | null): Change => ({ key, stamp, typed: false, value });
 
-describe('the feed', () => {
-  it('tells values that stand in the log entry by their place, wherever that lies in memory later', () => {
+describe('the change feed', () => {
+  it('stores a value that is inside the log entry as an offset, and resolves it in any copy of that entry', () => {
     const memory = utf8Encode('......entry with a value in it and more......');
     const entry = memory.subarray(6, memory.length - 6);
     const value = entry.subarray(13, 18);
@@ -17,7 +17,7 @@ describe('the feed', () => {
     expect(decodeChanges(bytes).map((change) => resolveChange(change, () => later))).toEqual(changes);
   });
 
-  it('holds values that stand elsewhere, also in the same memory outside of the entry', () => {
+  it('copies a value that is outside the log entry, even if both share a buffer', () => {
     const memory = utf8Encode('before entry after');
     const changes = [changeOf('a', memory.subarray(0, 6)), changeOf('b', memory.subarray(10, 18))];
     const bytes = encodeChanges(changes, memory.subarray(7, 12));
@@ -29,7 +29,7 @@ describe('the feed', () => {
     expect(resolved).toEqual(changes);
   });
 
-  it('refuses a place outside of the entry rather than tell another value', () => {
+  it('throws for an offset outside the log entry, instead of returning a wrong value', () => {
     const entry = utf8Encode('a longer entry');
     const bytes = encodeChanges([changeOf('a', entry.subarray(9))], entry);
     const [change] = decodeChanges(bytes);

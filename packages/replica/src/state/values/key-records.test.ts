@@ -76,7 +76,7 @@ describe('the records of keys', () => {
     expect(memory.gets).toBe(1);
   });
 
-  it('are the last that were put, also when many others were in between, and none once deleted', () => {
+  it('return the last value that was put, despite many other writes, and null after a delete', () => {
     const { records, save } = made();
     for (let i = 0; i < 400; i++) {
       if (i % 3 > 0) records.read('a');
@@ -137,7 +137,7 @@ describe('the records of keys', () => {
     expect(memory.gets).toBe(1);
   });
 
-  it('that are kept for reading are bounded: reading more than that goes to storage again', () => {
+  it('are cached only up to a limit, beyond which reads go to storage', () => {
     const text = 'x'.repeat(300_000);
     const memory = new Memory();
     memory.enqueue(

@@ -17,16 +17,28 @@ const element = (write: number, ...observed: number[]): Operation =>
 const recordOf = (op: Operation): KeyRecord => ({ value: applyOperation(null, op).state, lease: null, given: null });
 const seen = (...writes: number[]): CausalContext => CausalContext.of(writes.map(dotOf));
 
-describe('of a write that was taken away before it came, which replaced another', () => {
+describe('a late write that was removed before it arrived, and had replaced an older write,', () => {
   it.each<[string, Operation, KeyRecord | null, CausalContext, boolean]>([
-    ['is taken away what others may have', register(2, 1), null, seen(), true],
-    ['is done nothing where that has been here and is gone', register(2, 1), null, seen(1), false],
-    ['is taken away the register that it replaced', register(2, 1), recordOf(register(1, null)), seen(1), true],
-    ['is done nothing to a register that came after it', register(2, 1), recordOf(register(3, 2)), seen(1), false],
-    ['nor if what it replaced may still come', register(2, 1), recordOf(register(3, 2)), seen(), false],
-    ['nor to an earlier one that it did not see', register(3, 1), recordOf(register(2, null)), seen(1), false],
-    ['is taken away an element', element(2, 1), recordOf(element(1)), seen(1), true],
-    ['is done nothing where that element is gone', element(2, 1), null, seen(1), false],
+    ['yields a delete of the older write if that has not arrived yet', register(2, 1), null, seen(), true],
+    ['has no effect if the older write was already seen and removed', register(2, 1), null, seen(1), false],
+    ['deletes the register that it replaced', register(2, 1), recordOf(register(1, null)), seen(1), true],
+    ['has no effect on a later register', register(2, 1), recordOf(register(3, 2)), seen(1), false],
+    [
+      'has no effect on a later register, even if the older write may still arrive',
+      register(2, 1),
+      recordOf(register(3, 2)),
+      seen(),
+      false,
+    ],
+    [
+      'has no effect on an earlier register that it did not see',
+      register(3, 1),
+      recordOf(register(2, null)),
+      seen(1),
+      false,
+    ],
+    ['deletes the set element that it replaced', element(2, 1), recordOf(element(1)), seen(1), true],
+    ['has no effect if the set element that it replaced is already removed', element(2, 1), null, seen(1), false],
   ])('%s', (_, op, current, context, isLeft) => {
     expect(remainingDelete(op, { current, known: { collected: stampZero, context } }) !== null).toBe(isLeft);
   });

@@ -58,7 +58,7 @@ class Deleted {
 }
 
 describe('tombstones that came by state exchange', () => {
-  it.each([false, true])('go, though ones before them wait for more (reopened: %s)', (reopens) => {
+  it.each([false, true])('are collected even if older ones still wait for other regions (reopened: %s)', (reopens) => {
     const deleted = new Deleted();
     for (const n of [1, 2, 3]) deleted.exchanged(`waits-${n}`, n, new Map([[waitedFor, 1]]));
     deleted.exchanged('due-1', 4, new Map([[reached, 5]]));
@@ -82,7 +82,7 @@ describe('tombstones that came by state exchange', () => {
     expect(deleted.left(...all, 'due-3')).toEqual(['waits-4']);
   });
 
-  it('go a few at a time, as many as the limit says', () => {
+  it('are collected in batches of at most the limit', () => {
     const deleted = new Deleted();
     const names = ['a', 'b', 'c', 'd', 'e'];
     names.forEach((key, index) => deleted.exchanged(key, index, new Map([[reached, index < 2 ? 1 : 2]])));
@@ -103,7 +103,7 @@ describe('a tombstone of a set that was deleted twice', () => {
       body: { type: 'delete', parts: [{ type: 'set', observed: dots }] },
     });
 
-  it('waits for the later entry, though that has the earlier stamp: others may still have what it took away (I11)', () => {
+  it('waits for the later log entry although that has the earlier timestamp, because other regions may still have the elements (I11)', () => {
     const deleted = new Deleted();
     const first = deletedSet([observed(1)], 8);
     deleted.add('k', first, { origin: reached, sequence: 5 });
@@ -116,7 +116,7 @@ describe('a tombstone of a set that was deleted twice', () => {
     expect(deleted.left('k')).toEqual([]);
   });
 
-  it('waits for all that was applied before it, as others of these entries took away the rest (I11)', () => {
+  it('waits for all entries applied before it, because those may have removed the other elements (I11)', () => {
     const deleted = new Deleted();
     const at = { origin: reached, sequence: 5 };
     const positions = new Map([[reached, 4] as const, [waitedFor, 1] as const]);
@@ -132,7 +132,7 @@ describe('a tombstone of a set that was deleted twice', () => {
     expect(deleted.left('k', 'later')).toEqual([]);
   });
 
-  it('does not wait for a log that went with the state when the region was re-seeded', () => {
+  it('does not wait for a log that was dropped when the region was re-seeded', () => {
     const deleted = new Deleted();
     const positions = new Map([[reached, 4] as const, [replicaId(7), 3] as const]);
     deleted.add('k', deletedSet([observed(1)], 8), { origin: reached, sequence: 5, positions });

@@ -55,30 +55,34 @@ const enable: WriteRequest = { type: 'flag', action: 'enable' };
 const change: WriteRequest = { type: 'document', action: 'change', bytes, operations: 1 };
 const remove: WriteRequest = { type: 'delete' };
 
-describe('what a write takes away', () => {
+describe('the earlier writes that an operation removes', () => {
   it.each<[string, readonly WriteRequest[], readonly number[]]>([
-    ['a first register: nothing', [register], []],
-    ['a register over another: that one', [register, register], [1]],
-    ['a delete of a register: it', [register, remove], [1]],
-    ['a delete of what is not there: nothing', [remove], []],
-    ['a sibling: those that its context names', [sibling(), sibling(), sibling(1)], [1]],
-    ['a delete of siblings: all that are alive', [sibling(), sibling(), sibling(1), remove], [2, 3]],
-    ['an increment: nothing', [add, add], []],
-    ['a reset: the increments before it', [add, add, { type: 'counter', action: 'reset' }], [1, 2]],
-    ['a delete of a counter: its increments', [add, add, remove], [1, 2]],
-    ['an element added again: its first dot', [addElement, addOther, addElement], [1]],
+    ['the first write of a register removes nothing', [register], []],
+    ['an overwrite of a register removes the previous write', [register, register], [1]],
+    ['a delete of a register removes its write', [register, remove], [1]],
+    ['a delete of a missing key removes nothing', [remove], []],
+    ['a sibling removes the siblings in its causal context', [sibling(), sibling(), sibling(1)], [1]],
     [
-      'the removal of an element: its dot',
+      'a delete of a multi-value register removes all live siblings',
+      [sibling(), sibling(), sibling(1), remove],
+      [2, 3],
+    ],
+    ['an increment removes nothing', [add, add], []],
+    ['a reset removes the increments before it', [add, add, { type: 'counter', action: 'reset' }], [1, 2]],
+    ['a delete of a counter removes its increments', [add, add, remove], [1, 2]],
+    ['adding an element again removes its first add', [addElement, addOther, addElement], [1]],
+    [
+      'removing an element removes its add',
       [addElement, addOther, { type: 'set', action: 'remove', element: bytes }],
       [1],
     ],
-    ['a delete of a set: all elements', [addElement, addOther, remove], [1, 2]],
-    ['a flag enabled again: the dot before', [enable, enable], [1]],
-    ['a flag disabled: its dot', [enable, { type: 'flag', action: 'disable' }], [1]],
-    ['a delete of a flag: its dot', [enable, remove], [1]],
-    ['a change of a document: nothing', [change, change], []],
+    ['a delete of a set removes all its adds', [addElement, addOther, remove], [1, 2]],
+    ['enabling a flag again removes the previous enable', [enable, enable], [1]],
+    ['disabling a flag removes its enable', [enable, { type: 'flag', action: 'disable' }], [1]],
+    ['a delete of a flag removes its enable', [enable, remove], [1]],
+    ['a change of a document removes nothing', [change, change], []],
     [
-      'a compaction: the chunks that it holds',
+      'a compaction removes the chunks that it contains',
       [
         change,
         change,
@@ -87,19 +91,19 @@ describe('what a write takes away', () => {
       ],
       [1, 2],
     ],
-    ['a delete of a document: its chunks', [change, change, remove], [1, 2]],
+    ['a delete of a document removes its chunks', [change, change, remove], [1, 2]],
   ])('%s', (_, requests, taken) => {
     expect(takenByLast(requests)).toEqual(taken);
   });
 
-  it('siblings beyond the limit: those that make room, too', () => {
+  it('a sibling beyond the limit also removes the siblings that it evicts', () => {
     const dots = [dotOf(1), dotOf(2)];
     expect(
       removedWrites({ type: 'multiRegister', value: bytes, replaces: dots.slice(0, 1), evicts: dots.slice(1) }).dots,
     ).toEqual(dots);
   });
 
-  it('a reset of increments that were summed up: only those that came after', () => {
+  it('a reset of a compacted counter lists only the increments after the compacted sum', () => {
     const seen = CausalContext.empty();
     seen.addRange(replicaId(1), 1, 12);
     const reset: WriteRequest = { type: 'counter', action: 'reset' };
@@ -107,7 +111,7 @@ describe('what a write takes away', () => {
   });
 });
 
-describe('increments of which a delete names the sum', () => {
+describe('unseen increments that a delete removed as a compacted sum', () => {
   const replica = replicaId(7);
   const increment = (sequence: number): Operation => ({
     dot: { replica, sequence },
@@ -129,7 +133,7 @@ describe('increments of which a delete names the sum', () => {
     return taken;
   };
 
-  it('are known for what they are, by key, until they have been seen', () => {
+  it('are tracked as removed, per key, until they have been seen', () => {
     const taken = noted();
     expect([1, 4, 5].map((sequence) => taken.has('k', increment(sequence)))).toEqual([true, true, false]);
     expect(taken.has('another', increment(1))).toBe(false);
@@ -144,7 +148,7 @@ describe('increments of which a delete names the sum', () => {
     expect(removesUnseenWrite(deletes.body, seen)).toBe(false);
   });
 
-  it('are merged and written, the same whatever came first', () => {
+  it('merge and encode identically in either order', () => {
     const [a, b] = [noted(CausalContext.empty(), 'b'), noted(CausalContext.empty(), 'a')];
     const merged = a.clone();
     merged.merge(b);
@@ -164,7 +168,7 @@ describe('increments of which a delete names the sum', () => {
     expect(a.toText()).toBe('b=000000000007:1-4');
   });
 
-  it('are refused if a key is named twice', () => {
+  it('fail to decode if a key occurs twice', () => {
     const writer = new ByteWriter();
     CausalContext.empty().encode(writer);
     writer.varint(2);
@@ -172,7 +176,7 @@ describe('increments of which a delete names the sum', () => {
     expect(() => UnseenRemovals.decode(new ByteReader(writer.finish()))).toThrow(DecodeError);
   });
 
-  it('are taken away once by whoever hears of the delete later, though others have come since and were summed up', () => {
+  it('are subtracted once by a replica that gets the delete after compacting them with later increments', () => {
     // Increment 1 has arrived. Increments 2 and 4 arrive as their remainders, and 5 unchanged. Then the counter is
     // compacted.
     const left = [2, 4].map((sequence) => residualOperation(increment(sequence)) as Operation);
@@ -188,7 +192,7 @@ describe('increments of which a delete names the sum', () => {
   });
 });
 
-describe('what is left of a write that was taken away before it came', () => {
+describe('the residual operation of a write that was removed before it arrived', () => {
   const opOf = (body: Operation['body']): Operation => ({
     dot: dotOf(9),
     stamp: { wallMs: 9, counter: 0, replica: replicaId(9) },
@@ -204,7 +208,7 @@ describe('what is left of a write that was taken away before it came', () => {
       { type: 'delete', parts: [{ type: 'register', replaces: dotOf(1) }] },
     ],
     [
-      'a multi-value register: of what its limit evicts, too',
+      'a multi-value register, including the siblings that its limit evicts',
       { type: 'multiRegister', value: bytes, replaces: [dotOf(2)], evicts: [dotOf(1)] },
       { type: 'delete', parts: [{ type: 'multiRegister', observed: dots }] },
     ],
@@ -219,16 +223,16 @@ describe('what is left of a write that was taken away before it came', () => {
       { type: 'delete', parts: [{ type: 'flag', observed: dots }] },
     ],
     [
-      'a compaction: no generation has ended',
+      'a compaction, which ends no generation',
       { type: 'document', chunk, replaces: dots },
       { type: 'delete', parts: [{ type: 'document', observed: dots, generations: [] }] },
     ],
     [
-      'a delete: itself',
+      'a delete, which stays unchanged',
       { type: 'delete', parts: [{ type: 'set', observed: dots }] },
       { type: 'delete', parts: [{ type: 'set', observed: dots }] },
     ],
-  ])('a delete of what it took away itself: %s', (_, body, left) => {
+  ])('is a delete of the writes that it had replaced: %s', (_, body, left) => {
     expect(residualOperation(opOf(body))).toEqual(opOf(left));
   });
 
@@ -238,7 +242,7 @@ describe('what is left of a write that was taken away before it came', () => {
     ['an element', { type: 'set', action: 'add', element: bytes, observed: [] }],
     ['a flag', { type: 'flag', action: 'enable', observed: [] }],
     ['a change of a document', { type: 'document', chunk, replaces: [] }],
-  ])('nothing, where it took nothing away: %s', (_, body) => {
+  ])('is null if the write had replaced nothing: %s', (_, body) => {
     expect(residualOperation(opOf(body))).toBeNull();
   });
 });
