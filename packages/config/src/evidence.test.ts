@@ -108,7 +108,7 @@ describe('a report', () => {
     expect(cluster.report).toMatchObject({ rollout: 'r1', runs: '' });
   });
 
-  test('follows the overrides, and a change that takes effect later bakes in full', async () => {
+  test('follows changes of overrides, and restarts the bake time when another changed key takes effect', async () => {
     await follow();
     await start({ 'shop/default/a': '2', 'shop/default/b': '2' });
     await pass(bakeMs + 1_000);

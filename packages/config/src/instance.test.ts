@@ -49,7 +49,7 @@ afterEach(async () => {
 });
 
 describe('an instance', () => {
-  test('reports what it reads, and writes nothing while idle', async () => {
+  test('reports the keys that it reads, and writes nothing while idle', async () => {
     const reads = ['shop/default/', 'shop/north/', 'shared/'].map((key) => ({ key, prefix: true }));
     expect(cluster.report).toMatchObject({ name: 'web-1', region: 'north', reads, state: 'healthy', rollout: null });
     const count = cluster.writes.length;

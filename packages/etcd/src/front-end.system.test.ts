@@ -275,7 +275,7 @@ describe('one connection', () => {
     await node.call(20);
   });
 
-  test('is told its limit of streams, and shares its limit of watches among them', async () => {
+  test('advertises its stream limit, and shares its limit of watches among its streams', async () => {
     await start({ requestsOpenMax: 7, watchesMax: 1 });
     const first = client.open('Watch').send({ create_request: { key } });
     (await node.call(0)).answer(pageOf(1));

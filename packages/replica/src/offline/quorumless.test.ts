@@ -188,7 +188,7 @@ describe('quorum-less writes', () => {
     expect(world.settle(world.call('n1', { ...set('k', 'v', false), w: 2 } as never))).toMatchObject({ valid: true });
   });
 
-  it('antietcd 1.3.1: what a lone node acknowledged survives a majority that wrote another key', () => {
+  it('survive on the lone node that acknowledged them, although the majority wrote another key (antietcd 1.3.1)', () => {
     const world = new World();
     world.awaitLeader();
     world.crash('n2');

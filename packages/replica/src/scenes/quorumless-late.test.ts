@@ -56,11 +56,11 @@ function shown(world: World): string | null {
   return valueOf(world.settle(world.call('n2', get('k'), { client: 'c' })));
 }
 
-it('I11: a quorum-less write that its own node deleted does not come back where the delete was promoted first', () => {
+it('I11: a quorum-less write that its own node deleted does not reappear if the delete is promoted first', () => {
   expect(shown(withoutTheFirst(del('k', false), () => {}))).toBeNull();
 });
 
-it('I11: a quorum-less write that its own node overwrote does not come back after that was promoted first, and deleted', () => {
+it("I11: a quorum-less write does not reappear if its own node's overwrite was promoted first and then deleted", () => {
   const world = withoutTheFirst(set('k', 'second', false), (before) => {
     expect(shown(before)).toBe('second');
     before.settle(before.call('n2', del('k', true), { client: 'c' }));

@@ -142,22 +142,25 @@ describe('after a recovery has reused log indices', () => {
     }
   });
 
-  it.each([1, 3])('a region of %i nodes that is created again resets the cursors of its earlier life', (nodeCount) => {
-    const world = new World({ nodeCount });
-    writeMany(world, 'lost', 3);
-    const old = cursorAt(world, 'n1');
-    for (const name of world.names) world.wipe(name);
-    for (const name of world.names) world.start(name);
-    const [early, live] = [world.call('n1', watchAll(old)), world.call('n1', watchAll(null))];
-    writeMany(world, 'new', 10);
-    const fresh = cursorAt(world, 'n1');
-    expect([hasState(early), hasState(live)]).toEqual([true, false]);
-    for (const name of world.names) {
-      // The second cursor has the form that 0.3 issued.
-      for (const cursor of [old, old.split('@')[0]!]) expect(resumes(world, name, cursor).reset, name).toBeDefined();
-      expect(resumes(world, name, fresh).reset, name).toBeUndefined();
-    }
-  });
+  it.each([1, 3])(
+    'a region of %i nodes that is created again resets the cursors of its previous incarnation',
+    (nodeCount) => {
+      const world = new World({ nodeCount });
+      writeMany(world, 'lost', 3);
+      const old = cursorAt(world, 'n1');
+      for (const name of world.names) world.wipe(name);
+      for (const name of world.names) world.start(name);
+      const [early, live] = [world.call('n1', watchAll(old)), world.call('n1', watchAll(null))];
+      writeMany(world, 'new', 10);
+      const fresh = cursorAt(world, 'n1');
+      expect([hasState(early), hasState(live)]).toEqual([true, false]);
+      for (const name of world.names) {
+        // The second cursor has the form that 0.3 issued.
+        for (const cursor of [old, old.split('@')[0]!]) expect(resumes(world, name, cursor).reset, name).toBeDefined();
+        expect(resumes(world, name, fresh).reset, name).toBeUndefined();
+      }
+    },
+  );
 
   it('a sole survivor resets a cursor from entries that it never had, also after another restart', () => {
     const world = filled();

@@ -211,7 +211,7 @@ function describeFailing(get: () => TestEndpoints): void {
     expect(c.changes).toEqual(expect.not.arrayContaining([`down ${a.region}`, `down ${b.region}`]));
   });
 
-  it('keeps a cut that was made before the region was known', async () => {
+  it('honors a cut (an injected network partition) that was made before the region was known', async () => {
     const { start } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];
     a.call((link) => link.cut(b.region));

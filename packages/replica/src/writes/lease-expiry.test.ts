@@ -117,7 +117,7 @@ describe('ending leases with many keys', () => {
     world.until(() => left(world, 'n2') === 0);
   });
 
-  it.each(['a late copy', 'a note that outlived it'])(
+  it.each(['a late copy', 'a leftover progress record'])(
     'does not let %s of a revocation delete the keys of a later lease with the same name',
     (what) => {
       const world = new World();

@@ -197,7 +197,7 @@ describe('a watch of changes ends', () => {
     expect(world.replica('n1').metrics()['watches_open']).toBe(1);
   });
 
-  it('when trimming overtakes a stalled client, and a new one can start where it says', () => {
+  it('when trimming overtakes a stalled client, and a new watch can start at the revision that it reports', () => {
     const { world, ask } = withRevisions({ nodeCount: 1, limits: { historyBytesMax: 20_000 } });
     world.watchersRead = false;
     const call = world.call('n1', changes(allKeys));

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { get, set, valueOf, World } from '../../testing/world.ts';
 
 describe('faults of a region', () => {
-  it('elects within 600 ms after the leader was killed, and within 1 s after it was cut off or paused', () => {
+  it('a new leader is elected within 600 ms after the leader is killed, and within 1 s after it is partitioned or paused', () => {
     const times = (fault: (world: World, leader: string) => void): number[] =>
       Array.from({ length: 10 }, (_, seed) => {
         const world = new World({ seed: seed + 1 });

@@ -57,23 +57,26 @@ function cutSpokes(world: RegionsWorld, spokes: readonly string[]): void {
 }
 
 describe('calls in a cluster with non-voters', () => {
-  it.each(links)('count voters up to their number, and every region beyond it, with %s', (_, linkHasLog) => {
-    const world = started(5, { nonVoters: ['r4', 'r5'], linkHasLog });
-    untilVoters(world, 'r1 r2 r3');
-    expect(votersOf(world, 'r4')).toMatchObject({ version: 1, mayVote: false, pending: null });
-    expect(write(world, 'r4', 'all')).toMatchObject({ valid: true, replicatedTo: world.regions });
-    expect(write(world, 'r4', 1)).toMatchObject({ valid: true });
-    expect(write(world, 'r4', 6)).toMatchObject({ code: 'BAD_REQUEST' });
-    world.stopRegion('r5');
-    expect(write(world, 'r4', 3)).toMatchObject({ valid: true, replicatedTo: ['r1', 'r2', 'r3'] });
-    const up = ['r1', 'r2', 'r3', 'r4'];
-    expect(write(world, 'r1', 4)).toMatchObject({ valid: true, replicatedTo: up });
-    expect(valueOf(world.ask('r4', get('k'), { regions: 4 }))).toBe('r1 4');
-    expect(write(world, 'r1', 'all')).toMatchObject({ timeout: true, replicatedTo: up });
-    const waiting = world.call('r1', set('k', 'v'), { regions: 'all' });
-    world.ask('r1', { kind: 'evictRegion', region: regionId('r5') });
-    expect(world.settle(waiting)).toMatchObject({ valid: true, replicatedTo: up });
-  });
+  it.each(links)(
+    'count only voters if `regions` is at most the number of voters, and all regions otherwise, with %s',
+    (_, linkHasLog) => {
+      const world = started(5, { nonVoters: ['r4', 'r5'], linkHasLog });
+      untilVoters(world, 'r1 r2 r3');
+      expect(votersOf(world, 'r4')).toMatchObject({ version: 1, mayVote: false, pending: null });
+      expect(write(world, 'r4', 'all')).toMatchObject({ valid: true, replicatedTo: world.regions });
+      expect(write(world, 'r4', 1)).toMatchObject({ valid: true });
+      expect(write(world, 'r4', 6)).toMatchObject({ code: 'BAD_REQUEST' });
+      world.stopRegion('r5');
+      expect(write(world, 'r4', 3)).toMatchObject({ valid: true, replicatedTo: ['r1', 'r2', 'r3'] });
+      const up = ['r1', 'r2', 'r3', 'r4'];
+      expect(write(world, 'r1', 4)).toMatchObject({ valid: true, replicatedTo: up });
+      expect(valueOf(world.ask('r4', get('k'), { regions: 4 }))).toBe('r1 4');
+      expect(write(world, 'r1', 'all')).toMatchObject({ timeout: true, replicatedTo: up });
+      const waiting = world.call('r1', set('k', 'v'), { regions: 'all' });
+      world.ask('r1', { kind: 'evictRegion', region: regionId('r5') });
+      expect(world.settle(waiting)).toMatchObject({ valid: true, replicatedTo: up });
+    },
+  );
 
   it('I19: cannot replace a majority of the voters by non-voters', () => {
     const world = started(5, { nonVoters: ['r3', 'r4', 'r5'] });
@@ -157,7 +160,7 @@ describe('the role of a region', () => {
     for (const region of world.regions) expect(votersOf(world, region)).toMatchObject({ version: 1, pending: null });
   });
 
-  it('cannot be taken from the last voter, and a cluster without voters says so', () => {
+  it('cannot be changed for the last voter, and a cluster without voters reports that', () => {
     const world = started(2, { nonVoters: ['r1', 'r2'] });
     world.run(2_000);
     const detail = 'no region votes; run skerry region set-voting NAME true';
@@ -169,7 +172,7 @@ describe('the role of a region', () => {
     expect(setVoting(world, 'r1', ['r9', false])).toMatchObject({ code: 'REGION_UNKNOWN' });
   });
 
-  it('has no effect before cluster version 0.5', () => {
+  it('has no effect on voting before cluster version 0.5', () => {
     const world = started(3, { nonVoters: ['r3'], upgraded: ['r1', 'r2', 'r3'], upgradedFrom: 4 });
     untilVoters(world, 'r1 r2 r3');
     expect(setVoting(world, 'r1', ['r2', false])).toMatchObject({ code: 'UPGRADE_FIRST' });
@@ -237,7 +240,7 @@ it('an idle leader compares the voter records about once a second', () => {
   expect(count).toBeLessThanOrEqual(16);
 });
 
-it('24 regions that all vote agree on the first set', { tags: 'slow' }, () => {
+it('24 regions that all vote agree on the first voter set', { tags: 'slow' }, () => {
   const world = started(24);
   untilVoters(world, world.regions.toSorted().join(' '));
   expect(write(world, 'r24', 'majority')).toMatchObject({ valid: true });

@@ -19,7 +19,7 @@ describe('the writes that another region has not confirmed', () => {
     ['every node hosts every partition', { nodes: [3, 1], partitionCount: 2 }],
     ['partitions are placed', { nodes: [3, 1], partitionCount: 4, replication: 1 }],
   ])(
-    'are counted exactly during a 30 s cut, with an age that is right within 1 s, where %s',
+    'are counted exactly during a 30 s network partition, with an age that is right within 1 s, where %s',
     { tags: 'slow' },
     (_, options) => {
       const world = started(options);

@@ -50,8 +50,8 @@ describe.each([false, true])('a broken link between r1 and r3 (link with a log: 
   });
 });
 
-describe('a follower that has missed beats', () => {
-  it.each(['restart', 'lost messages'])('reports the other region truthfully again after a %s', (fault) => {
+describe('a follower that has missed heartbeats of another region', () => {
+  it.each(['restart', 'lost messages'])("reports that region's status correctly again after: %s", (fault) => {
     const world = started({ nodes: [3, 1] });
     const r1 = world.world('r1');
     const follower = r1.names.find((name) => name !== r1.leader())!;
@@ -121,7 +121,7 @@ describe('relayed regions', () => {
     expect([statusOf(world, 'r1', 'r3').state, statusOf(world, 'r3', 'r1').state]).toEqual(['up', 'up']);
   });
 
-  it('are down within 3.6 s of their end, because no region repeats their old reports', () => {
+  it('are reported down within 3.6 s of stopping, because no region repeats their old reports', () => {
     const world = started({ nodes: [1, 1, 1, 1] });
     world.cut('r1', 'r4');
     world.run(3_000);
@@ -143,7 +143,7 @@ describe('relayed regions', () => {
     expect(statusOf(world, 'r1', 'r4')).toMatchObject({ state: 'up', indirect: { via: ['r3'] } });
   });
 
-  it('report the writes that they lack, and their clock', () => {
+  it('report their unconfirmed writes and their clock offset', () => {
     const world = started();
     world.world('r3').setClock('n1', 300);
     world.cut('r1', 'r3');

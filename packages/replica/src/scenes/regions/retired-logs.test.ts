@@ -62,7 +62,7 @@ function costsOf(world: RegionsWorld): Record<string, number> {
 
 describe('the log of a removed or rebuilt region', () => {
   it(
-    'adds little to the traffic, a complete beat, a write or a token after twenty rebuilds',
+    'adds little to the size of traffic, full heartbeats, writes and session tokens after twenty rebuilds',
     { tags: 'slow', timeout: 120_000 },
     () => {
       const world = startedWithQuickVoters(3);
@@ -79,7 +79,7 @@ describe('the log of a removed or rebuilt region', () => {
     },
   );
 
-  it('satisfies old tokens after a restart, and answers a token beyond its end at once', () => {
+  it('satisfies old session tokens after a restart, and immediately reports `behind` for a token beyond its end', () => {
     const world = startedWithQuickVoters(3);
     isolate(world, 'r3');
     const token = tokenOf(world, 'r3');
@@ -98,7 +98,7 @@ describe('the log of a removed or rebuilt region', () => {
     expect(world.nowMs - startMs).toBeLessThan(50);
   });
 
-  it("I13: is implied by a new token, although a region could read all current logs from the link's log", () => {
+  it("I13: is still required by a new session token that omits it, even if a region has read all current logs from the link's log", () => {
     const world = startedWithLateRegion({ linkHasLog: true });
     const log = header(world, 'r3').origin;
     world.stopRegion('r3');
@@ -113,7 +113,7 @@ describe('the log of a removed or rebuilt region', () => {
     expect(readAfter(world, 'r4', { key: 'by-r3', token })).toMatchObject({ value: null, behind: true });
   });
 
-  it('is revived by a region that returns from an eviction with more of it, and retires again', () => {
+  it('is reactivated when an evicted region returns with more of its entries, and is then retired again', () => {
     const world = startedWithQuickVoters(4);
     const log = header(world, 'r4').origin;
     world.ask('r4', addElement('doomed', 'a'));

@@ -230,7 +230,7 @@ describe('a transaction of which a lost region sent only one part', () => {
     expect(shownIn(world, 'r3', [k0, k1])).toEqual(all('new', 'last'));
   });
 
-  it('goes to the conflict ledger, unseen, once the region has been removed, and its log then leaves the tokens', () => {
+  it('goes to the conflict ledger without becoming visible once the region is removed, and session tokens then drop its log', () => {
     const world = lost([1, 1], { r2: 1 });
     world.stopRegion('r1');
     world.ask('r2', { kind: 'forceVoters', region: regionId('r1'), voting: false });
@@ -242,7 +242,7 @@ describe('a transaction of which a lost region sent only one part', () => {
     expect(ledger).toMatchObject({ entries: [{ key: k0, reason: 'rejected' }] });
   });
 
-  it('goes to the conflict ledger, unseen, once the region has been rebuilt', () => {
+  it('goes to the conflict ledger without becoming visible once the region is rebuilt', () => {
     const world = lost([1, 1], { r2: 1 });
     world.stopRegion('r1');
     world.world('r1').wipe('n1');

@@ -75,7 +75,7 @@ describe('a region that starts empty', () => {
   });
 });
 
-it('a rebuilt region resets the watches and cursors of its earlier life', () => {
+it('a rebuilt region resets the watches and cursors from before the rebuild', () => {
   const world = new RegionsWorld({ nodes: [1, 3] });
   const watch = (cursor: string | null): Call =>
     world.world('r2').call('n1', { kind: 'watch', key: '', prefix: true, cursor });

@@ -31,17 +31,17 @@ describe('the set of ended, fully replicated region logs', () => {
     ['includes an ended log that all regions have applied', [[1, 5, 5, []]], [1]],
     ['excludes a log of which some region lacks entries that are applied here', [[1, 5, 4, []]], []],
     // prettier-ignore
-    ["includes a log whose remaining entries all regions have through another log", [[1, 5, 5, [[2, 7]]], [2, 9, 7, null]], [1]],
+    ['includes a log whose remaining entries all regions have through another log', [[1, 5, 5, [[2, 7]]], [2, 9, 7, null]], [1]],
     // prettier-ignore
-    ["excludes a log whose remaining entries have not reached every region", [[1, 5, 5, [[2, 7]]], [2, 9, 6, null]], []],
+    ['excludes a log whose remaining entries have not reached every region', [[1, 5, 5, [[2, 7]]], [2, 9, 6, null]], []],
     // prettier-ignore
-    ["excludes a log whose remaining entries are in an unknown log", [[1, 5, 5, [[2, 1]]]], []],
+    ['excludes a log whose remaining entries are in an unknown log', [[1, 5, 5, [[2, 1]]]], []],
     // prettier-ignore
-    ["includes a log whose end position counts its own offered entries, which no region applies", [[1, 5, 5, [[1, 6], [2, 7]]], [2, 7, 7, null]], [1]],
+    ['includes a log whose end position counts its own offered entries, which no region applies', [[1, 5, 5, [[1, 6], [2, 7]]], [2, 7, 7, null]], [1]],
     // prettier-ignore
-    ["includes two ended logs that each took the remaining entries of the other", [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[1, 8]]]], [1, 2]],
+    ['includes two ended logs that each took the remaining entries of the other', [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[1, 8]]]], [1, 2]],
     // prettier-ignore
-    ["excludes a chain of dependent logs whose last log is not fully replicated", [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[3, 8]]], [3, 8, 7, null]], []],
+    ['excludes a chain of dependent logs whose last log is not fully replicated', [[1, 5, 5, [[2, 7]]], [2, 6, 6, [[3, 8]]], [3, 8, 7, null]], []],
   ])('%s', (_, logs, names) => {
     expect(whole(...logs)).toEqual(names);
   });
