@@ -44,6 +44,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
       const refusals = (): string[] => third.log.split('\n').filter((line) => line.includes('this region was removed'));
       for (const by of ['region-1', 'region-2'])
         await expect.poll(() => refusals().some((line) => line.includes(by)), eventually).toBe(true);
+      for (const line of refusals()) expect(JSON.parse(line)).toMatchObject({ level: 'warn', code: 'REGION_REMOVED' });
       for (const node of [first, second]) {
         expect(await listedAt(node)).toEqual(['region-1', 'region-2']);
         expect(await metricsOf(node)).not.toContain('remote_region="region-3"');

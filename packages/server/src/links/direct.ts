@@ -14,7 +14,8 @@ export const makeDirectLink: MakeLink = (config, events, log, certificates) => {
     certificates,
     random: cryptoRandom(),
     events,
-    note: (fields, text) => log.info(fields, text),
+    // A removal lasts until an operator acts, and the removed region has no other sign of it.
+    note: (fields, text) => log[fields['code'] === 'REGION_REMOVED' ? 'warn' : 'info'](fields, text),
   });
   return {
     link,
