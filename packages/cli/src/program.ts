@@ -100,7 +100,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       load: async () => (await import('./commands/partitions.ts')).partitionsCommand,
     },
     region: {
-      about: 'list, add and evict regions, and show replication lag',
+      about: 'list, add, evict and remove regions, and show replication lag',
       load: async () => (await import('./commands/region.ts')).regionCommand,
     },
     'lock-region': {

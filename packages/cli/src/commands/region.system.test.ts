@@ -252,6 +252,20 @@ describe('region add, evict and remove', () => {
     expect((await add(region('region-4', 'up'))).printed()).toBe('added, but region-4 does not vote yet\n');
   });
 
+  test.each([
+    ['down', 'up', true],
+    ['up', 'down', false],
+    ['evicted', 'up', false],
+  ] as const)(
+    'add warns of an unseen removal only if another region is down (the other is %s, the added one %s)',
+    async (other, added, isWarned) => {
+      const run = await skerry(['add', 'region-4', '--peer', 'ws://a:1'], {
+        regions: [region('region-3', other), region('region-4', added)],
+      });
+      expect(run.errors().includes('If region-4 was removed there')).toBe(isWarned);
+    },
+  );
+
   test('add needs --peer with direct links, but not over NATS', async () => {
     const add = async (link: string) =>
       skerry(['add', 'region-4'], {

@@ -12,6 +12,7 @@ import { lockPrefixesOf, reassignmentText } from '../regions/lock-rules.ts';
 import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
 import { readinessProblems } from '../regions/not-up.ts';
 import { requestOwnRegion } from '../regions/own-region.ts';
+import { warnOfUnseenRemoval } from '../regions/removal-warning.ts';
 import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
 import { fewRegionsMax, regionSummary } from '../regions/summary.ts';
 import { regionTable, type View, viewTable } from '../regions/table.ts';
@@ -122,7 +123,16 @@ function addCommand(context: CliContext): Command {
       collectList,
     )
     .option('--non-voting', 'do not count the region for majorities and global locks; needs cluster version 0.5')
-    .option('--force', forceHelp);
+    .option('--force', forceHelp)
+    .addHelpText(
+      'after',
+      `
+Start the new region first, and run this command in a region that its setting regions names. All other regions then
+learn of it, and no node restarts.
+
+The command prints done once the voting regions match the new region's role, and otherwise says why they do not yet. A
+non-voter needs no such change, so done does not mean that it is connected. Run skerry region wait to check that.`,
+    );
   return onSession<CallFlags & { peer?: string[]; nonVoting?: boolean; force?: boolean }>(
     context,
     command,
@@ -133,6 +143,7 @@ function addCommand(context: CliContext): Command {
       await session.db.addRegion(nameOf(name), flags.peer ?? [], { ...callOptions(flags, session.terminal), ...role });
       await warnOfMissingLockRegion(session);
       await warnOfUnnamedRegions(session, nameOf(name), adminConnectionOf(context, session));
+      await warnOfUnseenRemoval(session, nameOf(name));
       return changeVoters(session, flags, { region: nameOf(name), voting: role.voting ?? null, step: 'added' });
     },
   );
@@ -147,7 +158,8 @@ function setVotingCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
-The decision overrides the region's setting voting, and spreads to all regions. It needs cluster version 0.5.
+<voting> is true or false. It overrides the region's setting voting, and spreads to all regions. The command needs
+cluster version 0.5.
 
 The voting regions follow one change at a time, about 17 seconds apart by default. The command waits for 3 seconds, or
 for --timeout. It prints done if they have followed by then, and otherwise says why they have not.`,
