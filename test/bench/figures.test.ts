@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { figureKinds, figureSections, figuresOf } from './figures.ts';
 
 describe('figuresOf', () => {
-  test('lists every figure, also those that were not found', () => {
+  test('lists every figure, including those that were not measured', () => {
     const figures = figuresOf({});
     expect(figures.map(({ id }) => id)).toEqual(Object.keys(figureKinds));
     expect(figures.every(({ value, verdict }) => value === null && verdict === 'not measured')).toBe(true);
@@ -20,7 +20,7 @@ describe('figuresOf', () => {
     ['ramp-success', 1, 'aim'],
     ['ramp-success', 0.89999, 'missed'],
     ['set-vs-previous', 9, 'reach'],
-  ] as const)('judges %s of %d as %s', (id, value, verdict) => {
+  ] as const)('rates the figure %s with the value %d as "%s"', (id, value, verdict) => {
     expect(figuresOf({ [id]: { value } }).find((figure) => figure.id === id)?.verdict).toBe(verdict);
   });
 });
@@ -50,7 +50,7 @@ describe('figureSections', () => {
     expect(rowOf(findings, 'set throughput, relative to etcd')).toEqual(['Without a target', '2×']);
   });
 
-  test('does not round a share up to all', () => {
+  test('does not round a percentage up to 100', () => {
     expect(rowOf({ 'ramp-success': { value: 0.999999 } }, 'share of the peak')[1]).toBe('99.99 %');
     expect(rowOf({ 'ramp-success': { value: 1 } }, 'share of the peak')[1]).toBe('100 %');
   });

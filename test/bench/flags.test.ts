@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readFlags } from './flags.ts';
 
-test('each mode has times of its own, and what is given wins', () => {
+test('each benchmark mode has its own defaults, and flags override them', () => {
   expect(readFlags([])).toMatchObject({ seconds: 5, warmUpSeconds: 2, rounds: 3, only: null });
   expect(readFlags(['--quick'])).toMatchObject({
     seconds: 1.5,
@@ -39,7 +39,7 @@ test('each mode has times of its own, and what is given wins', () => {
   expect(readFlags(['--quick', '--seconds', '1', '--part', 'size'])).toMatchObject({ seconds: 1, parts: ['size'] });
 });
 
-test('lists are read as lists', () => {
+test('flags that take a list are parsed into arrays', () => {
   const flags = readFlags(['--workload', 'set, ycsb-a', '--in-flight', '1,64', '--distribution', 'zipf', '-o', 'json']);
   expect(flags).toMatchObject({ workloads: ['set', 'ycsb-a'], inFlight: [1, 64], distributions: ['zipf'], json: true });
 });
@@ -53,6 +53,6 @@ test.each([
   [['--part', 'all'], /--part takes peers, ramp/],
   [['-o', 'xml'], /-o takes json or table/],
   [['--colour'], /colour/],
-])('refuses %j', (args, problem) => {
+])('the benchmark rejects the arguments %j', (args, problem) => {
   expect(() => readFlags(args)).toThrow(problem);
 });

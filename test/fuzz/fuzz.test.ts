@@ -23,9 +23,9 @@ const targets = [
 ].filter(({ name }) => only === undefined || name === only);
 const msEach = (seconds * 1_000) / targets.length;
 
-describe(`a decoder that is fed with broken input (seed ${seed})`, () => {
+describe(`a decoder that receives malformed input (seed ${seed})`, () => {
   it.each(targets.map((target) => [target.name, target] as const))(
-    '%s: takes it or refuses it with its own error, in bounded time and memory',
+    '%s: accepts the input or rejects it with its own error type, in bounded time and memory',
     (_, target) => {
       const endMs = performance.now() + msEach;
       const { cases, refused, findings } = fuzz(target, {
@@ -41,7 +41,7 @@ describe(`a decoder that is fed with broken input (seed ${seed})`, () => {
   );
 });
 
-describe('the driver', () => {
+describe('the fuzzer', () => {
   const sample = [Uint8Array.of(1, 2, 3, 4, 5)];
   const found = (decode: (bytes: Uint8Array) => unknown, options: { batchMsMax?: number } = {}): string => {
     const target: Target = ofBytes('planted', sample, (bytes) => (bytes === sample[0] ? null : decode(bytes)));
@@ -51,7 +51,7 @@ describe('the driver', () => {
     );
   };
 
-  it('notices an error that is not of the decoder', () => {
+  it('detects an error of a type that the decoder should not throw', () => {
     expect(
       found((bytes) => {
         if (bytes.length > 5) throw new TypeError('planted');
@@ -59,7 +59,7 @@ describe('the driver', () => {
     ).toContain('TypeError: planted');
   });
 
-  it('notices a loop that does not end', () => {
+  it('detects an infinite loop', () => {
     expect(
       found(
         (bytes) => {
@@ -70,11 +70,11 @@ describe('the driver', () => {
     ).toContain('timed out');
   });
 
-  it('notices memory that a length claims', () => {
+  it('detects an excessive memory allocation', () => {
     expect(found((bytes) => (bytes.length > 5 ? new Uint8Array(200 * 1_024 * 1_024) : null))).toContain('MiB');
   });
 
-  it('gives the same case for the same seed', () => {
+  it('generates the same cases for the same seed', () => {
     const target = ofBytes('bytes', sample, () => null);
     const shown = (): string[] =>
       [1, 2, 3, 4].map((one) => {

@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { alone } from '../../infra/lib/alone.mjs';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 
-test('one build at a time, also after one that was killed', async () => {
+test('the build lock admits one build at a time, and recovers from a killed build', async () => {
   const folder = createTestDirectory('alone');
   const said = vi.spyOn(console, 'error').mockImplementation(() => {});
   try {

@@ -7,10 +7,10 @@ function file(status: string, ...results: TestResult['status'][]): FileResult {
   return { path: 'file', durationMs: 0, hasFailed: status === 'failed', tests };
 }
 
-describe('the sum of a test run', () => {
+describe('the totals of a test run', () => {
   test.each([
     [
-      'tests that pass, fail and are left out',
+      'passed, failed and skipped tests',
       [file('failed', 'passed', 'failed', 'skipped', 'skipped')],
       1,
       { passed: 1, failed: 1, skipped: 2 },
@@ -36,20 +36,20 @@ describe('the sum of a test run', () => {
     ['no tests at all', [], 0, { passed: 0, failed: 1, skipped: 0 }],
     ['a run in which every test is skipped', [file('passed', 'skipped')], 0, { passed: 0, failed: 0, skipped: 1 }],
     ['a clean run', [file('passed', 'passed', 'passed')], 0, { passed: 2, failed: 0, skipped: 0 }],
-  ])('counts %s', (_, report, exitCode, counts) => {
+  ])('count %s', (_, report, exitCode, counts) => {
     expect(countsOfReport(report, exitCode)).toEqual(counts);
   });
 
-  test('counts a report that is missing as one failure', () => {
+  test('count a missing report as one failure', () => {
     expect(countsOfReport(null, 0)).toEqual({ passed: 0, failed: 1, skipped: 0 });
   });
 
-  test('is read only from the last line of the output', () => {
+  test('are read only from the last line of the output', () => {
     expect(parseSummary('text\n\n12 passed, 1 failed, 3 skipped\n')).toEqual({ passed: 12, failed: 1, skipped: 3 });
     expect(parseSummary('12 passed, 0 failed\nSegmentation fault\n')).toBeNull();
   });
 
-  test('is one line, with the skipped only if there are any', () => {
+  test('are printed on one line, which mentions skipped tests only if there are any', () => {
     expect(summaryLine(addCounts({ passed: 1, failed: 2, skipped: 0 }, { passed: 3, failed: 0, skipped: 0 }))).toBe(
       '4 passed, 2 failed',
     );

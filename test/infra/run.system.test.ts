@@ -16,7 +16,7 @@ test.each(['start', 'test'])('npm %s stops on native Windows and names the suppo
   expect(status).toBe(1);
 });
 
-test('a program is missing unless it is on PATH or its variable names it', () => {
+test('a program counts as missing unless it is on PATH or its environment variable is set', () => {
   vi.stubEnv('PATH', '');
   vi.stubEnv('SKERRY_CHROMIUM', '');
   vi.stubEnv('SKERRY_NATS_SERVER', 'elsewhere');

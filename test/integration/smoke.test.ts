@@ -5,7 +5,7 @@ import { DevProcess, isAlive } from './cli/dev-process.ts';
 
 const eventually = { timeout: 60_000, interval: 50 };
 
-test('two regions of real processes replicate, merge after a cut, survive a node failure, and stop', async () => {
+test('two regions of real processes replicate, merge after a network partition, survive a node failure, and stop', async () => {
   const dev = new DevProcess(await freeBasePort(), ['--nodes', '3,1']);
   onTestFinished(() => dev.stop());
   await dev.ready();

@@ -27,7 +27,7 @@ test('a created directory, and a path inside it, can be removed, also twice', as
   expect(existsSync(own)).toBe(false);
 });
 
-test('every other path is refused and stays', async () => {
+test('removing any other path is refused, and the path is kept', async () => {
   const { sandbox, foreign, own, remove } = await sandboxed();
   mkdirSync(`${own}-sibling`);
   symlinkSync(foreign, join(own, 'link'));

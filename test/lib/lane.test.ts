@@ -22,23 +22,26 @@ function send(lane: Lane, bytes: number): { readonly arrivals: number[]; readonl
 
 const never = (): number => 1;
 
-describe('a lane', () => {
-  it.each(usualLines)('of $mbitPerSecond Mbit/s and $roundTripMs ms passes just that', (quality) => {
-    const { arrivals, queuedMsMax } = send(new Lane({ ...quality, lossPercent: 0 }, never), 10_000_000);
-    const secondsWanted = 80 / quality.mbitPerSecond + quality.roundTripMs / 2 / 1_000;
-    expect(arrivals.at(-1)! / 1_000).toBeCloseTo(secondsWanted, 6);
-    // The buffer holds 100 ms, and one piece more.
-    expect(queuedMsMax - quality.roundTripMs / 2).toBeLessThan(105);
-  });
+describe('one direction of a simulated network link', () => {
+  it.each(usualLines)(
+    'delivers at the configured $mbitPerSecond Mbit/s and round-trip time of $roundTripMs ms',
+    (quality) => {
+      const { arrivals, queuedMsMax } = send(new Lane({ ...quality, lossPercent: 0 }, never), 10_000_000);
+      const secondsWanted = 80 / quality.mbitPerSecond + quality.roundTripMs / 2 / 1_000;
+      expect(arrivals.at(-1)! / 1_000).toBeCloseTo(secondsWanted, 6);
+      // The buffer holds 100 ms, and one piece more.
+      expect(queuedMsMax - quality.roundTripMs / 2).toBeLessThan(105);
+    },
+  );
 
-  it('passes what comes after a silence no faster', () => {
+  it('allows no burst after an idle period', () => {
     const lane = new Lane({ mbitPerSecond: 8 }, never);
     expect(lane.enter(1_000, 5_000)).toBe(5_001);
     expect(lane.enter(1_000, 9_000)).toBe(9_001);
     expect(lane.enter(1_000, 9_000)).toBe(9_002);
   });
 
-  it('delays so many packets by a retransmission as are lost', () => {
+  it('delays packets by a retransmission at the configured loss rate', () => {
     let seed = 1;
     const random = (): number => (seed = (seed * 16_807) % 2_147_483_647) / 2_147_483_647;
     const lane = new Lane({ lossPercent: 1, roundTripMs: 80 }, random);
@@ -47,12 +50,12 @@ describe('a lane', () => {
     expect(late.length).toBeLessThan(1_100);
   });
 
-  it('spreads arrivals over the jitter', () => {
+  it('spreads arrival times over the jitter range', () => {
     const jitters = [0, 0.5, 1].map((chance) => new Lane({ roundTripMs: 10, jitterMs: 20 }, () => chance).enter(1, 0));
     expect(jitters).toEqual([5, 15, 25]);
   });
 
-  it('without a bandwidth passes all at once', () => {
+  it('delivers everything immediately if it has no bandwidth limit', () => {
     const quality: LineQuality = {};
     expect(send(new Lane(quality, never), 100_000_000).arrivals.at(-1)).toBe(0);
   });

@@ -49,8 +49,8 @@ const closeOf = (socket: Socket): Promise<boolean> => new Promise((resolve) => s
 
 const numbered = (bytes: number): Buffer => Buffer.from(Uint32Array.from({ length: bytes / 4 }, (_, i) => i).buffer);
 
-describe('a line', () => {
-  it('passes every byte in order, both ways, and the end of each side', async () => {
+describe('a simulated network link', () => {
+  it('forwards every byte in order in both directions, including the end of each stream', async () => {
     const line = await lineOf({ mbitPerSecond: 400, roundTripMs: 4, jitterMs: 5, lossPercent: 0.1 });
     const socket = dial(line);
     const sent = numbered(2_000_000);
@@ -59,7 +59,7 @@ describe('a line', () => {
     expect(line.passed).toEqual({ there: sent.length, back: sent.length });
   });
 
-  it('is no faster than it says, with several connections on it', async () => {
+  it('shares its bandwidth limit among all connections', async () => {
     greet = (socket) => void socket.resume().once('end', () => socket.end('thanks'));
     const line = await lineOf({ mbitPerSecond: 20, roundTripMs: 40 });
     const startMs = performance.now();
@@ -70,7 +70,7 @@ describe('a line', () => {
     expect(performance.now() - startMs).toBeGreaterThan(240 + 80);
   });
 
-  it('lets a short word pass by the megabytes of another connection', async () => {
+  it('does not delay a short message behind the megabytes of another connection', async () => {
     const line = await lineOf({ mbitPerSecond: 20 });
     const loud = dial(line);
     loud.write(Buffer.alloc(8_000_000));
@@ -81,7 +81,7 @@ describe('a line', () => {
     expect(line.passed.back).toBeLessThan(4_000_000);
   });
 
-  it('holds up who sends more than it passes', async () => {
+  it('applies backpressure to a sender that exceeds its bandwidth', async () => {
     greet = (socket) => socket.pause();
     const line = await lineOf({ mbitPerSecond: 50 });
     const socket = dial(line);
@@ -91,7 +91,7 @@ describe('a line', () => {
     expect(await taken).toBeInstanceOf(Error);
   });
 
-  it('passes nothing while it is cut, and goes on when it is healed', async () => {
+  it('forwards nothing while it is cut, and resumes when it is healed', async () => {
     const line = await lineOf();
     const socket = dial(line);
     socket.write('before');
@@ -107,20 +107,20 @@ describe('a line', () => {
     expect([String(meanwhile), (await allOf(late)).toString()]).toEqual([' meanwhile', 'late']);
   });
 
-  it('tells one side that the other is gone', async () => {
+  it('propagates a connection reset to the other side', async () => {
     greet = (socket) => void socket.once('data', () => socket.resetAndDestroy());
     const socket = dial(await lineOf({ roundTripMs: 10 }));
     socket.write('hello');
     expect(await closeOf(socket)).toBe(true);
   });
 
-  it('refuses for who does not listen', async () => {
+  it('closes the connection if the target is not listening', async () => {
     const line = await Line.to('tcp://127.0.0.1:1');
     lines.push(line);
     expect(await closeOf(dial(line))).toBe(true);
   });
 
-  it('gives the URL of its target with its own port', async () => {
+  it('returns the URL of its target with its own port', async () => {
     const line = await Line.to('nats://me:secret@127.0.0.1:4222/path');
     lines.push(line);
     expect(line.url).toBe(`nats://me:secret@127.0.0.1:${line.port}/path`);

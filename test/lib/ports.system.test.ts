@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { expect, it, vi } from 'vitest';
 import { freePorts } from './ports.ts';
 
-it('gives no port twice, and none at which somebody listens', async () => {
+it('freePorts never returns a port twice, or a port that is in use', async () => {
   const [first = 0] = await freePorts(1);
   const server = createServer().listen(first + 1, '127.0.0.1');
   await once(server, 'listening');
@@ -13,7 +13,7 @@ it('gives no port twice, and none at which somebody listens', async () => {
   expect(ports).not.toContain(first + 1);
 });
 
-it('gives two processes different ports', async () => {
+it('freePorts gives different ports to two processes', async () => {
   const ports = new Set<number>();
   for (let process = 0; process < 30; process++) {
     vi.resetModules();

@@ -23,7 +23,7 @@ async function run(parts: Part[], timeMs: number, cancelAtMs = Infinity) {
   return { ...result, limits, nowMs };
 }
 
-test('a job that never ends takes only the share of its part', async () => {
+test('a soak job that never ends uses only the time budget of its part', async () => {
   const result = await run([part(1, 'passed 9999', 'passed 1'), part(3, 'passed 9999')], 100);
   expect(result).toMatchObject({ limits: [25, 75], nowMs: 100, passed: 0, skipped: 3 });
 });

@@ -14,7 +14,7 @@ const { scripts } = JSON.parse(readSource('package.json').text) as { scripts: Re
 describe('the documents', () => {
   const skerry = documents.flatMap((file) => commandsOf(file, ['skerry', './skerry']));
 
-  test('show commands', () => {
+  test('contain more than 20 skerry commands to check', () => {
     expect(skerry.length).toBeGreaterThan(20);
   });
 

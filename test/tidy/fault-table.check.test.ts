@@ -27,7 +27,7 @@ describe('the table of faults', () => {
     },
   );
 
-  it('makes every fault happen five times at least, power cuts twenty and kills fifty times', () => {
+  it('injects every fault at least 5 times, power cuts at least 20 times and kills at least 50 times', () => {
     const least: Readonly<Record<string, number>> = { F1: 50, F5: 20 };
     for (const [row, named] of rows) {
       const most = Math.max(...named.map(({ trials }) => trials));
@@ -54,7 +54,7 @@ describe('the fault scenarios', () => {
     expect(scenarios.map(({ name }) => name).filter((name) => !inTiers.has(name))).toEqual([]);
   });
 
-  it('take up five places in CI', () => {
+  it('include exactly five that run in CI', () => {
     expect(importedBy('.system.test.ts')).toHaveLength(5);
   });
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 const docs = new URL('../../docs/', import.meta.url);
 
-test('every step that goes on to the next node of a restart or upgrade waits for /readyz?mode=rolling', () => {
+test('every documented step that moves to the next node of a restart or upgrade waits for /readyz?mode=rolling', () => {
   const steps = readdirSync(docs)
     .filter((name) => name.endsWith('.md'))
     .flatMap((name) => readFileSync(new URL(name, docs), 'utf8').split('\n'))

@@ -57,7 +57,7 @@ describe('modules', () => {
   });
 });
 
-describe('layers', () => {
+describe('the layer rules', () => {
   test('find every form of import, and none in comments', () => {
     const text =
       "import { a } from './a.ts';\n// import './no.ts'\nimport './b.ts';\nexport * from \"./c.ts\";\nawait import('./d.ts');\nimport {\n  e,\n} from './e.ts';\n";
@@ -71,18 +71,22 @@ describe('layers', () => {
   });
 
   test.each([
-    ['an arrow that goes up', "import { x } from '@skerry/client';", 'raft may not import client'],
-    ['an import past the index', "import { x } from '@skerry/base/src/ids.ts';", 'goes past the index.ts of base'],
+    ['an import from a higher layer', "import { x } from '@skerry/client';", 'raft may not import client'],
+    [
+      'an import that bypasses the index',
+      "import { x } from '@skerry/base/src/ids.ts';",
+      'goes past the index.ts of base',
+    ],
     ['a file of another package', "import { x } from '../../base/src/ids.ts';", 'leaves the package'],
-    ['a module of Node', "import { x } from 'node:fs';", 'raft may not import node:fs'],
-    ['a type alone', "import type { x } from 'ws';", 'raft may not import ws'],
-  ])('refuse %s', (_, line, message) => {
+    ['an undeclared Node.js module', "import { x } from 'node:fs';", 'raft may not import node:fs'],
+    ['a type-only import of an undeclared dependency', "import type { x } from 'ws';", 'raft may not import ws'],
+  ])('reject %s', (_, line, message) => {
     expect(layerFindings(source('packages/raft/src/a.ts', line), layers)).toEqual([
       { path: 'packages/raft/src/a.ts', line: 1, message: expect.stringContaining(message) as string },
     ]);
   });
 
-  test('take arrows that are drawn, and leave tests alone', () => {
+  test('accept declared dependencies, and ignore tests', () => {
     const file = source(
       'packages/client/src/deep/a.ts',
       "import '@skerry/base';",
@@ -93,7 +97,7 @@ describe('layers', () => {
     expect(layerFindings(source('packages/raft/src/a.test.ts', "import 'vitest';"), layers)).toEqual([]);
   });
 
-  test('refuse a package without a layer and a dependency without an arrow', () => {
+  test('reject a package without a layer, and a dependency that the layer graph lacks', () => {
     expect(layerFindings(source('packages/new/src/a.ts', ''), layers)[0]?.message).toContain(
       'not in infra/layers.json',
     );
@@ -106,7 +110,7 @@ describe('layers', () => {
     ]);
   });
 
-  test('reject a graph with a cycle, a missing package or something impure below', () => {
+  test('reject a graph with a cycle, a missing package, or a pure package that depends on an impure one', () => {
     expect(layerGraphProblems(layers)).toEqual([]);
     expect(
       layerGraphProblems({ a: { packages: ['b'], externals: [] }, b: { packages: ['a'], externals: [] } }),
@@ -121,7 +125,7 @@ describe('layers', () => {
 });
 
 describe('rules', () => {
-  test('a pure package may not look at the clock, roll dice or do I/O', () => {
+  test('a pure package may not use the clock, randomness or I/O', () => {
     const bad = [
       'const a = Date.now();',
       'x = Math.random();',
@@ -141,7 +145,7 @@ describe('rules', () => {
     expect(impureFindings(source('packages/client/src/a.ts', ...bad), layers)).toEqual([]);
   });
 
-  test('only packages/sockets opens sockets, and pages have those of their browser', () => {
+  test('only packages/sockets may open sockets, except for browser code and tests', () => {
     const bad = [
       'const a = createServer(handler);',
       'await fetch(url);',
@@ -176,7 +180,7 @@ describe('rules', () => {
     ).toEqual([1, 2]);
   });
 
-  test('no test is left out without a reason', () => {
+  test('a skipped test needs a reason', () => {
     const bad = [
       "test.only('a', f);",
       "describe.skip('b', f);",
@@ -209,7 +213,7 @@ describe('rules', () => {
     expect(testDirectoryFindings(source('packages/a/src/b.ts', ...lines))).toEqual([]);
   });
 
-  test('no check is switched off without a reason', () => {
+  test('a suppressed check needs a reason', () => {
     const off = 'disable-next-line';
     const bad = [`// eslint-${off} no-console`, `// oxlint-${off}`, `// @ts-${'ignore'}`, `// @ts-${'expect-error'}`];
     expect(linesOf(suppressionFindings(source('a.ts', ...bad)))).toEqual([1, 2, 3, 4]);
@@ -220,7 +224,7 @@ describe('rules', () => {
     expect(suppressionFindings(source('a.ts', ...good))).toEqual([]);
   });
 
-  test('no path of one machine stands anywhere', () => {
+  test('machine-specific paths are reported', () => {
     const bad = ['work/main/a', 'root/x', 'home/someone/x', 'Users/someone/x'].map((path) => `see /${path}`);
     expect(linesOf(machinePathFindings(source('a.md', ...bad)))).toEqual([1, 2, 3, 4]);
     expect(

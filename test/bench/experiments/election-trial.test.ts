@@ -12,23 +12,23 @@ function timesOf(settings: ElectionSettings): number[] {
   );
 }
 
-test('no leader comes before the least timeout is over, counted from the last heartbeat', () => {
+test('no leader is elected before the minimum election timeout has passed since the last heartbeat', () => {
   // The crash is at most half the least timeout after it.
   for (const ms of timesOf(wide)) expect(ms).toBeGreaterThan(75);
 });
 
-test('every trial ends with a leader whose log has all that was committed', () => {
+test('every trial elects a leader whose log has all committed entries', () => {
   const winners = Array.from({ length: trials }, (_, seed) => electionTrial(wide, seed).winner);
   expect(new Set(winners)).toEqual(new Set(['s2', 's3']));
 });
 
-test('without pre-vote, equal timeouts split the vote again and again, and spread ones do not', () => {
+test('without pre-vote, equal timeouts more than double the median election time of randomized ones', () => {
   const plain = { ...wide, preVote: false };
   const equal = timesOf({ ...plain, timeoutMsMax: 150 });
   expect(spreadOf(equal).median).toBeGreaterThan(2 * spreadOf(timesOf(plain)).median);
 });
 
-test('an election takes at least a question and an answer from each of two others, and a seed repeats it', () => {
+test('an election needs a pre-vote round and a vote round, and the same seed reproduces it', () => {
   const first = electionTrial(wide, 5);
   // The pre-vote and the vote each send four requests (one to the crashed server) and need two responses.
   expect(first.messages).toBeGreaterThanOrEqual(2 * (4 + 2));

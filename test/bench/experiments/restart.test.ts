@@ -6,6 +6,6 @@ test.each([
   // One good second is luck.
   [[0, 90, 50, 60, 90, 100, 100, 100, 100, 100], 4],
   [[0, 0, 0, 0, 0, 0], 6],
-])('a life of %j sets a second has its speed after %i s', (seconds, after) => {
+])('a restarted node with the write rates %j reaches full speed after %i s', (seconds, after) => {
   expect(secondsToSpeed(seconds)).toBe(after);
 });

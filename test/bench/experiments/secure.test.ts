@@ -5,7 +5,7 @@ import { secureLines } from './secure.ts';
 const rounds = (...perSecond: number[]): Measurement[] =>
   perSecond.map((each) => ({ perSecond: each, serverUsPerCall: 100 }) as Measurement);
 
-test('the line says what stays, round by round, and whether that is enough', () => {
+test('the summary reports the share of throughput that remains with security on, and whether it meets the target', () => {
   const plain = rounds(1_000, 2_000, 1_000);
   const good = secureLines([{ inFlight: 256, plain, secure: rounds(950, 1_800, 900) }]);
   expect(good).toContain('90.0 % of the throughput remains (90.0 % to 95.0 %), 950 versus 1,000');

@@ -51,7 +51,7 @@ test.each([
   expect(join).toHaveBeenCalledTimes(3);
 });
 
-test('a repeated event does not make up for a missed one', async () => {
+test('a duplicate event does not hide a missed event', async () => {
   const delaysMs = (index: number): number[] => [[1, 2], [1], []][index] ?? [];
   expect(await outcomeOf({ delaysMs })).toMatchObject({
     lastWatcherMs: [],

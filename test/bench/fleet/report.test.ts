@@ -17,7 +17,7 @@ test('a ratio is the median of the ratios within each round', () => {
   expect(fleetReport(data).problems).toEqual([]);
 });
 
-test('a turn of Skerry with a failure has no ratio, misses a target and fails the run', () => {
+test('a Skerry round with a failure has no ratio, misses a target and fails the run', () => {
   const data = fleetDataOf({ 'skerry-etcd': [{ failed: 2, missed: 1, firstError: 'refused' }], etcd: [{}] });
   expect(figureOf(data, 'join-etcd-port')?.value).toBeNull();
   expect(figureOf(data, 'failures')).toMatchObject({ value: 3, verdict: 'missed' });

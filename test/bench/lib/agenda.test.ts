@@ -7,7 +7,7 @@ const items = [
   { name: 'three', seconds: 200 },
 ];
 
-test('says what is left, by the pace of what was done', () => {
+test('the agenda estimates the remaining time from the speed of the finished parts', () => {
   let nowMs = 0;
   const agenda = new Agenda(items, null, () => nowMs);
   expect(agenda.begin()).toBe('1 of 3: one (0 s spent, about 7 min left)');
@@ -16,7 +16,7 @@ test('says what is left, by the pace of what was done', () => {
   expect(agenda.begin()).toBe('2 of 3: two (3 min spent, about 10 min left)');
 });
 
-test('leaves out what would end after the limit, and goes on with what fits', () => {
+test('the agenda skips a part that would exceed the time limit, and runs later parts that fit', () => {
   let nowMs = 0;
   const agenda = new Agenda([...items, { name: 'four', seconds: 20 }], 4, () => nowMs);
   expect(agenda.begin()).not.toBeNull();
@@ -29,7 +29,7 @@ test('leaves out what would end after the limit, and goes on with what fits', ()
   expect(agenda.begin()).toBe('4 of 4: four (3 min spent, about 20 s left)');
 });
 
-test('a part that was left out does not count for the pace', () => {
+test('a skipped part does not affect the estimate of the remaining time', () => {
   let nowMs = 0;
   const agenda = new Agenda([{ name: 'long', seconds: 1_000 }, ...items], 10, () => nowMs);
   expect(agenda.begin()).toBeNull();

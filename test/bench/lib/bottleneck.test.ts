@@ -6,7 +6,7 @@ test.each([
   [0.4, 18_000, 'CPU (90 % busy)'],
   [0.4, 6_000, 'network and disk waits (CPU 30 % busy)'],
 ])(
-  'with a client that is %d busy at %i calls of 100 µs on two cores, it is limited by %s',
+  'a run with a client utilization of %d and %i calls of 100 µs on two cores is limited by %s',
   (clientBusy, perSecond, by) => {
     expect(bottleneckOf([{ clientBusy, perSecond, serverUsPerCall: 80, clientUsPerCall: 20 }], 2)).toBe(by);
   },

@@ -27,7 +27,7 @@ function framesOf(svg: string): Map<string, { x: number; width: number; tooltip:
   );
 }
 
-test('a frame is as wide as its share of the busy time, and stands over what it called', () => {
+test('the width of a flame graph frame is proportional to its share of the busy time', () => {
   const frames = framesOf(flameSvg(profile, 'title', 'subtitle'));
   expect(frames.get('all')).toMatchObject({ x: 0, width: 1_200 });
   expect(frames.get('flush')).toMatchObject({ x: 0, width: 1_200 });
@@ -36,7 +36,7 @@ test('a frame is as wide as its share of the busy time, and stands over what it 
   expect(frames.get('encode&lt;T&gt;')?.tooltip).toContain('60.0 %, 6 ms');
 });
 
-test('waiting is no part of it, and neither is the folder that the program lies in', () => {
+test('a flame graph omits idle time and the installation directory', () => {
   const svg = flameSvg(profile, 'title', 'subtitle');
   expect(svg).not.toContain('(idle)');
   expect(svg).not.toContain('somewhere');

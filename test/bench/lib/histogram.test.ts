@@ -2,7 +2,7 @@ import { randomFloat, SeededRandom } from '@skerry/base';
 import { expect, test } from 'vitest';
 import { Histogram } from './histogram.ts';
 
-test('a quantile is within 1 % of the one of the sorted values, from microseconds to minutes', () => {
+test('a histogram quantile is within 1 % of the exact quantile, from microseconds to minutes', () => {
   const random = new SeededRandom(1);
   const histogram = new Histogram();
   const values = Array.from({ length: 20_000 }, () => 10 ** (-2 + 7 * randomFloat(random)));
@@ -15,7 +15,7 @@ test('a quantile is within 1 % of the one of the sorted values, from microsecond
   }
 });
 
-test('a bucket is told by its upper end, which is less than one part in 128 above any value in it', () => {
+test('a quantile reports the upper bound of its bucket, which exceeds the value by less than 1/128', () => {
   for (let microseconds = 300; microseconds < 10 ** 8; microseconds = Math.ceil(microseconds * 1.003)) {
     const histogram = new Histogram();
     histogram.record(microseconds / 1_000);
@@ -26,7 +26,7 @@ test('a bucket is told by its upper end, which is less than one part in 128 abov
   }
 });
 
-test('the mean and the greatest value are exact, and the last quantile is the greatest', () => {
+test('the mean and the maximum are exact, and the highest quantile equals the maximum', () => {
   const histogram = new Histogram();
   for (const value of [1, 2, 3, 1_234.567]) histogram.record(value);
   expect(histogram.meanMs).toBeCloseTo(1_240.567 / 4, 9);
@@ -34,7 +34,7 @@ test('the mean and the greatest value are exact, and the last quantile is the gr
   expect(histogram.quantileMs(1)).toBe(1_234.567);
 });
 
-test('one value among a hundred is the 100th percentile and not the 99th', () => {
+test('one outlier among 100 values affects the 100th percentile and not the 99th', () => {
   const histogram = new Histogram();
   for (let i = 0; i < 99; i++) histogram.record(1);
   histogram.record(500);
@@ -42,7 +42,7 @@ test('one value among a hundred is the 100th percentile and not the 99th', () =>
   expect(histogram.quantileMs(0.991)).toBe(500);
 });
 
-test('histograms of several processes add up to the one of all values', () => {
+test('merging the histograms of several processes gives the histogram of all their values', () => {
   const [left, right, all] = [new Histogram(), new Histogram(), new Histogram()];
   for (let i = 1; i <= 1_000; i++) {
     (i % 3 === 0 ? left : right).record(i);
@@ -54,6 +54,6 @@ test('histograms of several processes add up to the one of all values', () => {
   expect(sum.count).toBe(1_000);
 });
 
-test('without values there is no quantile', () => {
+test('an empty histogram has no quantiles', () => {
   expect(new Histogram().quantileMs(0.5)).toBeNaN();
 });

@@ -13,7 +13,7 @@ function frequencies(draw: () => number, count: number): number[] {
   return found;
 }
 
-test('a rank comes as often as Zipf says: the first ones, and the rarer half together', () => {
+test('the frequencies of the top ranks and of the tail match the Zipf distribution', () => {
   const count = 1_000;
   const found = frequencies(zipfRanks(count, new SeededRandom(1)), count);
   const weights = Array.from({ length: count }, (_, i) => 1 / (i + 1) ** 0.99);
@@ -26,7 +26,7 @@ test('a rank comes as often as Zipf says: the first ones, and the rarer half tog
   expect(Math.abs(tail(found) / ((tail(weights) / total) * draws) - 1)).toBeLessThan(0.1);
 });
 
-test('popular keys are scattered over all keys, and draw most of the calls', () => {
+test('popular keys are scattered over the key space, and receive most of the calls', () => {
   const count = 10_000;
   const found = frequencies(keyPicker('zipf', count, new SeededRandom(2)), count);
   const popular = found
@@ -39,14 +39,14 @@ test('popular keys are scattered over all keys, and draw most of the calls', () 
   expect(popular.filter(({ index }) => index >= count / 2).length).toBeGreaterThan(25);
 });
 
-test('uniform keys are all drawn, none much more often than another', () => {
+test('the uniform distribution draws every key about equally often', () => {
   const count = 100;
   const found = frequencies(keyPicker('uniform', count, new SeededRandom(3)), count);
   expect(Math.min(...found)).toBeGreaterThan(0.85 * (draws / count));
   expect(Math.max(...found)).toBeLessThan(1.15 * (draws / count));
 });
 
-test('keys are distinct and of one length', () => {
+test('generated keys are distinct and have the same length', () => {
   const keys = [0, 9, 10, 999_999].map(keyOf);
   expect(new Set(keys.map((key) => key.length)).size).toBe(1);
   expect(new Set(keys).size).toBe(4);

@@ -38,7 +38,7 @@ class VirtualTime implements LoadTime {
   }
 }
 
-test('a closed loop keeps so many calls open, and counts those that end in its window', async () => {
+test('a closed loop keeps the configured number of calls in flight, and counts those that finish in the measurement window', async () => {
   const time = new VirtualTime();
   let open = 0;
   let openMax = 0;
@@ -54,7 +54,7 @@ test('a closed loop keeps so many calls open, and counts those that end in its w
   expect(Histogram.from(result.latency).quantileMs(0.5)).toBeCloseTo(10, 0);
 });
 
-test('what fails is counted as failed and named, and slow starts before the window do not count', async () => {
+test('a closed loop counts failures, reports the first error, and ignores slow calls during the warm-up', async () => {
   const time = new VirtualTime();
   let calls = 0;
   const call = (): Promise<void> => {
@@ -69,7 +69,7 @@ test('what fails is counted as failed and named, and slow starts before the wind
   expect(Histogram.from(result.latency).maxMs).toBeLessThan(11);
 });
 
-test('the edges of the window come once each, before the result, though timers are late', async () => {
+test('the measurement window opens and closes exactly once before the result, even if timers fire late', async () => {
   const time = new VirtualTime();
   const late: LoadTime = {
     now: time.now,
@@ -92,7 +92,7 @@ test('the edges of the window come once each, before the result, though timers a
   expect(edges).toHaveLength(2);
 });
 
-test('an open loop makes its calls when they are due, however slow the answers are', async () => {
+test('an open loop sends its calls on schedule, however slow the responses are', async () => {
   const time = new VirtualTime();
   const dueAt: number[] = [];
   const call = (): Promise<void> => {
@@ -107,7 +107,7 @@ test('an open loop makes its calls when they are due, however slow the answers a
   expect(Histogram.from(result.latency).meanMs).toBeCloseTo(700, 0);
 });
 
-test('a stall counts for every call that was due in it, not only for the one that met it', async () => {
+test('a stall adds latency to every call that was due during it (no coordinated omission)', async () => {
   const time = new VirtualTime();
   const stallEndMs = 600;
   // No response arrives before 600 ms, and later ones are immediate. A closed-loop generator would see one slow call.
@@ -118,7 +118,7 @@ test('a stall counts for every call that was due in it, not only for the one tha
   expect(latency.quantileMs(0.9)).toBeGreaterThan(450);
 });
 
-test('a generator that is held up makes up for it and measures from when calls were due', async () => {
+test('a delayed load generator catches up, and measures latency from the scheduled time of each call', async () => {
   const time = new VirtualTime();
   let delayed = false;
   const slow: LoadTime = {
@@ -137,7 +137,7 @@ test('a generator that is held up makes up for it and measures from when calls w
   expect(Histogram.from(result.lateness).maxMs).toBeGreaterThan(280);
 });
 
-test('calls that are not answered in time are failures', async () => {
+test('calls without a response by the deadline count as failures', async () => {
   const time = new VirtualTime();
   let calls = 0;
   const call = (): Promise<void> => time.answer(calls++ % 2 === 0 ? 1 : 60_000);
@@ -147,7 +147,7 @@ test('calls that are not answered in time are failures', async () => {
   expect(result.firstError).toMatch(/no response within 2000 ms/);
 });
 
-test('a call beyond those that may be open fails at once, and one fits in again when another is answered', async () => {
+test('a call beyond the in-flight limit fails immediately, and a response frees a slot', async () => {
   const time = new VirtualTime();
   const call = withOpenMax(() => time.answer(250), 2);
   const load = { callsPerSecond: 10, durationMs: 1_000, drainMs: 2_000 };
@@ -157,7 +157,7 @@ test('a call beyond those that may be open fails at once, and one fits in again 
   expect(result.firstError).toBe('2 calls without a response');
 });
 
-test('an answer after the wait is a failure, though the end of the wait comes late as well', async () => {
+test('a response after the drain deadline counts as a failure, even if the deadline timer fires late', async () => {
   const time = new VirtualTime();
   const late: LoadTime = {
     now: time.now,
@@ -172,7 +172,7 @@ test('an answer after the wait is a failure, though the end of the wait comes la
   expect(result).toMatchObject({ completed: 9, failed: 1, unanswered: 1 });
 });
 
-test('loads follow each other on time, though answers to the one before are still owed', async () => {
+test('each load step starts on time, even while responses to the previous step are outstanding', async () => {
   const time = new VirtualTime();
   const madeInSecond = [0, 0, 0];
   const call = (): Promise<void> => {

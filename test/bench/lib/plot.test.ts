@@ -10,7 +10,7 @@ function cornersOf(svg: string): number[][] {
   return [...path.matchAll(/[ML]([\d.]+) ([\d.]+)/g)].map(([, x, y]) => [Number(x), Number(y)]);
 }
 
-test('a point lies where its axes say, higher values higher up', () => {
+test('a point is plotted at its axis coordinates, with larger values nearer the top', () => {
   const [start, middle, end] = cornersOf(
     plot(
       [
@@ -31,14 +31,14 @@ test('a point lies where its axes say, higher values higher up', () => {
   expect(middle).toEqual([352, 235]);
 });
 
-test('a logarithmic axis gives each power of ten the same room', () => {
+test('a logarithmic axis spaces the powers of ten evenly', () => {
   const points = [1, 10, 100].map((value, x): [number, number] => [x, value]);
   const [a, b, c] = cornersOf(plot([{ name: 'a', points }], { log: true })).map(([, y]) => y as number);
   expect((a as number) - (b as number)).toBeCloseTo((b as number) - (c as number), 0);
   expect((a as number) - (b as number)).toBeGreaterThan(50);
 });
 
-test('a logarithmic axis begins with the power of ten below its least value', () => {
+test('a logarithmic axis starts at the power of ten at or below its smallest value', () => {
   expect(cornersOf(plot([{ name: 'a', points: [[0, 100]] }], { log: true, max: 10_000 }))[0]).toEqual([74, 408]);
 });
 

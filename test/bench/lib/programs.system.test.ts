@@ -26,14 +26,14 @@ function install(version: string): string {
   return home;
 }
 
-test('finds every version on PATH, the newest first, and each once', () => {
+test('the program search finds each version on PATH once, newest first', () => {
   const [old, twice] = [install('2.9.10'), install('2.11.3')];
   const folders = [old, twice, install('2.10.0'), twice];
   process.env['PATH'] = [...folders, path].join(delimiter);
   expect(findPrograms(name, null).map(({ version }) => version)).toEqual(['2.11.3', '2.10.0', '2.9.10']);
 });
 
-test('the one that was named comes first, also if it is older, and must work', () => {
+test('an explicitly named program comes first even if it is older, and must report its version', () => {
   process.env['PATH'] = [install('3.5.1'), path].join(delimiter);
   const named = join(install('3.4.23'), name);
   expect(findPrograms(name, named).map(({ version }) => version)).toEqual(['3.4.23', '3.5.1']);
@@ -47,7 +47,7 @@ test.each([
   ['3.10.0', '3.9.9', 1],
   ['3.5.0', '3.5.0', 0],
   ['3.5.0-rc.1', '3.5.0-rc.2', -1],
-])('%s against %s', (a, b, sign) => {
+])('compareVersions orders %s and %s correctly', (a, b, sign) => {
   expect(Math.sign(compareVersions(a, b))).toBe(sign);
   expect(Math.sign(compareVersions(b, a))).toBe(-sign + 0);
 });

@@ -35,7 +35,7 @@ const system = {
   start: () => Promise.reject(new Error('not started here')),
 } as const;
 
-test('a page says command, machine, commit, versions and durability', () => {
+test('a results page lists the command, machine, commit, versions and durability', () => {
   const page = pageOf(results, quiet, [system]);
   for (const part of [
     '`npm run bench -- --quick`',
@@ -49,7 +49,7 @@ test('a page says command, machine, commit, versions and durability', () => {
   expect(page).not.toContain('hint');
 });
 
-test('what was timed on a busy machine is called a hint, and what needs no time is not', () => {
+test('timings from a busy machine are marked as unreliable, and untimed results are not', () => {
   expect(pageOf(results, busy, [])).toContain('**A hint, not a result');
   expect(pageOf({ ...results, isTimed: false }, busy, [])).not.toContain('hint');
 });
@@ -60,7 +60,7 @@ test('only a run of committed code can be published', () => {
   expect(whyNotPublishable({ ...quiet, commit: '' })).toContain('not a git checkout');
 });
 
-test('saves data, page and plots under the name of the result', () => {
+test('saving a result writes its data, page and plots under its name', () => {
   const folder = createTestDirectory('bench-results');
   try {
     const files = saveResults(folder, results, quiet, [system]);

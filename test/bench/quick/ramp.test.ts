@@ -26,7 +26,7 @@ test('a cluster that collapses at every step is compared with its saturation rat
   expect(findingsOf(step, step, step)['ramp-success']?.value).toBe(0.1);
 });
 
-test('a cluster that carries every step yields no overload figures', () => {
+test('a cluster that sustains every load step yields no overload figures', () => {
   const findings = findingsOf(...[100, 200, 395].map((count) => ({ successes: [count], p99Ms: 1 })));
   expect(findings).toMatchObject({ 'ramp-success': { value: null }, 'ramp-p99': { value: null } });
 });

@@ -29,7 +29,7 @@ test('the figures compare the largest cluster of this build with its smallest, a
   ]);
 });
 
-test('a failed check of this build fails the run, and a baseline that cannot follow is only listed', () => {
+test('a failed check of this build fails the run, and a baseline that fails is only listed', () => {
   const checks = { 'majority write': null, rollout: 'timed out' };
   const { page, problems } = regionsReport(
     dataOf({ 24: [turn('skerry', { checks }), { system: 'baseline', round: 1, error: 'did not form' }] }),

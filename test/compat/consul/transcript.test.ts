@@ -25,7 +25,7 @@ function entry({ flags = '18446744073709551615', session = firstId, created = 8,
   return [`[{"Flags":${flags},"Session":"${session}","CreateIndex":${created},"ModifyIndex":${modified}}]`, modified];
 }
 
-describe('the comparison', () => {
+describe('the comparison of Consul transcripts', () => {
   const expected = transcriptOf([entry({})]);
 
   test('accepts other indexes in the same order, and other session IDs', () => {
@@ -45,7 +45,7 @@ describe('the comparison', () => {
   });
 });
 
-test('the seed decides the calls', () => {
+test('the seed determines the generated calls', () => {
   expect(generateCalls(1, 500)).toEqual(generateCalls(1, 500));
   expect(generateCalls(1, 500)).not.toEqual(generateCalls(2, 500));
 });

@@ -17,7 +17,7 @@ function growing(resource: Resource, factorAt: (index: number) => number): Resou
   return trendsOf(samples).flatMap((trend) => (trend.keepsGrowing ? [trend.resource] : []));
 }
 
-describe.each(resources)('the verdict on %s', (resource) => {
+describe.each(resources)('the leak check of %s', (resource) => {
   it('reports steady growth, and names only that resource', () => {
     expect(growing(resource, (index) => 1 + 0.05 * index)).toEqual([resource]);
   });
@@ -39,7 +39,7 @@ describe.each(resources)('the verdict on %s', (resource) => {
   });
 });
 
-describe('the verdict', () => {
+describe('the leak check', () => {
   it('reports a heap that gains 0.15 MiB a minute in a run of 30 minutes, and accepts a tenth of that', () => {
     const gaining = (perMinute: number) => (index: number) => 1 + (perMinute * mebibyte * index) / level.heap;
     expect(growing('heap', gaining(0.15))).toEqual(['heap']);

@@ -4,14 +4,14 @@ import type { CallerRound } from './callers.ts';
 import { Tally, voidTrialsMax } from './fault-run.ts';
 import { judgeCallers } from './judge-callers.ts';
 
-describe('the judge of a trial', () => {
-  it('accepts what happened', () => {
+describe('the checker of a fault trial', () => {
+  it('accepts a correct history', () => {
     expect(judgeCallers(roundOf(), { dumps: [dump('n1', 'b', '2'), dump('n2', 'b', '2')], totals: totals(2) })).toEqual(
       [],
     );
   });
 
-  it('sees an acknowledged write that a node lost', () => {
+  it('detects an acknowledged write that a node lost', () => {
     const problems = judgeCallers(roundOf(), {
       dumps: [dump('n1', 'b', '2'), dump('n2', 'a', '1')],
       totals: totals(2),
@@ -19,12 +19,12 @@ describe('the judge of a trial', () => {
     expect(problems.join()).toContain('I4');
   });
 
-  it('sees an addition that counted twice, or not', () => {
+  it('detects an increment that was applied twice or not at all', () => {
     for (const total of [1, 3])
       expect(judgeCallers(roundOf(), { dumps: [dump('n1', 'b', '2')], totals: totals(total) }).join()).toContain('I7');
   });
 
-  it('sees a stale consistent read, also one that says that it is behind', () => {
+  it('detects a stale consistent read, even if the read is marked as behind', () => {
     for (const behind of [false, true]) {
       const round = roundOf({ value: 'a', version: '1', behind });
       expect(judgeCallers(round, { dumps: [dump('n1', 'b', '2')], totals: totals(2) }).join()).toContain(
@@ -34,10 +34,10 @@ describe('the judge of a trial', () => {
   });
 });
 
-describe('the tally of a run', () => {
+describe('the totals of a fault run', () => {
   const counts = new Map<string, number>();
 
-  it('calls a trial void that held less than 100 calls per second, and counts nothing of it', () => {
+  it('discard a trial with fewer than 100 calls per second', () => {
     const tally = new Tally();
     expect(tally.note({ calls: 999, seconds: 10, counts: new Map([['refused', 1]]) })).toBe(false);
     expect(tally.note({ calls: 1_000, seconds: 10, counts })).toBe(true);
@@ -47,7 +47,7 @@ describe('the tally of a run', () => {
     expect(figures.get('void trials, made once more')).toBe(1);
   });
 
-  it('fails a run of which too many trials were void', () => {
+  it('fail the run if too many trials were discarded', () => {
     const tally = new Tally();
     for (let trial = 1; trial < voidTrialsMax; trial++) tally.note({ calls: 1, seconds: 1, counts });
     expect(tally.report([]).violations).toEqual([]);
@@ -55,7 +55,7 @@ describe('the tally of a run', () => {
     expect(tally.report([]).violations).toEqual([expect.stringContaining('void')]);
   });
 
-  it('fails a run that never met what it was to meet', () => {
+  it('fail the run if a required event never occurred', () => {
     const tally = new Tally();
     tally.event('seen');
     tally.require(['seen', 'unseen']);

@@ -2,20 +2,20 @@ import { HistoryRecorder, type History } from '@skerry/checkers';
 import { describe, expect, it } from 'vitest';
 import { FinalVersions } from './final-versions.ts';
 
-describe('final versions', () => {
-  it('replace the one of a write that was promoted with a lower stamp, wherever its value was seen', () => {
+describe('correcting a history with the final versions of pending writes', () => {
+  it('replaces the version of a write that was promoted with a lower timestamp, wherever its value was seen', () => {
     const finals = new FinalVersions();
     finals.note({ key: 'k', value: 'fast', accepted: '9' }, { state: 'promoted', version: '5' });
     expect(versionsOf(finals.in(recorded()))).toEqual(['5', '5', '6']);
   });
 
-  it('are unknown for one that lost against a lower stamp than its own', () => {
+  it('clears the version of a write that was superseded by a lower timestamp than its own', () => {
     const finals = new FinalVersions();
     finals.note({ key: 'k', value: 'fast', accepted: '9' }, { state: 'superseded', version: '6' });
     expect(versionsOf(finals.in(recorded()))).toEqual([undefined, undefined, '6']);
   });
 
-  it('leave everything else as it is', () => {
+  it('changes nothing if the write kept its version', () => {
     const finals = new FinalVersions();
     finals.note({ key: 'k', value: 'fast', accepted: '9' }, { state: 'promoted', version: '9' });
     expect(finals.count).toBe(0);

@@ -18,7 +18,7 @@ const all = Buffer.concat([head, ...frames.map(([, bytes]) => bytes)]);
 const whole = [{ bytes: head, isBinary: false }, ...frames.map(([, bytes, isBinary]) => ({ bytes, isBinary }))];
 
 describe('frames of a WebSocket connection', () => {
-  it.each([1, 7, 1_000, all.length])('are found whole in pieces of %i bytes', (size) => {
+  it.each([1, 7, 1_000, all.length])('are reassembled from chunks of %i bytes', (size) => {
     const splitter = new FrameSplitter();
     const found = [];
     for (let at = 0; at < all.length; at += size) found.push(...splitter.push(all.subarray(at, at + size)));

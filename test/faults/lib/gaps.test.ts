@@ -27,29 +27,29 @@ function gap(acknowledged: readonly Acknowledgement[], ...stalls: readonly strin
 }
 
 describe('the longest time without an acknowledgement', () => {
-  it('counts up to the first one and from the last one', () => {
+  it('includes the time before the first acknowledgement and after the last', () => {
     expect(gap(at(40, 50, 60, 70, 80, 90, 100))).toEqual([40, 40]);
     expect(gap(at(10, 20, 30, 40))).toEqual([60, 60]);
     expect(gap([])).toEqual([100, 100]);
   });
 
-  it('does not count as its own when a process that it needs was held up, once where stalls overlap', () => {
+  it('discounts stalls of the machine in required processes, and discounts overlapping stalls once', () => {
     expect(gap(at(10, 90), 'n1 starved 20 50', 'n2 garbage 40 60')).toEqual([80, 40]);
     expect(gap(at(10, 90), `${generator} busy 80 95`)).toEqual([80, 70]);
   });
 
-  it('counts as its own a node that is busy, a node that it does not need, and a sync as far as it is usual', () => {
+  it('does not discount a busy node, a stall of an uninvolved node, or the normal duration of a sync', () => {
     expect(gap(at(10, 90), 'n1 busy 20 50', 'n3 starved 20 60')).toEqual([80, 80]);
     expect(gap(at(10, 90), 'n1 sync 20 50', 'n2 sync 60 64')).toEqual([80, 55]);
   });
 
-  it('is of all gaps the longest by what is its own, which need not be the longest', () => {
+  it('is chosen after stalls are discounted, so it may differ from the longest raw gap', () => {
     expect(gap(at(60, 95), 'n1 starved 0 55')).toEqual([60, 35]);
   });
 });
 
-describe('covered time', () => {
-  it('ends at both ends of the span', () => {
+describe('the time covered by stalls', () => {
+  it('is clipped to the measured interval', () => {
     const stall = (fromMs: number, toMs: number): StallOf => ({ who: 'n1', kind: 'sync', fromMs, toMs });
     expect(coveredMs([stall(50, 200), stall(-10, 10), stall(5, 20), stall(300, 400)], window)).toBe(70);
     expect(coveredMs([], window)).toBe(0);

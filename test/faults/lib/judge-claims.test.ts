@@ -26,27 +26,27 @@ const [first, second, third] = ranges as [Claim, Claim, Claim];
 const violations = (journals: readonly Journal[], changes: readonly Claim[] = ranges): readonly string[] =>
   judgeClaims({ lines, ranges: changes, journals }).violations;
 
-describe('the judge of getLastLog', () => {
-  it('is content when each answer was written down once or was the last claim of a caller that died', () => {
+describe('the checker of getLastLog', () => {
+  it('accepts a run in which each response was recorded once, or was the last claim of a killed caller', () => {
     const journals = [lived('x', first, third), died('y', second), died('z', null)];
     expect(judgeClaims({ lines, ranges, journals })).toEqual({ violations: [], calls: 2, cutShort: 2, lost: 1 });
   });
 
-  it('finds an answer that reached nobody though none of those who died had claimed it', () => {
+  it('detects a lost response that no killed caller had claimed', () => {
     expect(violations([lived('x', first, third), died('y', null)])).toHaveLength(1);
     expect(violations([lived('x', first, third), died('y', { from: 2, to: 3 })])).toHaveLength(1);
   });
 
-  it('finds two answers that died although only one caller did', () => {
+  it('detects two lost responses when only one caller was killed', () => {
     expect(violations([lived('x', first), died('y', second)])).toHaveLength(1);
   });
 
-  it('finds an answer that was returned in part, or two changes of the position taken for one', () => {
+  it('detects a partial response, or two position changes that were merged into one', () => {
     const merged = [first, { from: 2, to: 6 }];
     expect(violations([lived('x', first, third), died('y', second)], merged)).toHaveLength(1);
   });
 
-  it('finds a record that was returned twice, other records than those of the log, and a call that failed', () => {
+  it('detects a record that was returned twice, records that differ from the log, and a failed call', () => {
     expect(violations([lived('x', ...ranges), lived('y', second)])).toContain('record 2 was returned to x and to y');
     const wrong: Journal = { ...lived('y'), lines: [{ kind: 'given', from: 4, to: 6, text: 'e\ng\n' }] };
     expect(violations([lived('x', first, second), wrong])).toHaveLength(1);
@@ -54,7 +54,7 @@ describe('the judge of getLastLog', () => {
     expect(violations([lived('x', ...ranges), failed])).toEqual(['y: a call failed: no']);
   });
 
-  it('finds records at the end of the log that nobody claimed', () => {
+  it('detects unclaimed records at the end of the log', () => {
     expect(violations([lived('x', first, second)], [first, second])).toEqual(['4 records of 6 were returned']);
   });
 });

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { Relays } from './relays.ts';
 import { until } from './until.ts';
 
-it('passes nothing after the half of a frame that a connection is cut off in', async () => {
+it('a relay that cuts a connection in the middle of a frame forwards no further bytes', async () => {
   const got: Buffer[] = [];
   let isClosed = false;
   const server = createServer((socket: Socket) => {

@@ -16,7 +16,7 @@ describe.skipIf(!hasHelm)('the autoscaler of the chart (skipped without helm)', 
   test.each([
     ['1.35.0', '400m', '750m'],
     ['1.34.2', '600m', undefined],
-  ])('in Kubernetes %s aims at a load of %s, and lets one pod end before the next', (version, aim, tolerance) => {
+  ])('on Kubernetes %s targets a load of %s, and removes one pod at a time', (version, aim, tolerance) => {
     const { HorizontalPodAutoscaler, StatefulSet } = render(scaling, version);
     expect(HorizontalPodAutoscaler).toMatchObject({
       spec: {
@@ -37,7 +37,7 @@ describe.skipIf(!hasHelm)('the autoscaler of the chart (skipped without helm)', 
     ['partitions=1', 'partitions=70'],
     ['autoscaling.maxNodes=2', 'maxNodes is below nodes'],
     ['autoscaling.drainSeconds=1800', '/autoscaling/drainSeconds'],
-  ])('is refused with %s', (value, why) => {
+  ])('fails to render with %s', (value, why) => {
     expect(() => render([...scaling, value])).toThrow(why);
   });
 });
@@ -89,7 +89,7 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     await pods.remove();
   });
 
-  test('is drained before it is scaled away, and joins again on the volume that it left', async () => {
+  test('is drained before scale-down, and rejoins later with its old volume', async () => {
     pods.replicas = 3;
     expect(await pods.end(added)).toBe(0);
     expect([await members(), await share()]).toEqual([['north-0', 'north-1', 'north-2'], 0]);
@@ -101,7 +101,7 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     }
   });
 
-  test('stays a member when it is restarted, when the whole region stops, and when Kubernetes does not say', async () => {
+  test('stays a member when it restarts, when the whole region stops, and when the replica count is unavailable', async () => {
     for (const replicas of [4, 0, null]) {
       pods.replicas = replicas;
       expect(await pods.end(added)).toBe(0);
@@ -111,7 +111,7 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     }
   });
 
-  test('gets partitions again after a drain that was cut off', async () => {
+  test('gets partitions again after an interrupted drain', async () => {
     await pods.end(added);
     // The pod must exit although the quorum needs it.
     await scaleUp({ POD_DRAIN_SECONDS: '5', SKERRY_STOP_WAIT_MS_MAX: '0' });

@@ -56,7 +56,7 @@ describe.skipIf(chromiumPath === null)(
     const view = (name: string): Promise<void> =>
       page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
 
-    test('the map shows regions, nodes, leaders and links, and that all is well', async () => {
+    test('the map shows regions, nodes, leaders and links, and reports a healthy cluster', async () => {
       await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
       const working = (region: string): Promise<number> =>
         page
@@ -176,7 +176,7 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.get('app/settings')).value).toBe('{"cart": 21}');
     });
 
-    test('what somebody else writes during an edit is shown, and not overwritten', async () => {
+    test('a concurrent write during an edit is shown, and is not overwritten', async () => {
       await page.getByRole('button', { name: 'Edit' }).click();
       await page.getByRole('textbox', { name: 'Value' }).fill('["mine"]');
       const review = async (): Promise<void> => {
@@ -204,14 +204,14 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.get('app/settings')).value).toBe('["mine"]');
     });
 
-    test.each(nasty)('a value that is $what is shown as what it is', async ({ key, shows }) => {
+    test.each(nasty)('a value that is $what is displayed safely and accurately', async ({ key, shows }) => {
       await page.goto(`${address}#/keys/${encodeURIComponent(key)}`);
       await page.getByRole('region', { name: key }).getByText(shows).first().waitFor();
       expect(await page.evaluate('window.injected')).toBeUndefined();
       expect(problems).toEqual([]);
     });
 
-    test('values that merge are changed by their own operations', async () => {
+    test('counters and sets are edited with their own operations', async () => {
       await page.goto(`${address}#/keys/visits`);
       await page.getByRole('spinbutton', { name: 'Add' }).fill('5');
       await page.getByRole('button', { name: 'Add' }).click();
@@ -224,7 +224,7 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.setOf('tags').values()).value).toEqual(['green', 'red']);
     });
 
-    test('a bounded counter shows its shares, and refuses to give more than it has', async () => {
+    test('a bounded counter shows the share of each region, and refuses to go below zero', async () => {
       await page.goto(`${address}#/keys/tickets`);
       await page.getByText('bounded counter', { exact: true }).waitFor();
       await page.getByRole('table', { name: 'Share of each region' }).getByText('region-1').waitFor();
@@ -240,7 +240,7 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.boundedCounter('tickets').get()).value?.total).toBe(498n);
     });
 
-    test('keys are searched, made and deleted', async () => {
+    test('keys can be searched, created and deleted', async () => {
       await page.goto(`${address}#/keys`);
       await page.getByRole('searchbox', { name: 'Find keys' }).fill('000123');
       await page.getByRole('button', { name: 'users/000123/name' }).click();
@@ -258,7 +258,7 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.get('made/here')).value).toBeNull();
     });
 
-    test('a conflict appears by itself, is explained, and what lost is restored', async () => {
+    test('a conflict appears without a reload and is explained, and the losing value can be restored', async () => {
       await view('Conflicts');
       await page.getByText('The ledger has no conflicts').waitFor();
       await inspect(page, 'no-conflicts');
@@ -274,7 +274,7 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.get('app/mode')).value).toBe('from one');
     });
 
-    test('the conflicts and the regions of a secret key show no value until asked', async () => {
+    test('the conflict and region views hide the value of a secret key until the user reveals it', async () => {
       await setSchema(clientUrl(1, 1), 'modes', { keys: ['app/mode'], format: 'text', secret: true });
       await page.goto(`${address}#/keys/app%2Fmode`);
       const wasShown = await watchFor(page, 'from one|from two');
@@ -293,7 +293,7 @@ describe.skipIf(chromiumPath === null)(
     test('an encrypted file is described, and is neither shown nor editable', () => checkEncryptedKeys(page, db));
     test('the editor warns about a value that may be misread, and saves it', () => checkEditorWarnings(page, address));
 
-    test('traffic is shown without any other program', async () => {
+    test('the traffic view shows request rates without an external monitoring system', async () => {
       await view('Traffic');
       await page.getByRole('region', { name: 'Requests per second' }).getByRole('rowheader', { name: 'set' }).waitFor();
       await page.locator('canvas').first().waitFor();
@@ -318,7 +318,7 @@ describe.skipIf(chromiumPath === null)(
       },
     );
 
-    test('scaling: says how a cluster is started whose partitions move', async () => {
+    test('scaling: the page shows partition placement, and how to start a cluster that can scale', async () => {
       await view('Try it');
       await page.getByRole('link', { name: 'Scaling' }).click();
       await page.getByText('skerry/scaling').waitFor();
@@ -328,7 +328,7 @@ describe.skipIf(chromiumPath === null)(
     });
 
     test(
-      'network partition: both sides write, and one of the writes stands in the ledger',
+      'network partition: both sides accept writes, and the losing write appears in the conflict ledger',
       { tags: 'slow' },
       async () => {
         await page.getByRole('link', { name: 'Network partition' }).click();
@@ -354,7 +354,7 @@ describe.skipIf(chromiumPath === null)(
       },
     );
 
-    test('a node without its majority takes only what needs none', { tags: 'slow' }, async () => {
+    test('a node without a quorum accepts only quorum-less writes', { tags: 'slow' }, async () => {
       // A leader that is cut off in the middle of a write cannot tell what became of it.
       const leader = (await db.status()).partitions[0]?.leader;
       const node = ['region-1-2', 'region-1-3'].find((name) => name !== leader) ?? '';
@@ -453,7 +453,7 @@ describe.skipIf(chromiumPath === null)(
       },
     );
 
-    test('a cluster that is no dev cluster takes no orders to fail, and offers none', { tags: 'slow' }, async () => {
+    test('the console offers no fault injection outside a dev cluster', { tags: 'slow' }, async () => {
       const node = await ErrorNode.start();
       const { page: plain } = await openPage(browser, `${node.server.adminUrl}/#/try`);
       try {
@@ -481,7 +481,7 @@ describe.skipIf(chromiumPath === null)(
       await old.close();
     });
 
-    test('where access rules are on, the console asks for a token', { tags: 'slow' }, async () => {
+    test('the console asks for a token when access rules are enabled', { tags: 'slow' }, async () => {
       const node = await ErrorNode.start({ config: { bootstrapToken } });
       const { page: strange } = await openPage(browser, node.server.adminUrl);
       try {

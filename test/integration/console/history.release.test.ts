@@ -120,7 +120,7 @@ describe.skipIf(chromiumPath === null)(
     const addSchema = (name: string, body: HttpSchemaBody): Promise<void> =>
       setSchema(dev.nodes()[0]?.client ?? '', name, { ...body, token: bootstrapToken });
 
-    test('changes omit locks until asked, still fill the page, and are filtered by author', async () => {
+    test('the page of changes hides locks by default, still fills a page, and filters by author', async () => {
       await Promise.all(Array.from({ length: 25 }, (_, i) => root.set(`other/${i}`, 'on')));
       await root.set('shop/logo', 'none');
       await Promise.all(
@@ -245,7 +245,7 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.get('shop/test/app.yaml')).value).toContain('slow');
     });
 
-    test('a secret is in no view, not even for a moment, until it is asked for', async () => {
+    test('no view shows a secret, even briefly, until the user reveals it', async () => {
       await open('changes');
       const wasShown = await watchFor(page, 'hunter');
       await page.getByLabel('Key prefix').fill('shop/secrets/');
@@ -309,7 +309,7 @@ describe.skipIf(chromiumPath === null)(
       await expect.poll(() => fleet.running(), { timeout: 15_000 }).toEqual([settingsOf('blue')]);
     });
 
-    test('2,000 instances take few elements, and the one that is unhealthy comes first', async () => {
+    test('a list of 2,000 instances renders few DOM elements, and shows the unhealthy instance first', async () => {
       const writes = Array.from({ length: 2_000 }, (_, i) => {
         const health =
           i === 1_999 ? { state: 'unhealthy', reason: '<b>disk\u202e full' } : { state: 'healthy', reason: null };

@@ -10,7 +10,12 @@ export const nasty = [
     value: '<img src=x onerror="injected=1"><script>injected=1</script>',
     shows: '<script>injected=1</script>',
   },
-  { what: 'turned around by an override', key: 'nasty/override', value: 'invoice\u202Efdp.exe', shows: 'U+202E' },
+  {
+    what: 'reversed by a Unicode direction override',
+    key: 'nasty/override',
+    value: 'invoice\u202Efdp.exe',
+    shows: 'U+202E',
+  },
   { what: 'broken JSON', key: 'nasty/json', value: '{"a": 1,', shows: '{"a": 1,' },
   { what: 'binary', key: 'nasty/binary', value: Uint8Array.of(0xff, 0x00, 0x41), shows: 'ff 00 41' },
   { what: 'half a mebibyte long', key: 'nasty/long', value: 'x'.repeat(512 * 1_024), shows: 'Text, 512 KiB' },

@@ -105,7 +105,7 @@ test('superseded reports do not count, and the instances of an unreachable regio
   ]);
 });
 
-test('an open rollout is followed while it is unattended, attended, held, failed and aborted', async () => {
+test('the overview tracks an open rollout through the states unattended, attended, held, failed and aborted', async () => {
   const keys = rolloutKeys('open/');
   const overviewOf = follow(root);
   const open = (): unknown => overviewOf('open/')?.rollout;
@@ -222,11 +222,16 @@ async function expectBoundedCost(count: number): Promise<void> {
   expect(reader.cost.listings).toBeLessThanOrEqual(5 + count / 20);
 }
 
-test('40 prefixes load and follow an apply with two watches, and none is read by itself', () => expectBoundedCost(40));
+test('the overview loads 40 prefixes and follows an apply with two watches, without a read per prefix', () =>
+  expectBoundedCost(40));
 
-test.for([200, 2_000])('%i prefixes load with the same limit on requests', { tags: 'slow' }, expectBoundedCost);
+test.for([200, 2_000])(
+  'the overview loads %i prefixes within the same request budget',
+  { tags: 'slow' },
+  expectBoundedCost,
+);
 
-test('following 2,000 instances and an open rollout reads no report again, and never the candidate', async () => {
+test('the overview follows 2,000 instances and an open rollout without rereading reports or reading the candidate', async () => {
   await putReports(
     root,
     'large/',
@@ -244,7 +249,7 @@ test('following 2,000 instances and an open rollout reads no report again, and n
   expect(cost.valueBytes).toBeLessThan(10_000);
 });
 
-test('a cluster below 0.4 has no prefixes', { tags: 'slow' }, async () => {
+test('the overview lists no prefixes if the cluster version is below 0.4', { tags: 'slow' }, async () => {
   const old = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
   onTestFinished(() => old.stop());
   const db = await connect({ endpoints: [old.server.clientUrl] });

@@ -218,7 +218,7 @@ describe.skipIf(chromiumPath === null)(
       ]);
     });
 
-    test('after an abort, only the instances that reported their return are called back', async () => {
+    test('after an abort, only instances that confirmed the rollback are shown as back on the stored values', async () => {
       const prefix = 'wedge/';
       const keys = rolloutKeys(prefix);
       await apply(db, await planOf(db, prefix, { app: settingsOf('blue') }), {});

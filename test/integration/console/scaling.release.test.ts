@@ -29,7 +29,7 @@ describe.skipIf(chromiumPath === null)('scaling, in a browser (skipped without c
     return Number(/(\d+) of 16/.exec(text)?.[1]);
   };
 
-  test('a node that is added gets its share, and hands it over when it is drained; no write fails meanwhile', async () => {
+  test('an added node receives partitions and gives them up when it is drained, and no write fails', async () => {
     const load = page.getByRole('region', { name: 'Load' });
     await load.getByRole('button', { name: 'Start writing' }).click();
     await load.getByText(/[1-9]\d* per second/).waitFor();

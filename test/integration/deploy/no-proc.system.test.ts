@@ -31,7 +31,7 @@ describe.skipIf(!canIsolate)('without /proc (skipped without root)', () => {
   });
 
   test(
-    "a lock of 0.2 is stale if it has the node's own process id, and otherwise the error names the remedy",
+    'a lock file of version 0.2 is stale if it has the process ID of the new node, and otherwise the error names the remedy',
     { tags: 'slow' },
     async () => {
       const directory = temporaryDirectory();

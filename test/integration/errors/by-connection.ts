@@ -19,7 +19,7 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
   MALFORMED_FRAME: [
     { what: 'random bytes', provoke: (node) => goodbyeTo(node, [randomBytes(64)]), counted },
     { what: 'a text frame', provoke: (node) => goodbyeTo(node, ['hello']), counted },
-    { what: 'a frame that is no array', provoke: (node) => goodbyeTo(node, [packWire(null)]), counted },
+    { what: 'a frame that is not an array', provoke: (node) => goodbyeTo(node, [packWire(null)]), counted },
     { what: 'an empty frame', provoke: (node) => goodbyeTo(node, [Buffer.alloc(0)]), counted },
     { what: 'a second hello', provoke: (node) => goodbyeTo(node, [encodeFrame([hello])]), counted },
     {
@@ -40,12 +40,12 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
       counted,
     },
     {
-      what: 'arrays in arrays, 100,000 deep',
+      what: 'arrays nested 100,000 deep',
       provoke: (node) => goodbyeTo(node, [Buffer.alloc(100_000, 0x91)]),
       counted,
     },
     {
-      what: 'bytes that are no WebSocket frame',
+      what: 'bytes that are not a WebSocket frame',
       provoke: async (node) => {
         const before = await node.count(counted, 'MALFORMED_FRAME');
         const client = await node.client();
@@ -57,15 +57,19 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
       counted,
     },
     {
-      what: 'bytes from a node that are no hello',
+      what: 'bytes from a node that are not a hello',
       provoke: (node) => peerCloseOf(node, ['not JSON']),
       counted: 'peer_refusals_total',
     },
   ],
   FRAME_TOO_LARGE: [
-    { what: 'a byte beyond the limit', provoke: (node) => goodbyeTo(node, [Buffer.alloc(frameBytesMax + 1)]), counted },
     {
-      what: 'three times the limit, which its header tells',
+      what: 'a frame one byte over the limit',
+      provoke: (node) => goodbyeTo(node, [Buffer.alloc(frameBytesMax + 1)]),
+      counted,
+    },
+    {
+      what: 'a frame of three times the limit',
       provoke: async (node) => {
         const client = await node.client();
         client.socket.send(Buffer.alloc(3 * frameBytesMax));
@@ -103,7 +107,7 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
   ],
   WRONG_INCARNATION: [
     {
-      what: 'a node that comes back with another data folder',
+      what: 'a node that returns with another data directory',
       provoke: async (node) => {
         const first = await peerSocket(node);
         first.send(JSON.stringify(peerHello));
@@ -116,7 +120,7 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
   ],
   SLOW_CONSUMER: [
     {
-      what: 'a client that asks and does not read',
+      what: 'a client that sends requests and reads no responses',
       on: { config: { clientLimits: { unreadBytesPause: 500_000, unreadBytesMax: 4_000_000, slowConsumerMs: 300 } } },
       provoke: async (node) => {
         await codeOf(node, { kind: 'set', key: 'big', value: new Uint8Array(400_000), consistent: true });
@@ -147,22 +151,22 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
   ],
   UNKNOWN_FIELD: [
     {
-      what: 'a request with one element more',
+      what: 'a request with an extra element',
       provoke: (node) => refusalOf(node, [1, 1, null, null, [13], null, null, 'more']),
       counted: 'client_request_errors_total',
     },
     {
-      what: 'an operation with one field more',
+      what: 'an operation with an extra field',
       provoke: (node) => refusalOf(node, [1, 1, null, null, [0, 'k', true, null, 'more'], null]),
       counted: 'client_request_errors_total',
     },
     {
-      what: 'a query',
+      what: 'an unknown query parameter',
       provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/k?consistant=true`),
       counted: 'client_request_errors_total',
     },
     {
-      what: 'a body',
+      what: 'an unknown field in an HTTP body',
       provoke: (node) =>
         problemOf(`${node.httpUrl}/v1/kv/k/swap`, {
           method: 'POST',
@@ -174,7 +178,7 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
   ],
   UNKNOWN_OPERATION: [
     {
-      what: 'an operation of number 99',
+      what: 'the operation number 99',
       provoke: (node) => refusalOf(node, [1, 1, null, null, [99]]),
       counted: 'client_request_errors_total',
     },

@@ -11,14 +11,14 @@ const alone = { alone: true } as const;
 /** What the HTTP APIs add. */
 export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   NOT_FOUND: [
-    { what: 'an address', provoke: (node) => problemOf(`${node.httpUrl}/v2/kv/k`), counted },
+    { what: 'an unknown HTTP path', provoke: (node) => problemOf(`${node.httpUrl}/v2/kv/k`), counted },
     {
-      what: 'a key that is read as text',
+      what: 'a missing key that is read as text',
       provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/none`, { headers: { accept: 'text/plain' } }),
       counted,
     },
     {
-      what: 'an address of the admin port',
+      what: 'an unknown path on the admin port',
       provoke: (node) => problemOf(`${node.server.adminUrl}/nothing`),
       counted: 'admin_request_errors_total',
     },
@@ -29,7 +29,7 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   UNSUPPORTED_MEDIA_TYPE: [
     {
-      what: 'a value in the parts of a form',
+      what: 'a value sent as a multipart form',
       provoke: (node) =>
         problemOf(`${node.httpUrl}/v1/kv/k`, {
           method: 'PUT',
@@ -41,7 +41,7 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   TOO_STALE: [
     {
-      what: 'a local read with a limit, on a node that has no leader',
+      what: 'a local read with a staleness limit, on a node that has no leader',
       on: alone,
       provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/k?consistent=false&maxStalenessMs=1000`),
       counted,
@@ -91,7 +91,7 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   PRECONDITION_FAILED: [
     {
-      what: 'If-None-Match of a key that is there',
+      what: 'If-None-Match on a key that exists',
       provoke: async (node) => {
         await ask(node, { kind: 'set', key: 'k', value: Uint8Array.of(1), consistent: true });
         return problemOf(`${node.httpUrl}/v1/kv/k`, { method: 'PUT', headers: { 'if-none-match': '*' }, body: 'v' });
@@ -111,7 +111,7 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   RATE_LIMITED: [
     {
-      what: 'more requests in a second than all callers may make',
+      what: 'requests above the rate limit for all callers',
       on: { config: { openRequestsPerSecond: 1 } },
       provoke: async (node) => {
         const codes = await Promise.all([1, 2].map(() => problemOf(`${node.httpUrl}/v1/kv/k?consistent=false`)));
@@ -123,7 +123,7 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   FORBIDDEN: [
     {
-      what: 'a write of what is the system itself',
+      what: 'a write to a system key',
       provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/%00skerry%2Faccess%2Fon`, { method: 'PUT', body: '{}' }),
       counted: 'client_request_errors_total',
     },
@@ -154,7 +154,7 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   FAULT_INJECTION_OFF: [
     {
-      what: 'a cut of a node that allows none',
+      what: 'a request to partition a node that has fault injection disabled',
       provoke: (node) =>
         problemOf(`${node.server.adminUrl}/chaos/cut`, {
           method: 'POST',
@@ -170,7 +170,7 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
 export const byClient: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   CONNECTION_LOST: [
     {
-      what: 'an order that is not repeated, on a connection that ends',
+      what: 'an admin command that is not retried, when its connection closes',
       on: alone,
       provoke: async (node) => {
         const line = await Line.to(node.server.clientUrl);
@@ -188,7 +188,7 @@ export const byClient: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   NO_ENDPOINT: [
     {
-      what: 'a port where nobody listens',
+      what: 'a port without a listener',
       provoke: () => rejectionOf(connect({ endpoints: ['ws://127.0.0.1:9'], connectTimeoutMs: 200 })),
       counted: null,
     },
@@ -240,7 +240,7 @@ export const byClient: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   VALUE_NOT_TEXT: [
     {
-      what: 'bytes that are no UTF-8, read as text',
+      what: 'invalid UTF-8 that is read as text',
       provoke: async (node) => {
         const db = await connect({ endpoints: [node.server.clientUrl] });
         await db.set('bytes', Uint8Array.of(0xff));

@@ -29,18 +29,18 @@ const full: NodeOptions = { reserveBytes: 2 ** 50 };
 export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   BAD_REQUEST: [
     {
-      what: 'a listing of more than may be',
+      what: 'a listing with a limit above the maximum',
       provoke: (node) =>
         codeOf(node, { kind: 'list', prefix: '', after: '', limit: 1_000_000, consistent: true, keysOnly: false }),
       counted,
     },
     {
-      what: 'a query that is not understood',
+      what: 'an invalid value of a query parameter',
       provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/k?consistent=perhaps`),
       counted,
     },
     {
-      what: 'members that nobody named',
+      what: 'a membership change that names no member',
       provoke: (node) =>
         problemOf(`${node.server.adminUrl}/admin/members`, {
           method: 'POST',
@@ -50,7 +50,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted: 'admin_request_errors_total',
     },
     {
-      what: 'bytes that are no HTTP',
+      what: 'bytes that are not HTTP',
       provoke: async (node) => {
         const socket = connectTcp(Number(new URL(node.httpUrl).port), '127.0.0.1');
         socket.write('\u0000\u0001nonsense\r\n\r\n');
@@ -68,12 +68,16 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
     { what: 'a quorum-less set', provoke: (node) => codeOf(node, { ...local, key: '' }), counted },
   ],
   KEY_TOO_LONG: [
-    { what: '1025 bytes', provoke: (node) => codeOf(node, { ...set, key: 'x'.repeat(1_025) }), counted },
-    { what: '513 letters of two bytes', provoke: (node) => codeOf(node, { ...get, key: 'ä'.repeat(513) }), counted },
+    { what: 'a key of 1025 bytes', provoke: (node) => codeOf(node, { ...set, key: 'x'.repeat(1_025) }), counted },
+    {
+      what: 'a key of 513 two-byte characters',
+      provoke: (node) => codeOf(node, { ...get, key: 'ä'.repeat(513) }),
+      counted,
+    },
   ],
   KEY_NOT_UTF8: [
     {
-      what: 'a byte in a frame',
+      what: 'an invalid key byte in a frame',
       provoke: async (node) => {
         const client = await node.client();
         const frame = encodeFrame([
@@ -86,16 +90,16 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       },
       counted,
     },
-    { what: 'a path', provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/%ff`), counted },
+    { what: 'an invalid key byte in an HTTP path', provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/%ff`), counted },
   ],
   VALUE_TOO_LARGE: [
     {
-      what: 'a byte more than 512 KiB',
+      what: 'a value one byte over 512 KiB',
       provoke: (node) => codeOf(node, { ...set, value: new Uint8Array(512 * 1_024 + 1) }),
       counted,
     },
     {
-      what: 'a body of that size',
+      what: 'an HTTP body over the value limit',
       provoke: (node) => problemOf(`${node.httpUrl}/v1/kv/k`, { method: 'PUT', body: new Uint8Array(512 * 1_024 + 1) }),
       counted,
     },
@@ -115,7 +119,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   WRONG_TYPE: [
     {
-      what: 'adding to a counter that is a register',
+      what: 'a counter increment on a register',
       provoke: async (node) => {
         await ask(node, { ...set, key: 'register' });
         return codeOf(node, { ...add, key: 'register' });
@@ -131,7 +135,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
     {
-      what: 'a quorum-less write of a set that is a counter, by HTTP',
+      what: 'a quorum-less set operation on a counter, over HTTP',
       provoke: async (node) => {
         await ask(node, { ...add, key: 'counter' });
         return problemOf(`${node.httpUrl}/v1/set/counter?consistent=false`, {
@@ -156,12 +160,12 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   })),
   REGION_UNKNOWN: [
     {
-      what: 'evicting a region that there is not',
+      what: 'evicting an unknown region',
       provoke: (node) => codeOf(node, { kind: 'evictRegion', region: 'region-9' as never }),
       counted,
     },
     {
-      what: 'the same at the admin port',
+      what: 'evicting an unknown region on the admin port',
       provoke: (node) =>
         problemOf(`${node.server.adminUrl}/admin/regions`, {
           method: 'POST',
@@ -173,12 +177,12 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   LEASE_NOT_FOUND: [
     {
-      what: 'keeping a lease alive that nobody has',
+      what: 'a keepalive of an unknown lease',
       provoke: (node) => codeOf(node, { kind: 'leaseKeepAlive', lease: 'nobodys', key: 'k' }),
       counted,
     },
     {
-      what: 'a key on a lease that nobody has',
+      what: 'a key attached to an unknown lease',
       provoke: (node) => codeOf(node, { ...set, lease: 'nobodys' }),
       counted,
     },
@@ -210,7 +214,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   SEQUENCE_ANSWERED: [
     {
-      what: 'a write again that its client said to have the answer of',
+      what: 'a retry of a write whose response the client has acknowledged',
       provoke: async (node) => {
         const client = newClientId() as never;
         await ask(node, set, { id: { client, sequence: 1 } });
@@ -247,20 +251,20 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   RECEIPT_UNKNOWN: [
     {
-      what: 'no receipt at all',
+      what: 'a malformed receipt',
       provoke: (node) => codeOf(node, { kind: 'receipt', receipt: 'x', wait: false }),
       counted,
     },
     {
-      what: 'of another region, by HTTP',
+      what: 'a receipt of another region, over HTTP',
       provoke: (node) => problemOf(`${node.httpUrl}/v1/receipts/region-9:0:1.1`),
       counted,
     },
   ],
   TICKET_UNKNOWN: [
-    { what: 'no ticket at all', provoke: (node) => codeOf(node, { kind: 'resolve', ticket: 'x' }), counted },
+    { what: 'a malformed ticket', provoke: (node) => codeOf(node, { kind: 'resolve', ticket: 'x' }), counted },
     {
-      what: 'of a write that was answered',
+      what: 'the ticket of a write whose response the client has acknowledged',
       provoke: async (node) => {
         const client = newClientId();
         await ask(node, set, { id: { client: client as never, sequence: 1 } });
@@ -298,7 +302,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   OVERLOADED: [
     {
-      what: 'more requests of one connection than may be open',
+      what: 'too many open requests on one connection',
       on: { alone: true, config: { clientLimits: { requestsOpenMax: 2 } } },
       provoke: async (node) => {
         const client = await node.client();
@@ -310,7 +314,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
     {
-      what: 'more requests than may be open at the node',
+      what: 'too many open requests on the node',
       on: { alone: true, config: { limits: { requestsOpenMax: 2 } } },
       provoke: async (node) => {
         const client = await node.client();
@@ -322,7 +326,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
       counted,
     },
     {
-      what: 'more connections than may be',
+      what: 'too many connections',
       on: { config: { clientLimits: { connectionsMax: 1 } } },
       provoke: async (node) => {
         const first = await node.client();
@@ -361,12 +365,12 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   MEMBER_UNKNOWN: [
     {
-      what: 'removing nobody',
+      what: 'removing an unknown member',
       provoke: (node) => codeOf(node, { kind: 'changeMembers', add: [], remove: ['nobody' as never] }),
       counted,
     },
     {
-      what: 'handing over to nobody, at the admin port',
+      what: 'a leadership transfer to an unknown member, on the admin port',
       provoke: (node) =>
         problemOf(`${node.server.adminUrl}/admin/transfer`, {
           method: 'POST',
@@ -392,13 +396,13 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   NO_LEADER: [
     {
-      what: 'a hand-over of a partition that nobody leads',
+      what: 'a leadership transfer of a partition without a leader',
       on: alone,
       provoke: (node) => codeOf(node, { kind: 'transferLeadership', partition: 0, to: null }, { timeoutMs: 50 }),
       counted,
     },
     {
-      what: 'the question whether the node is ready',
+      what: 'a readiness check',
       on: alone,
       provoke: (node) => problemOf(`${node.server.adminUrl}/readyz`),
       counted: 'admin_request_errors_total',
@@ -406,7 +410,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   STOPPING: [
     {
-      what: 'a request of a connection that still waits for an answer',
+      what: 'a request on a connection that is still waiting for a response',
       on: { alone: true, config: { stopMsMax: 60_000 } },
       provoke: async (node) => {
         const client = await node.client();

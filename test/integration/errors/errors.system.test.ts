@@ -28,7 +28,7 @@ afterAll(async () => {
 });
 
 describe('the table of errors', () => {
-  test('has no code that nothing here provokes', () => {
+  test('has a test case for every error code', () => {
     const missing = errorCodes.filter((code) => (provocations[code]?.length ?? 0) === 0);
     expect(missing).toEqual([]);
     expect(Object.keys(provocations).filter((code) => !errorCodes.includes(code as ErrorCode))).toEqual([]);
@@ -39,7 +39,7 @@ for (const [code, list] of Object.entries(provocations) as [ErrorCode, readonly 
   describe(code, () => {
     // CI provokes each code in one way, and the release tier in all.
     for (const [at, { what, on, provoke, counted, after }] of list.entries())
-      test(`by ${what}: answered, counted, and the node goes on`, { tags: at === 0 ? [] : 'slow' }, async () => {
+      test(`is returned for ${what}, and the node keeps serving`, { tags: at === 0 ? [] : 'slow' }, async () => {
         const node = await nodeOf(on);
         const before = counted === null ? 0 : await node.count(counted, code);
         expect(await provoke(node)).toBe(code);

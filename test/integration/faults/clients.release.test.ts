@@ -11,7 +11,8 @@ describe('a region with many clients', () => {
   test('returns each record of a log to one of 64 callers, of which some are killed', (context) =>
     runCheck(context, getLastLogCheck, 4));
   test('keeps serving with 2,000 idle sockets', (context) => runCheck(context, manySockets, 2_000));
-  test('keeps serving a quiet client beside a loud one', (context) => runCheck(context, loudClient, 1_000));
+  test('keeps serving a light client while another client floods it', (context) =>
+    runCheck(context, loudClient, 1_000));
   test('keeps serving under overload', (context) => runCheck(context, overload, 1));
   test('works with common HTTP clients', (context) => runCheck(context, httpClients, 1));
   test('behaves as its OpenAPI description says', (context) => runCheck(context, httpDescription, 5));

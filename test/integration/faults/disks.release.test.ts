@@ -9,14 +9,14 @@ import { slowDisks } from '../../faults/slow-disks.ts';
 import { runCheck } from './run-check.ts';
 
 describe('a region with faulty disks', () => {
-  test('refuses writes while they are full, keeps serving reads, and resumes', (context) =>
+  test('refuses writes while the disks are full, keeps serving reads, and resumes', (context) =>
     runCheck(context, fullDisk, 2));
   test('refuses to start a node with a flipped bit, and rebuilds it by one command', (context) =>
     runCheck(context, corrupt, 1));
   test('does not let a node that lost its data vote or respond, until the operator restores it', (context) =>
     runCheck(context, lostFolders, 2));
   test('keeps its guarantees when some nodes lose power', (context) => runCheck(context, powerCutSome, 2));
-  test('keeps its guarantees when they return errors', (context) => runCheck(context, failingDisks, 2));
-  test('keeps its guarantees when they are slow', (context) => runCheck(context, slowDisks, 2));
-  test('keeps its guarantees when their files are damaged', (context) => runCheck(context, damagedData, 2));
+  test('keeps its guarantees when a disk returns errors', (context) => runCheck(context, failingDisks, 2));
+  test('keeps its guarantees when disks are slow', (context) => runCheck(context, slowDisks, 2));
+  test('keeps its guarantees when data files are damaged', (context) => runCheck(context, damagedData, 2));
 });

@@ -4,6 +4,6 @@ import { split } from '../../faults/split.ts';
 import { runCheck } from './run-check.ts';
 
 describe('no call fails', () => {
-  test('while a region gains three nodes and gives them up again', (context) => runCheck(context, growth, 1));
+  test('while three nodes are added to a region and removed again', (context) => runCheck(context, growth, 1));
   test('while one partition splits and spreads over more nodes', (context) => runCheck(context, split, 1));
 });

@@ -12,18 +12,19 @@ import { pauses } from '../../faults/pauses.ts';
 import { starved } from '../../faults/starved.ts';
 import { runCheck, runVariant } from './run-check.ts';
 
-describe('a region under all kinds of calls keeps its guarantees', () => {
+describe('a region under a mixed workload keeps its guarantees', () => {
   test('when all nodes are killed at once', (context) =>
     runVariant(context, kills, { only: 'all nodes', events: ['another leader'] }));
   test('when a node is killed at a storage step', (context) => runCheck(context, killPoints, 3));
   test('when nodes are paused', (context) => runCheck(context, pauses, 2));
   test('when the network is partitioned', (context) => runCheck(context, partitions, 3));
   test('when clocks are wrong', (context) => runCheck(context, clockFaults, 2));
-  test('when money moves between partitions and a node is killed', (context) => runCheck(context, bank, 1));
+  test('when transactions transfer money between partitions and a node is killed', (context) =>
+    runCheck(context, bank, 1));
   test('when frames arrive twice and late', (context) =>
     runVariant(context, badLines, { only: 'twice and late', events: ['a frame came twice'] }));
   test('when the leader stalls', (context) => runVariant(context, starved, { only: "the leader's event loop" }));
-  test('when two clients have one id and the leader is killed', (context) =>
+  test('when two clients share an ID and the leader is killed', (context) =>
     runVariant(context, oddClients, { only: 'one id, and the leader', events: ['another leader'] }));
   test('when a member is replaced in one step', (context) =>
     runVariant(context, membership, { only: 'replaced in one step' }));

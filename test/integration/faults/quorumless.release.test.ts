@@ -5,10 +5,10 @@ import { promote10k } from '../../faults/promote-10k.ts';
 import { twoSurvivors } from '../../faults/two-survivors.ts';
 import { runCheck } from './run-check.ts';
 
-describe('a region without its majority', () => {
-  test('promotes what a lost node had accepted, from the node that holds a copy', (context) =>
+describe('a region without a quorum', () => {
+  test('promotes the pending writes of a lost node from another node that has a copy', (context) =>
     runCheck(context, twoSurvivors, 1));
-  test('merges what both sides of a cut wrote, and records each loser', (context) =>
+  test('merges the writes from both sides of a network partition, and records each losing write', (context) =>
     runCheck(context, minorityWrites, 2));
   test('accepts writes while all replicas of a key are down, and promotes them later', (context) =>
     runCheck(context, holdersAway, 1));

@@ -7,10 +7,10 @@ import { stayHome } from '../../faults/stay-home.ts';
 import { runCheck, runShort } from './run-check.ts';
 
 describe('several regions', () => {
-  test('share round trips, count unconfirmed writes and survive an outage over NATS', (context) =>
+  test('share requests among concurrent majority calls, count unconfirmed writes and survive an outage over NATS', (context) =>
     runShort(context, datacenterOutage, { trials: 1, link: 'nats' }));
   test('keep their guarantees when the broker fails', (context) => runCheck(context, brokerFaults, 2));
   test('keep their guarantees when a region is lost or restored', (context) => runCheck(context, lostRegion, 2));
   test('continue when a region stops', (context) => runCheck(context, regionStop, 1));
-  test('keep clients at home while their region works', (context) => runCheck(context, stayHome, 2));
+  test('keep clients in their home region while it is available', (context) => runCheck(context, stayHome, 2));
 });

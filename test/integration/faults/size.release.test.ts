@@ -6,7 +6,7 @@ import { restartSize } from '../../faults/restart-size.ts';
 import { runCheck } from './run-check.ts';
 
 describe('a region with much data', () => {
-  test('saves, verifies and restores 5,000 keys in each way, while another client writes', (context) =>
+  test('saves, verifies and restores a backup of 5,000 keys in each restore mode, while another client writes', (context) =>
     runCheck(context, backupSize, 5_000));
   test('restarts a node with all its keys', (context) => runCheck(context, restartSize, 1));
   test('stores as much data as a node has memory', (context) => runCheck(context, beyondMemory, 1));

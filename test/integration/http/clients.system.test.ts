@@ -10,7 +10,7 @@ const run = promisify(execFile);
 const scripts = fileURLToPath(new URL('../../faults/http-clients/', import.meta.url));
 
 /** Those that are there without an installation; `npm run faults -- http-clients` has ten. */
-describe('an HTTP client writes, reads, swaps and deletes in its own manner', () => {
+describe('an HTTP client writes, reads, swaps and deletes keys', () => {
   let node: ErrorNode;
   let folder: string;
   beforeAll(async () => {

@@ -13,7 +13,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     server = await NatsServer.start({ config: 'single.conf' });
   });
 
-  test('arrive in order, both ways', async () => {
+  test('arrive in order in both directions', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     for (const n of range(1, 500)) {
       one.send(two, `a${n}`);
@@ -25,7 +25,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect(two.frames[0]?.from).toBe('region-1');
   });
 
-  test('reach one node of the region each, all the same one while that is there, and then another', async () => {
+  test('all go to the same node of the target region, and to another node once that one stops', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const others = [
       two,
@@ -47,7 +47,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect(one.news).toEqual(['+region-2']);
   });
 
-  test('take the place of pings', async () => {
+  test('count as keepalives, so that fewer pings are sent', async () => {
     const [one, two] = await twoRegions({ servers: [server.url], timing: { pingMs: 200 } });
     const [before, startMs] = [one.metric('pings_sent_total'), performance.now()];
     await until('six ping intervals have passed', () => {
@@ -59,7 +59,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect(one.news).toEqual(['+region-2']);
   });
 
-  test('larger than a message go in parts, and come whole', async () => {
+  test('are split if they exceed the NATS message size, and are reassembled', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const bytes = Uint8Array.from({ length: 3_000_000 }, (_, i) => (i * 7) % 251);
     one.link.send(two.region, bytes);
@@ -69,7 +69,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect(two.texts[1]).toBe('after');
   });
 
-  test('beyond the limit are refused and counted, and too many unsent are dropped and counted', async () => {
+  test('are dropped and counted if they are too large or the send queue is full', async () => {
     const limits = { bytesMax: 10_000, partBytesMax: 1000, unsentBytesMax: 20_000 };
     const [one, two] = await twoRegions({ servers: [server.url], limits });
     one.link.send(two.region, new Uint8Array(10_001));
@@ -81,7 +81,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
   });
 
   test(
-    'pass neither way between regions that were cut, and again once that is healed on both sides',
+    'are blocked in both directions between partitioned regions, and flow again once both sides heal',
     { tags: 'slow' },
     async () => {
       const [one, two] = await twoRegions({ servers: [server.url] });
@@ -106,7 +106,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     },
   );
 
-  test('of other clusters, and of regions that are not known, are not heard', async () => {
+  test('are ignored if they come from another cluster or an unknown region', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const foreign = new Party('region-1', { servers: [server.url], cluster: 'other' });
     const stranger = new Party('region-9', { servers: [server.url] });
@@ -122,7 +122,7 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect([...foreign.news, ...stranger.news]).toEqual([]);
   });
 
-  test('end with the link: nothing is delivered after it was closed, and the other side learns of it', async () => {
+  test('are not delivered after the link is closed, and the peer sees the region as down', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     await two.close();
     const seen = two.frames.length;

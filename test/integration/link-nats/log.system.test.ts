@@ -25,20 +25,23 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     expect(two.batches[0]).toMatchObject({ region: 'region-1', origin: one.origin, partition: 0 });
   });
 
-  test.each([1, 2, 499, 731, 999, 1000, 1001])('is read from entry %d on, and on with what is added', async (from) => {
-    const [one, two] = await twoRegions({ servers: [server.url] });
-    for (const n of range(1, 500)) one.publish(2 * n - 1, 2 * n);
-    await until('acknowledged', () => one.published === 1000);
-    two.read(one, from);
-    await until('it looked', () => two.metric('log_seeks_total') === 1 && (from > 1000 || two.lastEntry === 1000));
-    one.publish(1001, 1002);
-    await until('the added came', () => two.lastEntry === 1002);
-    const begin = from % 2 === 0 ? from - 1 : from;
-    expect(two.entries).toEqual(range(begin, 1002));
-    expect(two.metric('log_seeks_total')).toBe(1);
-  });
+  test.each([1, 2, 499, 731, 999, 1000, 1001])(
+    'can be read from entry %d, followed by newly published entries',
+    async (from) => {
+      const [one, two] = await twoRegions({ servers: [server.url] });
+      for (const n of range(1, 500)) one.publish(2 * n - 1, 2 * n);
+      await until('acknowledged', () => one.published === 1000);
+      two.read(one, from);
+      await until('it looked', () => two.metric('log_seeks_total') === 1 && (from > 1000 || two.lastEntry === 1000));
+      one.publish(1001, 1002);
+      await until('the added came', () => two.lastEntry === 1002);
+      const begin = from % 2 === 0 ? from - 1 : from;
+      expect(two.entries).toEqual(range(begin, 1002));
+      expect(two.metric('log_seeks_total')).toBe(1);
+    },
+  );
 
-  test('is read anew from where the reader says, and no longer when it says so', async () => {
+  test('can be resubscribed at another position, and unsubscribed', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     one.publishEach(1, 100);
     two.read(one, 50);
@@ -54,7 +57,7 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     expect(two.entries).toEqual([...range(90, 100), ...range(105, 110)]);
   });
 
-  test('takes batches larger than a message', async () => {
+  test('accepts batches that exceed the NATS message size', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const bytes = Uint8Array.from({ length: 2_500_000 }, (_, i) => (i * 13) % 241);
     one.publish(1);
@@ -67,7 +70,7 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     expect(two.entries).toEqual(range(2, 10));
   });
 
-  test('does not mix partitions, nor a region with what it was before it was founded anew', async () => {
+  test('keeps partitions separate, and also the old and new logs of a rebuilt region', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const { region } = one;
     const bytes = new Uint8Array([1]);
@@ -93,7 +96,7 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     ]);
   });
 
-  test('goes on where it was when the regions are healed after a cut', async () => {
+  test('resumes at its position after a network partition heals', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     two.read(one, 1);
     one.publishEach(1, 10);
@@ -107,7 +110,7 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     expect(two.entries).toEqual(range(1, 500));
   });
 
-  test('claims nothing beyond a batch that it dropped, until that comes again', async () => {
+  test('acknowledges nothing beyond a dropped batch until that batch is published again', async () => {
     const one = new Party('region-1', {
       servers: [server.url],
       limits: { publishQueueBytesMax: 1000, partBytesMax: 1000 },
@@ -123,7 +126,7 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     await until('all are claimed', () => one.published === 3);
   });
 
-  test('with too little room on the server takes what there is', async () => {
+  test('works on a server that has less storage than the stream requests', async () => {
     await server.remove();
     const config = 'port: $NATS_PORT\njetstream { store_dir: $NATS_STORE, max_file_store: 300MB }';
     server = await NatsServer.start({ config });

@@ -13,8 +13,8 @@ afterEach(async () => {
 });
 
 /** Regression tests for reported message broker bugs that can affect a link. */
-describe.skipIf(!hasNatsServer)('as others saw it (skipped without nats-server)', () => {
-  test('JetStream acknowledges before it syncs: what was acknowledged may be lost, and readers go on', async () => {
+describe.skipIf(!hasNatsServer)('known problems of NATS (skipped without nats-server)', () => {
+  test('readers continue after JetStream loses messages that it acknowledged before syncing', async () => {
     const server = await NatsServer.start({ config: 'single.conf' });
     const [one, two] = await twoRegions({ servers: [server.url] });
     two.read(one, 1);
@@ -44,7 +44,7 @@ describe.skipIf(!hasNatsServer)('as others saw it (skipped without nats-server)'
     expect(three.entries.slice(20)).toEqual(range(101, 150));
   });
 
-  test('a source that stands still while it reports no lag (nats-server #8630) is found out and read on', async () => {
+  test('a reader detects a stall that reports no lag (nats-server #8630), and resumes', async () => {
     const server = await NatsServer.start({ config: 'single.conf' });
     relay = await Relay.start(server.port);
     const one = new Party('region-1', { servers: [server.url] });
@@ -65,7 +65,7 @@ describe.skipIf(!hasNatsServer)('as others saw it (skipped without nats-server)'
   });
 
   test(
-    'leaf nodes that do not catch up (nats-server #7530): logs written while the hub was away are read after',
+    'entries written while the hub was down reach the leaf nodes afterwards (nats-server #7530)',
     { tags: 'slow' },
     async () => {
       const { hub, options } = await startLeafNodes(['region-1', 'region-2']);

@@ -72,7 +72,7 @@ describe.skipIf(!hasNatsServer)('a NATS user (skipped without nats-server)', () 
   });
 
   test(
-    'that is limited to skerry.> sends large frames, and reports JetStream as denied until it is allowed',
+    'that is limited to skerry.> can send large frames, and the link reports JetStream as denied until it is allowed',
     { tags: 'slow' },
     async () => {
       const [server, options] = await restrictedTo('publish: "skerry.>", subscribe: "skerry.>"');
@@ -90,7 +90,7 @@ describe.skipIf(!hasNatsServer)('a NATS user (skipped without nats-server)', () 
     },
   );
 
-  test('that may not send to one region has that region down, and the others up', async () => {
+  test('that may not publish to one region sees that region as down, and the others as up', async () => {
     const [server, options] = await restrictedTo('publish: { deny: "skerry.test.node.region-2.*.frame" }');
     const one = new Party('region-1', options);
     const [two, three] = [new Party('region-2', unrestricted(server)), new Party('region-3', unrestricted(server))];
@@ -108,7 +108,7 @@ describe.skipIf(!hasNatsServer)('a NATS user (skipped without nats-server)', () 
     await until('the frame arrives', () => two.texts.includes('allowed'));
   });
 
-  test('that may not receive frames is not shown as up, until it may', async () => {
+  test('that may not subscribe to frames is not reported as up until it gets the permission', async () => {
     const [server, options] = await restrictedTo('subscribe: { deny: "skerry.test.node.region-1.*.frame" }');
     const [one, two] = [new Party('region-1', options), new Party('region-2', unrestricted(server))];
     one.knows(two);
@@ -126,7 +126,7 @@ describe.skipIf(!hasNatsServer)('a NATS user (skipped without nats-server)', () 
 
 // Needs a real nats-server.
 test.skipIf(!hasNatsServer)(
-  'a server that limits duplicate_window to 30 s takes the stream, and new limits for it (skipped without nats-server)',
+  'a server that limits duplicate_window to 30 s accepts the stream and updates of its limits (skipped without nats-server)',
   async () => {
     const server = await NatsServer.start({ config: base.replace(' }', ', limits { duplicate_window: "30s" } }') });
     await expectReplication(...(await twoRegions({ servers: [server.url] })));

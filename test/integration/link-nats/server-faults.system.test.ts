@@ -8,7 +8,7 @@ afterEach(async () => {
 });
 
 describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', () => {
-  test('that cannot be reached at first leaves links waiting, which work when it comes', async () => {
+  test('that is unreachable at startup is retried, and the links work once it starts', async () => {
     const server = await NatsServer.prepare({ config: 'single.conf' });
     const [one, two] = ['region-1', 'region-2'].map((region) => new Party(region, { servers: [server.url] }));
     if (one === undefined || two === undefined) throw new Error('no parties');
@@ -30,7 +30,7 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     expect(two.texts).toEqual([]);
   });
 
-  test('that cannot be reached at all does not keep a link from closing', async () => {
+  test('that is never reachable does not prevent a link from closing', async () => {
     const server = await NatsServer.prepare({ config: 'single.conf' });
     const one = new Party('region-1', { servers: [server.url] });
     one.publish(1);
@@ -38,7 +38,7 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     expect(one.metric('connected')).toBe(0);
   });
 
-  test('that is killed and started again takes and gives what is missing, and regions come up again', async () => {
+  test('that is killed and restarted receives and delivers the missing entries, and the regions reconnect', async () => {
     const server = await NatsServer.start({ config: 'single.conf' });
     const [one, two] = await twoRegions({ servers: [server.url] });
     two.read(one, 1);
@@ -57,7 +57,7 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     expect(two.texts).toEqual(['found']);
   });
 
-  test('that hangs is noticed; what it had not acknowledged is in the log once when it goes on', async () => {
+  test('that hangs is detected, and unacknowledged entries are logged exactly once after it resumes', async () => {
     const server = await NatsServer.start({ config: 'single.conf' });
     const [one, two] = await twoRegions({ servers: [server.url] });
     two.read(one, 1);
@@ -72,7 +72,7 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     expect(two.entries).toEqual(range(1, 150));
   });
 
-  test('that lost its whole store gets the stream again from its publisher; readers go on from their position', async () => {
+  test('that lost its storage has its stream recreated by the publisher, and readers resume at their position', async () => {
     const server = await NatsServer.start({ config: 'single.conf' });
     const [one, two] = await twoRegions({ servers: [server.url] });
     two.read(one, 1);
@@ -87,7 +87,7 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     expect(two.entries).toEqual(range(1, 510));
   });
 
-  test('without JetStream carries frames; the log waits, bounded, and goes on when JetStream is there', async () => {
+  test('without JetStream carries frames, and log entries wait in a bounded queue until JetStream is enabled', async () => {
     const limits = { publishQueueBytesMax: 10_000, partBytesMax: 10_000 };
     const config = 'port: $NATS_PORT\nhost: 127.0.0.1\ninclude "jetstream.inc"';
     const server = await NatsServer.prepare({ config });
@@ -110,7 +110,7 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     expect(two.entries).toEqual(range(1, 10));
   });
 
-  test('of several: when the one in use is gone, another is used', async () => {
+  test('that fails is replaced by another server from the list', async () => {
     const servers = [
       await NatsServer.start({ config: 'single.conf' }),
       await NatsServer.start({ config: 'single.conf' }),

@@ -21,7 +21,7 @@ function freeze(ms: number): void {
 }
 
 describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', () => {
-  test('leaves a server that hangs with megabytes pending for the next of its list', async () => {
+  test('fails over to the next server when its server hangs with megabytes unsent', async () => {
     const hanging = await NatsServer.start({ config: 'single.conf' });
     const next = await NatsServer.prepare({ config: 'single.conf' });
     const [one, two] = await twoRegions({ servers: [hanging.url, next.url] });
@@ -39,7 +39,7 @@ describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', 
     expect(one.losses).toEqual(['the server sent nothing for 3000 ms']);
   });
 
-  test('counts no ping as missed because of a pause of its own process', async () => {
+  test('does not count pings as missed while its own process is paused', async () => {
     const server = await NatsServer.start({ config: 'single.conf' });
     const [one, two] = await twoRegions({ servers: [server.url] });
     const missed = one.metric('pings_missed_total');
@@ -74,7 +74,7 @@ describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', 
     ]);
   });
 
-  test('refuses a server without TLS that is given as tls://, and says nothing to it in clear', async () => {
+  test('does not connect to a tls:// address whose server has no TLS', async () => {
     const server = await NatsServer.start({ config: `${listen}authorization { user: me, password: secret }` });
     const one = new Party('region-1', { servers: [server.url.replace('nats://', 'tls://me:secret@')] });
     await until('it was tried', () => one.metric('connect_failures_total') > 1);
@@ -84,13 +84,13 @@ describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', 
   test.each([
     ['a:b:c', 'a:b:c'],
     ['a:b@c/d%e', 'a%3Ab%40c%2Fd%25e'],
-  ])('enters with the password %s, written as %s', async (password, written) => {
+  ])('authenticates with the password %s, written in the URL as %s', async (password, written) => {
     const server = await NatsServer.start({ config: `${listen}authorization { user: me, password: "${password}" }` });
     const one = new Party('region-1', { servers: [server.url.replace('nats://', `nats://me:${written}@`)] });
     await until('it is in', () => one.metric('connected') === 1);
   });
 
-  test('makes its log in a cluster whose servers have less room than asked for', { tags: 'slow' }, async () => {
+  test('creates its stream in a NATS cluster that has less storage than requested', { tags: 'slow' }, async () => {
     const ports = await freePorts(3);
     const routes = ports.map((port) => `"nats-route://127.0.0.1:${port}"`).join(', ');
     const servers = await Promise.all(
@@ -107,20 +107,24 @@ describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', 
     await until('the log takes it', () => one.published === 1, 40_000);
   });
 
-  test('asks of many logs together no more than the server holds for it', { tags: 'slow' }, async () => {
-    const server = await NatsServer.start({ config: `${listen}${jetstream}max_pending: 8MB` });
-    const [one, two] = await twoRegions({ servers: [server.url], limits: { readWindowBytesMax: 2 * 1024 * 1024 } });
-    const [partitions, batches] = [6, 80];
-    const { region, origin } = one;
-    const bytes = new Uint8Array(62_000);
-    for (let entry = 1; entry <= batches; entry++) {
-      for (let p = 0; p < partitions; p++)
-        one.link.log.publish({ partition: partitionId(p), region, origin, first: entry, last: entry, bytes });
-    }
-    await until('all is in the log', () => one.metric('log_batches_published_total') === partitions * batches);
-    two.blockMs = 5;
-    for (let p = 0; p < partitions; p++) two.link.log.subscribe(partitionId(p), { region, origin }, 1);
-    await until('all came', () => two.batches.length >= partitions * batches);
-    expect([two.batches.length, two.metric('connects_total')]).toEqual([partitions * batches, 1]);
-  });
+  test(
+    'reads many logs concurrently without exceeding the max_pending limit of the server',
+    { tags: 'slow' },
+    async () => {
+      const server = await NatsServer.start({ config: `${listen}${jetstream}max_pending: 8MB` });
+      const [one, two] = await twoRegions({ servers: [server.url], limits: { readWindowBytesMax: 2 * 1024 * 1024 } });
+      const [partitions, batches] = [6, 80];
+      const { region, origin } = one;
+      const bytes = new Uint8Array(62_000);
+      for (let entry = 1; entry <= batches; entry++) {
+        for (let p = 0; p < partitions; p++)
+          one.link.log.publish({ partition: partitionId(p), region, origin, first: entry, last: entry, bytes });
+      }
+      await until('all is in the log', () => one.metric('log_batches_published_total') === partitions * batches);
+      two.blockMs = 5;
+      for (let p = 0; p < partitions; p++) two.link.log.subscribe(partitionId(p), { region, origin }, 1);
+      await until('all came', () => two.batches.length >= partitions * batches);
+      expect([two.batches.length, two.metric('connects_total')]).toEqual([partitions * batches, 1]);
+    },
+  );
 });

@@ -26,7 +26,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     await until('read', () => two.lastEntry === count && one.published === count);
   }
 
-  test('that is purged leaves a gap to late readers, and goes on for all', async () => {
+  test('that is purged has a gap for late readers, and still delivers new entries', async () => {
     one.publishEach(1, 100);
     await until('acknowledged', () => one.published === 100);
     await admin.streams.purge(streamName);
@@ -37,7 +37,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.entries).toEqual(range(101, 110));
   });
 
-  test('that is purged under a reader goes on', async () => {
+  test('that is purged during a read still delivers new entries', async () => {
     await publishAndRead(100);
     await admin.streams.purge(streamName);
     one.publishEach(101, 110);
@@ -45,7 +45,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.entries).toEqual(range(1, 110));
   });
 
-  test('that is deleted is made anew by its publisher, and read from the position, not from the old sequence', async () => {
+  test('that is deleted is recreated by its publisher, and readers resume by log position, not by stream sequence', async () => {
     await publishAndRead(100);
     await admin.streams.delete(streamName);
     one.publishEach(101, 110);
@@ -55,7 +55,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(state.last_seq).toBe(10);
   });
 
-  test('that somebody else made anew, with more in it than the old one had, is read from the position', async () => {
+  test('that another client recreated with more messages is read from the correct log position', async () => {
     await publishAndRead(100);
     const { config } = await admin.streams.info(streamName);
     await admin.streams.delete(streamName);
@@ -67,7 +67,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.entries.slice(100)).toEqual(range(101, 200));
   });
 
-  test('whose publisher comes back gets the configured limits, without losing what it holds', async () => {
+  test('gets its configured limits back when the publisher reconnects, and keeps its messages', async () => {
     await publishAndRead(10);
     await admin.streams.update(streamName, { max_bytes: 5_000_000 });
     await server.kill();
@@ -81,7 +81,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(state.messages).toBe(11);
   });
 
-  test('that holds repetitions from outside its duplicate window delivers them as they are', async () => {
+  test('delivers duplicates unchanged if they fall outside its duplicate window', async () => {
     await publishAndRead(10);
     await admin.repeat(one, [4, 5, 6]);
     one.publish(11);
@@ -95,7 +95,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.entries).toEqual(expect.arrayContaining([9, 10, 11]));
   });
 
-  test('that is just being made is asked nothing that kills the server (nats-server 2.9.10, nil pointer)', async () => {
+  test('that is being created gets no request that crashes nats-server 2.9.10 (nil pointer)', async () => {
     const reader = new Party('region-3', { servers: [server.url], timing: { retryMsMin: 1, retryMsMax: 2 } });
     const names = range(100, 219).map((n) => `region-${n}`);
     for (const name of names) {
@@ -110,7 +110,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     await publishAndRead(10);
   });
 
-  test('with a gap delivers what there is', async () => {
+  test('with a gap delivers the entries after the gap', async () => {
     one.publishEach(1, 5);
     one.publishEach(9, 12);
     await until('acknowledged', () => one.metric('log_batches_published_total') === 9);
@@ -120,7 +120,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.entries).toEqual(range(9, 12));
   });
 
-  test('that refuses large messages takes the small ones behind them', async () => {
+  test('that rejects a large message still accepts later small ones', async () => {
     one.publish(1);
     await until('acknowledged', () => one.published === 1);
     await admin.streams.update(streamName, { max_msg_size: 10_000 });
@@ -130,7 +130,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     await until('the small one is taken', () => one.metric('log_batches_published_total') === 2);
   });
 
-  test('with strange messages delivers the others and counts the strange', async () => {
+  test('with malformed messages counts them and delivers the valid ones', async () => {
     one.publishEach(1, 3);
     await until('acknowledged', () => one.published === 3);
     await admin.publish(logSubject(one), 'garbage');
@@ -141,7 +141,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.metric('log_malformed_total')).toBe(1);
   });
 
-  test('whose consumers are deleted gets new ones at the position', async () => {
+  test('whose consumers are deleted gets new consumers at the same log position', async () => {
     await publishAndRead(20);
     for await (const { name } of admin.consumers.list(streamName)) await admin.consumers.delete(streamName, name);
     one.publishEach(21, 30);
@@ -149,7 +149,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.entries).toEqual(range(1, 30));
   });
 
-  test('is read to its end by a slow reader, without more on the way than the window', async () => {
+  test('is read completely by a slow reader, without a reconnect', async () => {
     const bytes = new Uint8Array(100_000);
     for (const entry of range(1, 300)) one.publish(entry, entry, bytes);
     await until('acknowledged', () => one.published === 300);
@@ -161,7 +161,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.metric('connects_total')).toBe(1);
   });
 
-  test('whose reader stood still for longer than its consumer lives is read on from the position', async () => {
+  test('resumes at the log position of a reader that was paused while its consumer was removed', async () => {
     await publishAndRead(20);
     for await (const { name } of admin.consumers.list(streamName)) await admin.consumers.delete(streamName, name);
     one.publishEach(21, 30);

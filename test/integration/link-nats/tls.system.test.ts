@@ -58,7 +58,7 @@ async function refusalOf(url: string, tls: () => ReturnType<ReturnType<typeof ce
 }
 
 describe.skipIf(!hasNatsServer)('a link to NATS with TLS (skipped without nats-server)', () => {
-  test('joins regions that show the certificates the server wants', async () => {
+  test('connects regions that present client certificates which the server trusts', async () => {
     const servers = [await server('ours', 'here')];
     const [one, two] = await twoRegions({ servers, tls: certificates('ours') });
     two.read(one, 1);
@@ -67,7 +67,7 @@ describe.skipIf(!hasNatsServer)('a link to NATS with TLS (skipped without nats-s
     await until('both ways are open', () => two.lastEntry === 1 && two.texts.includes('a frame'));
   });
 
-  test('refuses a server that is another one, and says whose certificate it has', async () => {
+  test('rejects a server certificate with the wrong name or an unknown CA, and reports the reason', async () => {
     const tls = certificates('ours');
     expect(await refusalOf(await server('ours', 'elsewhere'), tls)).toContain('for nats.example, not for 127.0.0.1');
     // Node itself looks for "localhost" where an address is given.
@@ -77,14 +77,14 @@ describe.skipIf(!hasNatsServer)('a link to NATS with TLS (skipped without nats-s
     expect(await refusalOf(await server('ours', 'here'), () => null)).toContain(foreign);
   });
 
-  test('is refused with a certificate of another authority, and says so', async () => {
+  test('reports that the server rejected a client certificate from another CA', async () => {
     const tls = { ...certificates('foreign')(), ca: certificates('ours')().ca };
     expect(await refusalOf(await server('ours', 'here'), () => tls)).toContain(
       'trust the certificate of this node: check tlsCert',
     );
   });
 
-  test('shows the certificate of the moment, as after a renewal', async () => {
+  test('presents a renewed certificate on its next connection attempt', async () => {
     let tls = { ...certificates('foreign')(), ca: certificates('ours')().ca };
     const one = new Party('region-1', { servers: [await server('ours', 'here')], tls: () => tls });
     await until('it was refused', () => one.metric('connect_failures_total') > 0);
@@ -102,7 +102,7 @@ describe.skipIf(!hasHandshakeFirst)('a server with handshake_first (skipped with
     await until('the entry arrives', () => two.lastEntry === 1);
   });
 
-  test('must have a certificate for its address, and the link then uses a server that greets first', async () => {
+  test('is rejected if its certificate has the wrong name, and the link falls back to a server that sends INFO first', async () => {
     const [port = 0] = await freePorts(1);
     const wrong = await server('ours', 'elsewhere', 'handshake_first: true, timeout: 0.5');
     const one = new Party('region-1', { servers: [wrong, `tls://127.0.0.1:${port}`], tls: certificates('ours') });
@@ -115,7 +115,7 @@ describe.skipIf(!hasHandshakeFirst)('a server with handshake_first (skipped with
   });
 });
 
-test('tls:// says nothing in clear, whatever the server claims', async () => {
+test('a link to a tls:// address sends no plaintext, even if the server offers no TLS', async () => {
   const heard: Buffer[] = [];
   const info = { server_id: 'x', version: '2.9.10', proto: 1, max_payload: 1_000_000, headers: true };
   const fake = createServer((socket) => {

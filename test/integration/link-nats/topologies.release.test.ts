@@ -20,7 +20,7 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
     await exchange(regions.map(() => ({ servers: [server.url] })));
   });
 
-  test('on a shared cluster of three servers exchange frames and logs, and go on when one server dies', async () => {
+  test('on a shared cluster of three servers exchange frames and logs, and continue when one server dies', async () => {
     const servers = await startCluster();
     const limits = { streamReplicas: 3 };
     const parties = await exchange(servers.map((_, i) => ({ servers: rotated(servers, i), limits })));
@@ -33,7 +33,7 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
     );
   });
 
-  test('with a NATS each, joined by leaf nodes, exchange frames and logs, and a leaf alone goes on writing', async () => {
+  test('with their own NATS servers, joined as leaf nodes, exchange frames and logs, and an isolated leaf accepts writes', async () => {
     const { hub, options } = await startLeafNodes(regions);
     const parties = await exchange(options);
     await hub.kill();
@@ -43,7 +43,7 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
     await until('read by the others', () => others(parties[1], parties).every((party) => has(party, parties[1], 110)));
   });
 
-  test('are refused by the hub and leaf samples without the password, or without a certificate', async () => {
+  test('are rejected by the sample hub and leaf configurations if they lack the password or a certificate', async () => {
     for (const { servers, tls } of (await startLeafNodes(regions.slice(0, 2))).options) {
       const anonymous = new Party('region-1', { servers: servers.map((url) => url.replace(/\/\/.*@/, '//')), tls });
       const uncertified = new Party('region-1', { servers, tls: () => ({ ...tls(), cert: '', key: '' }) });
@@ -54,7 +54,7 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
     }
   });
 
-  test('with a NATS each, joined by gateways, exchange frames and logs with the minimal permissions', async () => {
+  test('with their own NATS servers, joined by gateways, exchange frames and logs with minimal permissions', async () => {
     const [sample, permissions] = ['gateway.conf', 'permissions.conf'].map((name) =>
       readFileSync(join(samples, name), 'utf8'),
     );

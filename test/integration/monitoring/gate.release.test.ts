@@ -146,7 +146,7 @@ describe.skipIf(!hasPrometheus)('the error rate gate (skipped without prometheus
     expect(await gate(['web-1'])).toEqual(failed('10 of 100'));
   });
 
-  test('treats every name as text', async () => {
+  test('matches instance names literally, even if they contain special characters', async () => {
     const gate = await stage(() => {
       for (const name of oddNames) app(name).serve('200', 10);
       app('web-2').serve('500', 100);

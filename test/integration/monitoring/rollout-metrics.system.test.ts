@@ -59,7 +59,7 @@ async function open(prefix: string, region: string | null = 'north') {
   return keys;
 }
 
-test('a binding is counted in its state, until it is closed', async () => {
+test('a configuration binding is counted under its state until it is closed', async () => {
   await db.set('bound/app', 'v');
   let isHealthy = true;
   const config = await bindConfig(db, {
@@ -76,7 +76,7 @@ test('a binding is counted in its state, until it is closed', async () => {
   await expect.poll(scrape, patiently).not.toContain('bound/');
 });
 
-test('superseded and malformed reports are ignored, and nested or unusual prefixes are counted apart', async () => {
+test('superseded and malformed reports are ignored, and nested or unusual prefixes are counted separately', async () => {
   await report('shop/', 'old', { state: 'unhealthy' });
   await report('shop/', 'new', { earlier: ['old'] });
   await report('shop/', 'misfiled', { process: 'other', state: 'unhealthy' });
@@ -113,7 +113,7 @@ test('an open rollout has exactly one state, and an ended one has none', async (
   expect((await scrape()).match(/^skerry_rollouts_open\{prefix="roll.*/gm)).toHaveLength(1);
 });
 
-test('a token sees the names of only those prefixes under which it may read, and the sum of the others', async () => {
+test('a token sees metrics by name only for prefixes that it may read, and one total for the others', async () => {
   const token = await north.secure.token('metrics', [{ prefix: 'public/unused/', allow: ['read'] }]);
   const before = statesIn(await scrape(token), 'instances', '')['baking'] ?? 0;
   for (const prefix of ['secret/a/', 'secret/b/', 'public/']) await report(prefix, 'p', { state: 'baking' });
@@ -135,7 +135,7 @@ test('a scrape writes nothing, and its reads do not appear in the request latenc
   expect(counters(await scrape())).toEqual(before);
 });
 
-test('what is known only through an unreachable region is unknown, unless the instance has failed over', async () => {
+test('instances and rollouts of an unreachable region are counted as unknown, unless the instance has failed over', async () => {
   await report('far/', 'fine', { region: 'south' });
   await report('far/', 'sick', { region: 'south', state: 'unhealthy' });
   await report('far/', 'moved', { region: 'south', via: 'north' });

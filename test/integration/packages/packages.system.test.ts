@@ -37,7 +37,7 @@ function tarballsIn(folder: string): string[] {
   return readdirSync(folder).map((name) => join(folder, name));
 }
 
-describe('in an empty folder outside the repository', { timeout: 180_000 }, () => {
+describe('packages installed in an empty directory outside the repository', { timeout: 180_000 }, () => {
   const project = new Project();
   const tarballs = join(repository, 'dist', 'packages');
 
@@ -51,7 +51,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
 
   afterAll(() => project.remove(), 30_000);
 
-  test('the tarballs have a command line and a server', async () => {
+  test('provide a working CLI and server', async () => {
     await project.run(project.bin('skerry'), 'kv', 'set', 'greeting', 'hello');
     expect(await project.run(project.bin('skerry'), 'kv', 'get', 'greeting')).toBe('hello\n');
     await project.run(project.bin('skerry'), 'doc', 'set', 'note', '{"title":"Shopping"}');
@@ -60,22 +60,22 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     expect(await project.run(project.bin('skerry'), 'lock', 'l', '--', 'echo', 'held')).toBe('held\n');
   });
 
-  test('a few lines with the client run', async () => {
+  test('run a short program that imports @skerry/client', async () => {
     project.write('program.js', program('@skerry/client', endpoint));
     expect(await project.run(process.execPath, 'program.js')).toBe(printed);
   });
 
-  test('so do they with the client inside the package skerry', async () => {
+  test('run a short program that imports skerry/client', async () => {
     project.write('inside.js', program('skerry/client', endpoint));
     expect(await project.run(process.execPath, 'inside.js')).toBe(printed);
   });
 
-  test('so does the program of the README', async () => {
+  test('run the example program of the README', async () => {
     project.write('app.mjs', readmeProgram(endpoint));
     expect(await project.run(process.execPath, 'app.mjs')).toBe('slow 3\n');
   });
 
-  test('so does the program of "Configuration from git", on the example repository', { tags: 'slow' }, async () => {
+  test('run the program of "Configuration from git" on the example repository', { tags: 'slow' }, async () => {
     const [, text = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repository, 'docs', 'git.md'), 'utf8')) ?? [];
     cpSync(join(repository, 'examples', 'config-repo'), join(project.folder, 'config-repo'), { recursive: true });
     project.write('apply.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
@@ -88,7 +88,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
   });
 
   test.each(['@skerry/delivery', 'skerry/delivery'])(
-    '%s reads a manifest, and its package has the JSON Schema',
+    'parse a manifest with %s, and include its JSON Schema',
     async (name) => {
       project.write('broken.json', '{');
       project.write(
@@ -108,7 +108,7 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
   );
 
   test(
-    'the rollout example promotes its good change and stops its bad one, as the README shows',
+    'run the rollout example, which promotes its good change and stops its bad one, as the README shows',
     { tags: 'slow' },
     async () => {
       cpSync(join(repository, 'examples', 'rollout'), join(project.folder, 'rollout'), { recursive: true });
@@ -118,7 +118,7 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
   );
 
   test.each(casesInCi([0], ['nodenext', 'bundler']))(
-    'types hold in strict TypeScript with module resolution %s',
+    'type-check in strict TypeScript with module resolution %s',
     async (resolution) => {
       project.write('typed.ts', typed);
       const module = resolution === 'bundler' ? 'esnext' : resolution;
@@ -129,7 +129,7 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
 
   // Skipped without Chromium, which `npm run test:system` then names as missing.
   test.skipIf(chromiumPath === null)(
-    'a page of the vite dev server uses the client in a browser (skipped without chromium)',
+    'provide a client that works in a browser through the vite dev server (skipped without chromium)',
     { tags: 'slow' },
     async () => {
       project.write(
@@ -158,7 +158,7 @@ function show(...words) { document.querySelector('p').textContent = words.join('
     },
   );
 
-  test('pnpm installs them as well', { tags: 'slow' }, async () => {
+  test('also work when pnpm installs them', { tags: 'slow' }, async () => {
     const other = new Project();
     try {
       // Documents need it, and pnpm lends nobody what another package has.

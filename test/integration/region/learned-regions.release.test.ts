@@ -36,9 +36,9 @@ async function expectOneCluster(cluster: Cluster): Promise<void> {
 describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
   // NATS needs a real nats-server.
   describe.skipIf(link === 'nats' && !hasNatsServer)(
-    'regions learn of each other (skipped without nats-server)',
+    'regions discover each other (skipped without nats-server)',
     () => {
-      test('if a new one names only the first, and only the first adds it', async () => {
+      test('if a new region lists only the first region as a peer, and only the first region adds it', async () => {
         const cluster = await plan(link, [[1], [0], [0]]);
         const [first, second, added] = [cluster.region(0), cluster.region(1), cluster.region(2)];
         for (const node of [...first.nodes, ...second.nodes]) node.start();
@@ -50,7 +50,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
         await expectOneCluster(cluster);
       });
 
-      test('if they start together, and each names only its neighbors in a chain', async () => {
+      test('if they start together, and each lists only its neighbors in a chain', async () => {
         const cluster = await plan(link, [[1], [0, 2], [1, 3], [2]]);
         for (const node of cluster.nodes) node.start();
         await expectOneCluster(cluster);

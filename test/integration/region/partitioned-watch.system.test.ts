@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestRegion } from '../../../packages/server/src/testing/region.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
 
-test('on a partitioned node, HTTP and client watches say behind, and a client that knows other nodes moves', async () => {
+test('on a partitioned node, HTTP and client watches report behind, and a client that knows other nodes fails over', async () => {
   const region = await TestRegion.start(['a', 'b', 'c']);
   onTestFinished(() => region.stop());
   await region.untilLeader();

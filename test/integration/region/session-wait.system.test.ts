@@ -186,7 +186,7 @@ for (const layout of ['local', 'remote', 'split'] as const)
 
     afterAll(() => regions.stop());
 
-    test.each(names)('a %s is current or says behind', (name) => {
+    test.each(names)('a %s returns current data or is marked as behind', (name) => {
       expect(whileCut.get(name)).toMatchObject({ behind: true });
       // Only reads of the client library can be given enough time to be sure that the link is back.
       const isPatient = name.endsWith('WebSocket') && !/swap|transaction|write/.test(name);

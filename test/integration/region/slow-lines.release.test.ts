@@ -45,7 +45,7 @@ describe('a client at 5 Mbit/s and 250 ms', () => {
     expect(passedBytes()).toBeLessThan(8 * large.length * 1.02 + 50_000);
   });
 
-  test('lists and watches them', async () => {
+  test('lists and watches large values', async () => {
     const near = await connect({ endpoints: names.map((name) => region.node(name).server?.clientUrl ?? '') });
     clients.push(near);
     await Promise.all(['w/1', 'w/2'].map((key) => near.set(key, large)));
@@ -64,7 +64,7 @@ describe('a client at 5 Mbit/s and 250 ms', () => {
     expect(connectionsMade()).toBe(dialled);
   });
 
-  test('leaves a node that falls silent in the middle of an answer', async () => {
+  test('fails over from a node that stops sending in the middle of a response', async () => {
     const db = await far({ mbitPerSecond: 5, roundTripMs: 250 });
     await db.set('large', large);
     const got = db.get('large');

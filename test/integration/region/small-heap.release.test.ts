@@ -70,7 +70,7 @@ afterAll(async () => {
 const rollback = (query: string): Promise<number> =>
   call('native', `POST /v1/rollback?time=${start.toISOString()}&timeout=60000&${query}`);
 
-test('an HTTP rollback is refused beyond its share of the heap, and answered within it', async () => {
+test('an HTTP rollback is rejected if it exceeds its heap budget, and succeeds within it', async () => {
   for (const query of ['dryRun=true', 'atomic=false', 'atomic=true'])
     expect(await rollback(`prefix=big/&${query}`)).toBe(413);
   const statuses = await Promise.all([0, 1, 2].map((digit) => rollback(`prefix=big/${digit}&dryRun=true`)));
@@ -78,7 +78,7 @@ test('an HTTP rollback is refused beyond its share of the heap, and answered wit
   expect(statuses.filter((status) => status !== 200 && status !== 503)).toEqual([]);
 }, 120_000);
 
-test('the client still compares and plans all keys', async () => {
+test('a diff and a dry-run rollback in the client cover all keys despite the small heap of the node', async () => {
   const options = { prefix: true, time: start, as: 'bytes' } as const;
   expect((await db.diff('big/', options)).changes.length).toBe(keyCount);
   expect((await db.rollback('big/', { ...options, dryRun: true })).changes.length).toBe(keyCount);

@@ -26,7 +26,7 @@ function taken(): Promise<number[]> {
   );
 }
 
-test('a busy client asks the node that leads, and no other has to hand its calls on', async () => {
+test('a busy client sends each call directly to the partition leader, so that nodes need not forward calls', async () => {
   const db = await connect({ endpoints: [`ws://127.0.0.1:${basePort + 110}`] });
   const setAll = async (): Promise<number[]> => {
     const before = await taken();

@@ -58,7 +58,7 @@ test('no command of a manifest shows or stores a file that was committed unencry
   expect((await db.list('leak/')).entries).toEqual([]);
 });
 
-test("a manifest's schema requires the encryption of the encrypted names that it matches, and nothing else", async () => {
+test("a manifest's schema requires only that matching files with encrypted names are encrypted", async () => {
   const file = writeRepository("prefix: shop/, schemas: { '**': port.json }", {
     'port.json': '{"required":["port"]}',
     'c/db.sops.yaml': sopsYamlSample(),
@@ -71,13 +71,13 @@ test("a manifest's schema requires the encryption of the encrypted names that it
   await expect(db.set('shop/db.yaml', sopsYamlSample())).rejects.toThrow('port');
 });
 
-test("an operator's schema without a format still ignores whether a name is that of an encrypted file", async () => {
+test("an operator's schema without a format treats encrypted file names like any other name", async () => {
   await run('schema set earlier - --keys earlier/**', { input: 'required: [port]' });
   await db.set('earlier/db.sops.yaml', 'port: 1');
   await expect(db.set('earlier/db.sops.yaml', sopsYamlSample())).rejects.toThrow('port');
 });
 
-test('under a format, no other schema quotes a plain value, and a plan of a directory does not show it', async () => {
+test('if a key must be encrypted, neither schema errors nor the plan of a directory reveal its plaintext', async () => {
   await run('schema set syntax --keys strict/*.yml');
   const [result] = await db.validate([{ key: 'strict/a.yml', value: 'a: |hunter2' }]);
   expect(result).toMatchObject({ secret: true, violations: [{ rule: 'encryption' }, { rule: 'syntax' }] });
@@ -104,7 +104,7 @@ test('the candidate of a rollout must be encrypted', async () => {
   expect(secure.region.logLines.join('')).not.toContain('hunter2');
 });
 
-test('a format that requires encryption is listed as such, and takes no JSON Schema', async () => {
+test('a schema that requires encryption is listed as such, and accepts no JSON Schema', async () => {
   const message = 'the format age takes no JSON Schema';
   expect((await run('schema show encrypted')).out).toMatch(/sops +encryption/);
   expect((await run('schema set both - --keys both --format age', { input: '{}' })).err).toContain(message);
@@ -123,7 +123,7 @@ test('a binary age file is applied without a flag, and an import names the flag 
   }
 });
 
-test('the formats need cluster version 0.5, also in a restore', async () => {
+test('the encrypted formats require cluster version 0.5, including in a restore', async () => {
   const region = await SecureRegion.start(['a'], { partitions: 1, clusterVersion: '0.4' });
   onTestFinished(() => region.region.stop());
   const err = expect.stringMatching(/UPGRADE_FIRST: the formats age and sops need cluster version 0\.5/);

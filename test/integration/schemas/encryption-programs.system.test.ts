@@ -57,7 +57,7 @@ const rules = fc.oneof(
 
 // Skipped where age or sops is not installed.
 describe.skipIf(!hasSops)(
-  'the real programs (skipped without age and sops)',
+  'the encryption check, on output of the real programs (skipped without age and sops)',
   { tags: 'slow', timeout: 300_000 },
   () => {
     let directory: string;
@@ -68,11 +68,14 @@ describe.skipIf(!hasSops)(
     });
     afterAll(() => removeTestDirectory(directory));
 
-    test.each([0, 1, 47, 65_535, 65_536, 65_537, 131_072])('every file that age writes of %i bytes passes', (size) => {
-      for (const armor of [false, true])
-        for (const recipients of [to, to.slice(1)])
-          expect(encryptionProblem(ageEncrypt(Buffer.alloc(size), recipients, { armor }), 'age', 'a.age')).toBeNull();
-    });
+    test.each([0, 1, 47, 65_535, 65_536, 65_537, 131_072])(
+      'accepts every file that age writes for %i bytes of input',
+      (size) => {
+        for (const armor of [false, true])
+          for (const recipients of [to, to.slice(1)])
+            expect(encryptionProblem(ageEncrypt(Buffer.alloc(size), recipients, { armor }), 'age', 'a.age')).toBeNull();
+      },
+    );
 
     test.each<[string, fc.Arbitrary<string | Uint8Array>]>([
       ['a.sops.yaml', yaml],
@@ -80,7 +83,7 @@ describe.skipIf(!hasSops)(
       ['a.sops.env', linesOf(field, comment)],
       ['a.sops.ini', linesOf(field, comment, multiline, section)],
       ['a.sops.bin', fc.uint8Array()],
-    ])('every file that sops writes and reads as %s passes, and its plaintext does not', (name, plaintexts) => {
+    ])('accepts every file that sops writes and reads as %s, and rejects its plaintext', (name, plaintexts) => {
       const encrypt = (plaintext: string | Uint8Array, flags: readonly string[]): Buffer | null => {
         try {
           const file = sopsEncrypt(name, plaintext, { to, flags });

@@ -15,7 +15,7 @@ test.each([
   ['an operator', `${schemaPrefix}app`, false],
   ['a manifest', schemaKeys('app/').current, true],
 ])(
-  'I21 holds at a node that hosts no replica of the schema of %s',
+  'I21: a node that hosts no replica of the schema of %s still enforces it',
   { timeout: 120_000 },
   async (_source, key, isOfPrefix) => {
     const servers = await Skerry.start({ sizes: [4], protocols: [], settings: { partitions: 3, replication: 3 } });

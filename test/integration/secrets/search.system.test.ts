@@ -24,8 +24,11 @@ const encodings: Record<string, Uint8Array | string> = {
   'a truncated cell': `${texts.present.slice(0, 15)}…`,
 };
 
-test.each(Object.entries(encodings))('the search finds a text in %s, between other bytes', (_, encoded) => {
-  const content = Buffer.concat([Buffer.of(1, 2, 3), Buffer.from(encoded), Buffer.of(4, 5, 6)]);
-  expect(content.includes(texts.present)).toBe(false);
-  expect(search([content], texts)).toEqual(['present']);
-});
+test.each(Object.entries(encodings))(
+  'the search for leaked secrets finds a text that is encoded as %s and surrounded by other bytes',
+  (_, encoded) => {
+    const content = Buffer.concat([Buffer.of(1, 2, 3), Buffer.from(encoded), Buffer.of(4, 5, 6)]);
+    expect(content.includes(texts.present)).toBe(false);
+    expect(search([content], texts)).toEqual(['present']);
+  },
+);

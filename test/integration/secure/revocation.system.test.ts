@@ -35,7 +35,7 @@ test('after a token is deleted, the CLI watch, a bound configuration and get all
   await expect(db.get('app/mode')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
 });
 
-test('a watch whose role gained a prefix while it was disconnected resumes with the state', async () => {
+test('a watch whose role gained a prefix while it was disconnected resumes with the full state', async () => {
   const secure = await SecureRegion.start(['a'], { partitions: 1 });
   onTestFinished(() => secure.region.stop());
   const rules = (...prefixes: string[]): object[] => prefixes.map((prefix) => ({ prefix, allow: ['watch'] }));

@@ -93,8 +93,8 @@ afterAll(async () => {
   await dev.stop();
 });
 
-describe('whoever may', { timeout: 120_000 }, () => {
-  test('runs the tour: calls, counters, transactions, watches, a cut between regions and what merges after it', async () => {
+describe('an authorized client', { timeout: 120_000 }, () => {
+  test('can use keys, counters, transactions and watches, and its writes merge after a network partition', async () => {
     const [one, two] = [await connected(), await connected({ endpoints: [client(2)] })];
     await one.set('app/mode', 'fast');
     expect(await one.swap('app/mode', 'slow', 'fast')).toMatchObject({ valid: true });
@@ -120,23 +120,26 @@ describe('whoever may', { timeout: 120_000 }, () => {
 });
 
 /** Faces of the node, each with what a call without a right gets there. */
-describe('no token, or one that was made up, gets nowhere', () => {
-  test.each([undefined, `skerry_${'0'.repeat(12)}_${'x'.repeat(43)}`])('%s', async (accessToken) => {
-    const options = { endpoints: [client(1)], tls, ...(accessToken === undefined ? {} : { accessToken }) };
-    await expect(connect(options)).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
-    const paths = ['/v1/kv/app/mode', '/v1/kv', '/v1/watch?prefix=', '/v1/access', '/v1/status', `${admin}/status`];
-    for (const path of [...paths, `${admin}/metrics`, `${admin}/admin/members`, `${admin}/admin/backup`])
-      expect(await ask(path, accessToken ?? null), path).toMatchObject({ status: 401 });
-    // The console is a page for all, and shows what it may ask.
-    expect(await ask(`${admin}/`, null)).toMatchObject({ status: 200 });
-    expect(await skerry(accessToken ?? '', 'kv get app/mode')).toMatchObject({ code: 1, out: '' });
-    // A process supervisor needs no token.
-    expect(await ask(`${admin}/livez`, null)).toMatchObject({ status: 200 });
-  });
+describe('a missing or invalid token', () => {
+  test.each([undefined, `skerry_${'0'.repeat(12)}_${'x'.repeat(43)}`])(
+    'is rejected by every API (token: %s)',
+    async (accessToken) => {
+      const options = { endpoints: [client(1)], tls, ...(accessToken === undefined ? {} : { accessToken }) };
+      await expect(connect(options)).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+      const paths = ['/v1/kv/app/mode', '/v1/kv', '/v1/watch?prefix=', '/v1/access', '/v1/status', `${admin}/status`];
+      for (const path of [...paths, `${admin}/metrics`, `${admin}/admin/members`, `${admin}/admin/backup`])
+        expect(await ask(path, accessToken ?? null), path).toMatchObject({ status: 401 });
+      // The console is a page for all, and shows what it may ask.
+      expect(await ask(`${admin}/`, null)).toMatchObject({ status: 200 });
+      expect(await skerry(accessToken ?? '', 'kv get app/mode')).toMatchObject({ code: 1, out: '' });
+      // A process supervisor needs no token.
+      expect(await ask(`${admin}/livez`, null)).toMatchObject({ status: 200 });
+    },
+  );
 });
 
 describe('a token for another prefix', () => {
-  test('reads, writes and watches nothing of this one, by WebSocket', async () => {
+  test('cannot read, write or watch keys outside its prefix over WebSocket', async () => {
     const [owner, db] = [await connected(), await connected({ accessToken: other })];
     await owner.set('app/secret', 'x');
     await db.set('other/own', 'y');
@@ -163,7 +166,7 @@ describe('a token for another prefix', () => {
     await expect(db.changeMembers({ remove: ['region-1-1'] })).rejects.toMatchObject(forbidden);
   });
 
-  test('nor by HTTP, by events, by the command line and at the administration port', async () => {
+  test('is also denied over HTTP, server-sent events, the CLI and the admin port', async () => {
     expect(await ask('/v1/kv/app/secret', other)).toMatchObject({ status: 403 });
     expect(await ask('/v1/kv/app/secret', other, { method: 'PUT', body: 'z' })).toMatchObject({ status: 403 });
     expect((await ask('/v1/kv', other)).body).not.toContain('app/');
@@ -181,7 +184,7 @@ describe('a token for another prefix', () => {
     expect(await skerry(other, 'region evict region-3')).toMatchObject({ code: 1, out: '' });
   });
 
-  test('nobody reads or writes what is stored of tokens', async () => {
+  test('cannot list or write the internal access records, and neither can an operator token', async () => {
     const db = await connected({ accessToken: operator });
     const { entries } = await db.list('');
     expect(entries.filter(({ key }) => key.startsWith('\u0000'))).toEqual([]);
@@ -189,7 +192,7 @@ describe('a token for another prefix', () => {
       await expect(db.set(key, '{}')).rejects.toMatchObject({ code: 'FORBIDDEN' });
   });
 
-  test('cannot be given a role that is not there, an end in the past, or nothing to do', async () => {
+  test('cannot be created with an unknown role or a past expiry, and a role needs at least one rule', async () => {
     expect((await skerry(operator, 'access token create x --role none')).err).toContain('role none does not exist');
     const headers = { 'content-type': 'application/json' };
     const past = { method: 'POST', headers, body: '{"name":"x","roles":["app"],"endMs":1}' } as const;
@@ -198,7 +201,7 @@ describe('a token for another prefix', () => {
     expect((await ask('/v1/access/roles/x', operator, empty)).body).toContain('a role needs at least one rule');
   });
 
-  test('that was deleted ends what is open', async () => {
+  test('loses its open watches when it is deleted', async () => {
     const json = { 'content-type': 'application/json' };
     const order = { method: 'POST', headers: json, body: '{"name":"brief","roles":["app"],"endMs":null}' } as const;
     const { id, token } = JSON.parse((await ask('/v1/access/tokens', operator, order)).body) as Record<string, string>;
@@ -210,7 +213,7 @@ describe('a token for another prefix', () => {
   });
 });
 
-describe('a token of a role with a limit', () => {
+describe('a token whose role has a rate limit', () => {
   async function tokenWith(role: string, limit: string): Promise<string> {
     const set = await skerry(operator, `access role set ${role} --allow read:app/ ${limit}`);
     expect(set).toMatchObject({ code: 0, err: '' });
@@ -219,7 +222,7 @@ describe('a token of a role with a limit', () => {
     return token;
   }
 
-  test('is refused what is too much, and calls that block come again by themselves', async () => {
+  test('gets RATE_LIMITED above the limit, and blocking calls retry automatically', async () => {
     const db = await connected({ accessToken: await tokenWith('slow', '--requests-per-second 1') });
     const ended = await Promise.allSettled([1, 2, 3].map(() => db.get('app/mode', { blocking: false })));
     const refused = ended.filter((end) => end.status === 'rejected').map(({ reason }) => reason as unknown);
@@ -232,7 +235,7 @@ describe('a token of a role with a limit', () => {
     expect(blocking).toMatchObject([{ valid: true }, { valid: true }]);
   });
 
-  test('is told when to come again by HTTP and the command line, and metrics name it', async () => {
+  test('gets Retry-After over HTTP and an explanation in the CLI, and appears in the metrics', async () => {
     // At 1 byte per second, the first response uses up about a minute of the budget.
     const token = await tokenWith('heavy', '--bytes-per-second 1');
     expect((await skerry(token, 'access self')).out).toContain('rate limit per node: 1 bytes/s');
@@ -250,7 +253,7 @@ describe('a token of a role with a limit', () => {
   });
 });
 
-test('plain text at a port with TLS is told so, and a caller without a certificate is let nowhere', async () => {
+test('a TLS port rejects plaintext with an explanation, and rejects callers without a client certificate', async () => {
   for (const url of [http, admin]) {
     const plain = await request(url.replace('https', 'http'));
     expect([plain.status, await plain.text()]).toEqual([400, 'this port requires TLS: use https:// or wss://\n']);
@@ -266,7 +269,7 @@ test('plain text at a port with TLS is told so, and a caller without a certifica
   await expect(connect({ ...options, endpoints: [client(1).replace('wss', 'ws')] })).rejects.toThrow('requires TLS');
 });
 
-test('a page of another origin gets nowhere, though it has a token', async () => {
+test('a request from another origin is rejected, even with a valid token', async () => {
   for (const origin of ['https://elsewhere.example', 'http://localhost:3000']) {
     for (const path of ['/v1/kv/app/mode', '/v1/watch?prefix=app/', `${admin}/status`])
       expect(await ask(path, app, { headers: { origin } }), `${origin} ${path}`).toMatchObject({ status: 400 });
@@ -280,10 +283,10 @@ test('a page of another origin gets nowhere, though it has a token', async () =>
   }
 });
 
-describe('the certificate of another region', () => {
+describe('a certificate with the wrong identity', () => {
   const log = (): string => readFileSync(join(dev.folder, 'region-1-1.log'), 'utf8');
 
-  test('does not make a node one of this region, and the log names whose it is', async () => {
+  test('from another region cannot join this region, and the log names its owner', async () => {
     const socket = dialNode(`wss://127.0.0.1:${peerPort}`, await certificatesOf('region-2-1'), {});
     await once(socket, 'open');
     const hello = { peerProtocolVersion, cluster: 'skerry-dev', region: 'region-1', node: 'region-1-9' };
@@ -295,7 +298,7 @@ describe('the certificate of another region', () => {
     );
   });
 
-  test('does not make a node one of a third region', async () => {
+  test('from another region cannot open a link in the name of a third region', async () => {
     const hello = { linkProtocolVersion, cluster: 'skerry-dev', region: 'region-3', node: 'region-3-1' };
     const headers = {
       [helloHeader]: JSON.stringify({ ...hello, partitionCount: 1, frameBytesMax: 1_000 }),
@@ -309,7 +312,7 @@ describe('the certificate of another region', () => {
     await until('the log says it', () => log().includes('rejected a connection from another region'));
   });
 
-  test('nor does that of a client', async () => {
+  test('from a client cannot connect as a node', async () => {
     const socket = dialNode(`wss://127.0.0.1:${peerPort}`, await certificatesOf('operator'), {});
     const [, reason] = (await once(socket, 'close')) as [number, Buffer];
     expect(reason.toString()).toBe('WRONG_CERTIFICATE: peer certificate "operator" is not a node certificate');

@@ -61,7 +61,7 @@ test('every command of the tutorial works at the first attempt and prints what t
   }
 }, 300_000);
 
-test('so do the commands for status, flags, files, logs, locks and backups', async () => {
+test('the documented commands for status, flags, files, logs, locks and backups succeed', async () => {
   for (const line of [
     './skerry status',
     './skerry region ls',

@@ -27,8 +27,8 @@ function argumentsOf(line: string | undefined): string[] {
   return (found[1] as string).trim().split(/ +/);
 }
 
-describe('a planted bug', () => {
-  it('is rerun, shrunk, drawn and replayed by following what is printed', async () => {
+describe('a simulator failure caused by a mutation', () => {
+  it('can be rerun, shrunk, drawn and replayed with the printed commands', async () => {
     const copy = new WorkingCopy(root);
     try {
       if (bug === undefined) throw new Error('the bug is not planted any more');

@@ -19,7 +19,7 @@ beforeEach(async () => {
 afterEach(() => removeTestDirectory(folder));
 
 describe.skipIf(!hasCommand('fiu-run'))('a sync that fails with EIO (skipped without fiu-run)', () => {
-  it('rejects this and every later submit, shows nothing of them, and lets no rejection escape', async () => {
+  it('rejects this batch and all later ones, keeps them invisible, and causes no unhandled rejection', async () => {
     // Records of the journal are written and synced by one call. failinfo is the errno: 5 is EIO.
     const faults = 'enable name=posix/io/rw/pwritev,failinfo=5';
     const child = new Child('fiu-run', [
@@ -41,7 +41,7 @@ describe.skipIf(!hasCommand('fiu-run'))('a sync that fails with EIO (skipped wit
 });
 
 describe.skipIf(!hasCommand('cc'))('a sync that hangs (skipped without a C compiler)', () => {
-  it('blocks no event loop, resolves no submit, shows nothing of it, and shows for how long it has been hanging', async () => {
+  it('does not block the event loop, leaves the batch pending and invisible, and reports how long it has been pending', async () => {
     const env = HangingDisks.build(folder)?.env('node') ?? {};
     const hangFile = env['HANG_FILE'] ?? '';
     const child = new Child(process.execPath, [childPath, 'hanging', join(folder, 'node')], env);

@@ -13,7 +13,7 @@ describe('a storage whose process is killed', () => {
   const folder = createTestDirectory('storage');
   afterEach(() => removeTestDirectory(folder));
 
-  it('has every acknowledged batch, whole batches only, and no batch without those before it', async () => {
+  it('keeps every acknowledged batch, with no partial batches and no gaps', async () => {
     const random = new SeededRandom(11);
     let acknowledged = -1;
     for (let round = 0; round < rounds; round++) {
@@ -37,29 +37,25 @@ describe.skipIf(disk === null)('a storage whose power is cut (skipped without lo
   const rounds = 8;
   afterAll(() => disk?.remove());
 
-  it(
-    'has every acknowledged batch, whole batches only, and no batch without those before it',
-    { timeout: 120_000 },
-    async () => {
-      if (disk === null) return;
-      const random = new SeededRandom(12);
-      let acknowledged = -1;
-      for (let round = 0; round < rounds; round++) {
-        disk.mount();
-        const child = new Child(process.execPath, [childPath, 'submit', `${disk.folder}/node`]);
-        const lines = 1 + randomInt(random, 1, 400);
-        await child.until(() => child.lines.length >= lines);
-        disk.cutPower();
-        await child.kill();
-        disk.replug();
-        const acks = acknowledgedIn(child.lines);
-        expect(acks.length, `round ${round}`).toBeGreaterThan(0);
-        acknowledged = Math.max(acknowledged, ...acks);
-        const storage = await openStorage({ folder: `${disk.folder}/node`, events, journalFileBytes });
-        checkBatches(storage, acknowledged);
-        await storage.close();
-        disk.unmount();
-      }
-    },
-  );
+  it('keeps every acknowledged batch, with no partial batches and no gaps', { timeout: 120_000 }, async () => {
+    if (disk === null) return;
+    const random = new SeededRandom(12);
+    let acknowledged = -1;
+    for (let round = 0; round < rounds; round++) {
+      disk.mount();
+      const child = new Child(process.execPath, [childPath, 'submit', `${disk.folder}/node`]);
+      const lines = 1 + randomInt(random, 1, 400);
+      await child.until(() => child.lines.length >= lines);
+      disk.cutPower();
+      await child.kill();
+      disk.replug();
+      const acks = acknowledgedIn(child.lines);
+      expect(acks.length, `round ${round}`).toBeGreaterThan(0);
+      acknowledged = Math.max(acknowledged, ...acks);
+      const storage = await openStorage({ folder: `${disk.folder}/node`, events, journalFileBytes });
+      checkBatches(storage, acknowledged);
+      await storage.close();
+      disk.unmount();
+    }
+  });
 });

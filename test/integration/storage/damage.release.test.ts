@@ -35,7 +35,7 @@ const damages: readonly Damage[] = [
   },
 ];
 
-describe('damage to the tree at rest', () => {
+describe('corruption of the LMDB file at rest', () => {
   const folder = createTestDirectory('storage');
   const path = join(folder, 'data.mdb');
   let sound = Buffer.alloc(0);
@@ -49,20 +49,24 @@ describe('damage to the tree at rest', () => {
   });
   afterAll(() => removeTestDirectory(folder));
 
-  it('is found before the folder is opened, or leaves every record as it was', { timeout: 180_000 }, async () => {
-    const random = new SeededRandom(5);
-    const found = new Map<string, number>();
-    for (let round = 0; round < rounds; round++) {
-      const damage = randomPick(random, damages);
-      const data = Buffer.from(sound);
-      damage(data, random);
-      writeFileSync(path, data);
-      const problem: unknown = await verifyFolder(folder, { budgetMs: 60_000 }).catch((error: unknown) => error);
-      if (problem instanceof StorageCorruptError) found.set(damage.name, (found.get(damage.name) ?? 0) + 1);
-      else await expectAllRecords(`${damage.name} in round ${round}`);
-    }
-    for (const damage of damages) expect(found.get(damage.name), damage.name).toBeGreaterThan(0);
-  });
+  it(
+    'is detected before the data directory is opened, or leaves every record intact',
+    { timeout: 180_000 },
+    async () => {
+      const random = new SeededRandom(5);
+      const found = new Map<string, number>();
+      for (let round = 0; round < rounds; round++) {
+        const damage = randomPick(random, damages);
+        const data = Buffer.from(sound);
+        damage(data, random);
+        writeFileSync(path, data);
+        const problem: unknown = await verifyFolder(folder, { budgetMs: 60_000 }).catch((error: unknown) => error);
+        if (problem instanceof StorageCorruptError) found.set(damage.name, (found.get(damage.name) ?? 0) + 1);
+        else await expectAllRecords(`${damage.name} in round ${round}`);
+      }
+      for (const damage of damages) expect(found.get(damage.name), damage.name).toBeGreaterThan(0);
+    },
+  );
 
   async function expectAllRecords(what: string): Promise<void> {
     const storage = await openTree({ folder, events });

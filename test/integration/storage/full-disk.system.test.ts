@@ -73,7 +73,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     removeTestDirectory(folder);
     rmSync(ballast, { force: true });
   });
-  it('stalls in order, keeps reading, shows no part of a batch, and goes on by itself when there is space', async () => {
+  it('queues writes in order, serves reads, exposes no partial batch, and resumes when space is freed', async () => {
     storage = await open();
     await storage.submit(batch(0));
     fill(300 * kibibyte);
@@ -99,30 +99,26 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     expect(batchesIn(storage)).toEqual(upTo(40));
   });
 
-  it(
-    'goes through full and free again and again without losing or reordering a batch',
-    { timeout: 60_000 },
-    async () => {
-      storage = await open({ groupCommitLimits: { retryMsMin: 5, retryMsMax: 20 } });
-      const settled: number[] = [];
-      let next = 0;
-      for (let round = 0; round < 5; round++) {
-        fill((100 + 70 * round) * kibibyte);
-        const submits = Array.from({ length: 45 }, () => {
-          const n = next++;
-          return storage.submit(batch(n)).then(() => void settled.push(n));
-        });
-        await vi.waitFor(() => expect(full.at(-1)).toBe(true), { timeout: 10_000 });
-        rmSync(ballast);
-        await Promise.all(submits);
-        await vi.waitFor(() => expect(full.at(-1)).toBe(false));
-      }
-      expect(settled).toEqual(upTo(next));
-      expect(batchesIn(storage)).toEqual(upTo(next));
-    },
-  );
+  it('loses and reorders no batch when the disk fills and empties repeatedly', { timeout: 60_000 }, async () => {
+    storage = await open({ groupCommitLimits: { retryMsMin: 5, retryMsMax: 20 } });
+    const settled: number[] = [];
+    let next = 0;
+    for (let round = 0; round < 5; round++) {
+      fill((100 + 70 * round) * kibibyte);
+      const submits = Array.from({ length: 45 }, () => {
+        const n = next++;
+        return storage.submit(batch(n)).then(() => void settled.push(n));
+      });
+      await vi.waitFor(() => expect(full.at(-1)).toBe(true), { timeout: 10_000 });
+      rmSync(ballast);
+      await Promise.all(submits);
+      await vi.waitFor(() => expect(full.at(-1)).toBe(false));
+    }
+    expect(settled).toEqual(upTo(next));
+    expect(batchesIn(storage)).toEqual(upTo(next));
+  });
 
-  it('tells that it is nearly full while writes still go on, and when there is space again', async () => {
+  it('reports low space while writes still succeed, and reports when space is freed', async () => {
     storage = await open({ reserveBytes: 4 * 1_024 * kibibyte });
     await storage.submit(batch(0));
     expect(full).toEqual([]);
@@ -134,7 +130,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     await vi.waitFor(() => expect(full).toEqual([true, false]));
   });
 
-  it('tells at once if it is nearly full when it is opened, also below its own limit of bytes', async () => {
+  it('reports low space as soon as it is opened, including when its own size limit is the cause', async () => {
     storage = await open();
     await storage.submit(batch(0));
     await storage.close();
@@ -143,7 +139,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     await storage.submit(batch(1));
   });
 
-  it('rejects what waits for space when it is closed, and that is not there afterwards', async () => {
+  it('rejects the batches that wait for space when it is closed, and does not store them', async () => {
     storage = await open();
     await storage.submit(batch(0));
     fill(60 * kibibyte);
@@ -160,7 +156,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     expect(batchesIn(storage)).toEqual(upTo(acknowledged + 1));
   });
 
-  it('says so where a folder of format 7 has no room for its journal, and opens it whole when there is some', async () => {
+  it('reports that a directory of format 7 has no space for a journal, and opens it intact once space is freed', async () => {
     const tree = await openTree({ folder, events: { onFull: () => {}, onCorrupt: () => {} } });
     await tree.submit(batch(0));
     await tree.close();
@@ -175,7 +171,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     expect(batchesIn(storage)).toEqual([0]);
   });
 
-  it('writes nothing for a file of the journal that cannot fit', async () => {
+  it('does not start writing a journal file that cannot fit', async () => {
     storage = await open();
     fill(40 * kibibyte);
     const written = (): number => Number(/^wchar: (\d+)$/m.exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
@@ -186,7 +182,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     expect(written() - before).toBeLessThan(20 * kibibyte);
   });
 
-  it('is closed while it waits for space, before its process ends', async () => {
+  it('finishes closing before the process exits, even while it waits for space', async () => {
     storage = await open();
     const child = new Child(process.execPath, [childPath, 'full', join(disk?.folder ?? '', 'other')]);
     await child.end();

@@ -9,7 +9,7 @@ import { startRegion } from './regions.ts';
 
 // Skipped where the release cannot be built, as in a shallow clone.
 test.skipIf(whyNoBuilds('0.4') !== null)(
-  'agents of 0.4 and of this version take turns on one directory without a switch or a reload (skipped without the git history)',
+  'agents of 0.4 and of this version can alternate on one directory without switching files or reloading (skipped without the git history)',
   async () => {
     const earlier = await binOf('0.4');
     const region = await startRegion({ nodes: 1, settings: { partitions: 1 } });

@@ -15,7 +15,7 @@ async function runOffline(root: string, dir: string, flags = ''): Promise<string
   return outputOf(new Program([process.execPath, skerryBin, ...line.split(' ')], { cwd: root, env }));
 }
 
-test('the directory of an agent of version 0.4 is taken over without a switch or a reload', async () => {
+test('an agent takes over a directory of version 0.4 without switching files or reloading', async () => {
   const root = temporaryDirectory();
   const dir = unpackAgent('release-0.4-delivery', root);
   // That agent was killed on a candidate. This link is the one that it had before.
@@ -29,16 +29,19 @@ test('the directory of an agent of version 0.4 is taken over without a switch or
   expect(readlinkSync(join(root, dir))).toBe(target);
 });
 
-test.each(layouts)('an agent leaves the candidate in a directory of version 0.5 with the layout %s', async (layout) => {
-  const root = temporaryDirectory();
-  const dir = unpackAgent(`agent-0.5-${layout}`, root);
-  const file = (): string => readFileSync(join(root, dir, 'app.json'), 'utf8');
-  expect(file()).toBe('{"release":2}');
-  expect(await runOffline(root, dir)).toContain('reloaded');
-  expect(file()).toBe('{"release":1}');
-});
+test.each(layouts)(
+  'an offline agent reverts from the candidate to the stored version in a directory of version 0.5 with the layout %s',
+  async (layout) => {
+    const root = temporaryDirectory();
+    const dir = unpackAgent(`agent-0.5-${layout}`, root);
+    const file = (): string => readFileSync(join(root, dir, 'app.json'), 'utf8');
+    expect(file()).toBe('{"release":2}');
+    expect(await runOffline(root, dir)).toContain('reloaded');
+    expect(file()).toBe('{"release":1}');
+  },
+);
 
-test('a directory of version 0.5 with a decrypted file is taken over without a key, a switch or a reload', async () => {
+test('an agent without a key takes over a directory of version 0.5 with a decrypted file, without switching files or reloading', async () => {
   const root = temporaryDirectory();
   const dir = unpackAgent('agent-0.5-secrets', root);
   const log = await runOffline(root, dir, '--age-identity missing.key');

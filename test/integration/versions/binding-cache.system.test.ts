@@ -11,7 +11,7 @@ const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: un
 
 /* A binding of each release wrote its fixture in the region `north`, from `port` and `mode` under `default/`, and `mode` under `north/`. */
 test.each(['0.4', '0.5'])(
-  'a cache of %s outlasts an empty cluster, and is taken over without an update',
+  'a configuration cache of version %s survives an empty cluster, and is loaded without an update',
   { timeout: 60_000 },
   async (release) => {
     const cache = join(temporaryDirectory(), 'cache');

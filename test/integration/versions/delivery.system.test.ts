@@ -13,7 +13,7 @@ import { cleanedUp, startRegion } from './regions.ts';
 
 const operator = { bin: skerryBin, accessToken: bootstrapToken };
 
-describe.each(['0.4'])('version %s', { timeout: 120_000 }, (release) => {
+describe.each(['0.4'])('data written by version %s', { timeout: 120_000 }, (release) => {
   const fixture = `release-${release}-delivery`;
   const { user, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const pipeline = { bin: skerryBin, accessToken: user.accessToken };
@@ -29,7 +29,7 @@ describe.each(['0.4'])('version %s', { timeout: 120_000 }, (release) => {
     });
   }
 
-  test('left a node and an agent that continue with their issuer, schema, lease and open rollout', async () => {
+  test('lets a node and an agent continue with their issuer, schema, lease and open rollout', async () => {
     const region = cleanedUp(await Region.plan({ ...deliveryRegion, folder: unpack(fixture) }));
     const directory = unpackAgent(fixture, region.folder);
     const file = (): string => readFileSync(join(region.folder, directory, 'app.json'), 'utf8');
@@ -59,7 +59,7 @@ describe.each(['0.4'])('version %s', { timeout: 120_000 }, (release) => {
     region.requireNoCrash();
   });
 
-  test('saved a backup that restores its issuer, schema and apply record', async () => {
+  test('includes a backup that restores the issuer, schema and apply record', async () => {
     const region = await startRegion(deliveryRegion);
     await runAs(
       region,

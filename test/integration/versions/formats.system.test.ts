@@ -45,7 +45,7 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
     [formatVersion, true],
   ] as const)
     test(
-      `are opened with all that is in them, if they have format ${format} (downgraded first: ${isDowngraded})`,
+      `open with all their data if they have format ${format} (downgraded first: ${isDowngraded})`,
       // No release wrote format 8.
       { tags: isDowngraded || format === 8 ? 'slow' : [] },
       async () => {
@@ -73,7 +73,7 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
       },
     );
 
-  test('are not opened with other settings than they were made with, though they have none written down', async () => {
+  test('are refused if the partition count or region differs from the original, although they store no settings', async () => {
     region = await Region.plan({ folder: unpack('release-0.1'), settings: { ...settings, partitions: 3 } });
     const [node] = region.nodes;
     if (node === undefined) throw new Error('a region has nodes');
@@ -86,18 +86,21 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
   });
 
   const older = Array.from({ length: formatWithoutJournal - 1 }, (_, index) => index + 1);
-  test.each(older)('are refused, untouched and with what to do, if they have format %i', async (format) => {
-    region = await Region.plan({ folder: unpack(`format-${format}`), settings });
-    const [node] = region.nodes;
-    if (node === undefined) throw new Error('a region has nodes');
-    const stored = (): Buffer => readFileSync(join(node.dataFolder, 'data.mdb'));
-    const before = stored();
-    node.start();
-    expect(await node.ended).toBe(1);
-    expect(node.log).toContain(
-      `format ${format} according to SKERRY, but this version of Skerry supports only formats 7 to 9`,
-    );
-    expect(node.log).toContain('See docs/upgrading.md');
-    expect(stored().equals(before)).toBe(true);
-  });
+  test.each(older)(
+    'are left untouched and refused with upgrade instructions if they have format %i',
+    async (format) => {
+      region = await Region.plan({ folder: unpack(`format-${format}`), settings });
+      const [node] = region.nodes;
+      if (node === undefined) throw new Error('a region has nodes');
+      const stored = (): Buffer => readFileSync(join(node.dataFolder, 'data.mdb'));
+      const before = stored();
+      node.start();
+      expect(await node.ended).toBe(1);
+      expect(node.log).toContain(
+        `format ${format} according to SKERRY, but this version of Skerry supports only formats 7 to 9`,
+      );
+      expect(node.log).toContain('See docs/upgrading.md');
+      expect(stored().equals(before)).toBe(true);
+    },
+  );
 });

@@ -97,7 +97,7 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)(
       expect(mixed).toEqual([]);
     });
 
-    test('of the previous release start from a cache of this one', async () => {
+    test('of the previous release start from a cache that this release wrote', async () => {
       const region = await startRegion({ nodes: 1 });
       const db = await region.client();
       await db.set('shop/default/port', '80');

@@ -34,7 +34,7 @@ for (const fixture of casesInCi([0, 2], fixtures))
     });
 
     test(
-      'keep their history, authors, voters, leases, lock regions and access rules, and continue with them',
+      'keep their history, authors, voters, leases, lock regions and access rules, which continue to work',
       { tags: 'slow' },
       async () => {
         const cluster = await open();

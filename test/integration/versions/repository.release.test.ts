@@ -61,7 +61,7 @@ async function setUp(nodes: Version, settings: Record<string, unknown> = {}) {
 
 // Skipped where 0.4 cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds('0.4') !== null)('a repository (skipped without the git history)', () => {
-  test('leaves an apply record that 0.4 reads and applies over, within the schemas', async () => {
+  test('leaves an apply record that the CLI of 0.4 can read, and its schemas also bind an apply by that CLI', async () => {
     const { db, run, commit } = await setUp('0.5');
     const hash = commit(withSchemas, 'old');
     await outputOf(run('0.5', 'apply'));
@@ -167,7 +167,7 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('a repository (skipped without the 
     });
   });
 
-  test('is under a schema of the format sops, which the command of 0.4 lists, obeys and does not quote', async () => {
+  test('can require the format sops, and the CLI of 0.4 lists that schema, obeys it and reveals no plaintext', async () => {
     const { run, commit, cwd } = await setUp('0.5');
     commit(withSchemas, 'old');
     await outputOf(run('0.5', 'apply'));

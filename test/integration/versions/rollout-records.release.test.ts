@@ -22,7 +22,7 @@ async function expectShown(service: Service, state: string): Promise<void> {
 }
 
 // Skipped where 0.4 cannot be built, as in a shallow clone.
-describe.skipIf(whyNoBuilds('0.4') !== null)('the command of 0.4 (skipped without the git history)', () => {
+describe.skipIf(whyNoBuilds('0.4') !== null)('the CLI of 0.4 (skipped without the git history)', () => {
   test('reads archives, heartbeats, roll calls, stop notices, replacements and reports after a failover', async () => {
     const cluster = cleanedUp(await Cluster.start({ sizes: [1, 1] }));
     const service = await Service.in(cluster.region(0));

@@ -52,7 +52,7 @@ test.runIf(process.env['SKERRY_RECORD_SCHEMAS'] !== undefined)(
   },
 );
 
-test('a backup restores its values, then its apply records and schemas, and is saved again alike', async () => {
+test('a restore writes values before apply records and schemas, and a new backup has the same contents', async () => {
   const { db, run, restore } = await start();
   expect((await run(`backup verify ${backup}`)).out).toMatch(/^whole: 2 keys, 2 schemas, 1 apply record of/);
   expect(await restore('--as new')).toEqual({
@@ -72,7 +72,7 @@ test('a backup restores its values, then its apply records and schemas, and is s
 });
 
 test.each(['--mode merge', '--mode rewind --yes', '--as new'])(
-  'with %s, values that violate a present schema change nothing until they skip it',
+  'a restore with %s changes nothing if values violate an existing schema, unless --skip-schema is given',
   { tags: 'slow' },
   async (mode) => {
     const { db, run, restore } = await start();

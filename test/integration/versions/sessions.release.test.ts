@@ -87,7 +87,7 @@ describe.skipIf(noBuilds !== null)(
       }
     });
 
-    test('never turns a call with regions or history into a plain one', async () => {
+    test('gets UPGRADE_FIRST for calls that use regions or history, instead of a weaker call', async () => {
       const endpoint = region.nodes[0]?.clientUrl ?? '';
       const [db, byDefault] = [await region.client(), await region.client(region.nodes, { regions: 'majority' })];
       const refusal = { code: 'UPGRADE_FIRST', definite: true };
