@@ -64,7 +64,7 @@ export interface KeyHistory {
 /** Returns the ways in which the final value `after` contradicts the history. An empty list means that it is valid. */
 export function judgeKey(history: KeyHistory, after: Shown | null): string[] {
   const other = [history.before, after].find((shown) => shown !== null && shown.type !== history.type);
-  if (other !== undefined) return [`a ${history.type} shows as a ${other?.type}`];
+  if (other !== undefined) return [`a ${history.type} is returned as a ${other?.type}`];
   switch (history.type) {
     case 'register':
       return judgeRegister(history, after as ShownOf<'register'> | null);
@@ -122,22 +122,22 @@ function judgeRegister({ before, writes }: KeyHistory, after: ShownOf<'register'
     };
     return deletes.some(isAfterLast)
       ? []
-      : [`it is gone, but was set last at ${lastVersion} and not deleted after that`];
+      : [`the key is missing, but it was last set at ${lastVersion} and not deleted after that`];
   }
   const writer = sets.find(({ action }) => (action as ActionOf<'register'>).value === after.value);
   const isInitial = initial?.value === after.value;
-  if (writer === undefined && !isInitial) return [`it shows ${after.value}, which nobody wrote`];
+  if (writer === undefined && !isInitial) return [`the key holds ${after.value}, which no client wrote`];
   const problems: string[] = [];
   const known = writer?.version ?? (isInitial ? initial.version : null);
   if (known !== null && known !== after.version)
-    problems.push(`${after.value} was written at ${known} and shows at ${after.version}`);
+    problems.push(`${after.value} was written at version ${known}, but is stored at version ${after.version}`);
   if (after.version < lastVersion)
-    problems.push(`it shows ${after.value} of ${after.version}, but was set at ${lastVersion}`);
+    problems.push(`the key holds ${after.value} at version ${after.version}, but was set later, at ${lastVersion}`);
   for (const one of deletes) {
     if (!one.isApplied) continue;
     const isLater =
       one.version === null ? writer === undefined || certainlySaw(one, writer) : one.version > after.version;
-    if (isLater) problems.push(`it shows ${after.value}, but was deleted after that`);
+    if (isLater) problems.push(`the key holds ${after.value}, but was deleted after that write`);
   }
   return problems;
 }
@@ -199,13 +199,13 @@ function judgeObservedRemove(
     const removed = removes.some(({ isApplied }) => isApplied);
     const canBeOld = wasThere && !removed;
     const canBeNew = adds.some((add) => !removes.some((remove) => remove.isApplied && certainlySaw(remove, add)));
-    return canBeOld || canBeNew ? null : 'is there, but every addition of it was seen by a removal';
+    return canBeOld || canBeNew ? null : 'is present, but every addition of it was observed by a removal';
   }
-  if (wasThere && removes.length === 0) return 'is gone, and was not removed';
+  if (wasThere && removes.length === 0) return 'is missing, but was not removed';
   const survivor = adds.find((add) => add.isApplied && !removes.some((remove) => mayHaveSeen(remove, add, isolations)));
   return survivor === undefined
     ? null
-    : `is gone, but no removal can have seen the addition of session ${survivor.session}`;
+    : `is missing, but no removal can have observed the addition by session ${survivor.session}`;
 }
 
 /** Checks a multi-value register: a write replaces exactly the values that its caller had read. */
@@ -221,9 +221,9 @@ function judgeMulti({ before, writes }: KeyHistory, after: ShownOf<'multi'> | nu
     (value) => !mayBeReplaced.has(value),
   );
   return [
-    ...[...shown].filter((value) => !mayBe.has(value)).map((value) => `it shows ${value}, which nobody wrote`),
-    ...[...shown].filter((value) => replaced.has(value)).map((value) => `it shows ${value}, which was replaced`),
-    ...must.filter((value) => !shown.has(value)).map((value) => `${value} is gone, and nobody replaced it`),
+    ...[...shown].filter((value) => !mayBe.has(value)).map((value) => `the key holds ${value}, which no client wrote`),
+    ...[...shown].filter((value) => replaced.has(value)).map((value) => `the key holds ${value}, which was replaced`),
+    ...must.filter((value) => !shown.has(value)).map((value) => `${value} is missing, although no write replaced it`),
   ];
 }
 
@@ -242,17 +242,18 @@ function judgeDocument({ before, writes }: KeyHistory, after: ShownOf<'document'
   const mayBeTaken = new Set(names('take'));
   const mayBe = new Set([...(initial?.fields ?? []), ...names('put')]);
   for (const name of fields) {
-    if (!mayBe.has(name)) problems.push(`it has the field ${name}, which nobody put there`);
-    if (taken.has(name)) problems.push(`it has the field ${name}, which was taken away`);
+    if (!mayBe.has(name)) problems.push(`the document has the field ${name}, which no client added`);
+    if (taken.has(name)) problems.push(`the document has the field ${name}, which was removed`);
   }
   for (const name of [...(initial?.fields ?? []), ...names('put', applied)]) {
-    if (!mayBeTaken.has(name) && !fields.has(name)) problems.push(`the field ${name} is gone, and nobody took it away`);
+    if (!mayBeTaken.has(name) && !fields.has(name))
+      problems.push(`the field ${name} is missing, although no operation removed it`);
   }
   const tokens = after?.tokens ?? [];
   const mayBeIn = new Set([...(initial?.tokens ?? []), ...names('insert')]);
   const found = new Set(tokens);
   if (found.size < tokens.length) problems.push(`its text has a token twice: ${tokens.join(' ')}`);
-  for (const token of found) if (!mayBeIn.has(token)) problems.push(`its text has ${token}, which nobody inserted`);
+  for (const token of found) if (!mayBeIn.has(token)) problems.push(`its text has ${token}, which no client inserted`);
   for (const token of [...(initial?.tokens ?? []), ...names('insert', applied)]) {
     if (!found.has(token)) problems.push(`its text has lost ${token}`);
   }

@@ -51,7 +51,7 @@ export function checkMerges(journal: Journal, { lists, conflicts }: Held): RunVi
     const mine = writes.get(key) ?? [];
     const type = mine[0]?.action.type;
     if (type === undefined) {
-      violations.push({ invariant: 'I9', message: `${key} is there, and nobody wrote it` });
+      violations.push({ invariant: 'I9', message: `${key} exists, but no client wrote it` });
       continue;
     }
     // A full multi-value register drops the oldest siblings, into the ledger.
@@ -63,7 +63,7 @@ export function checkMerges(journal: Journal, { lists, conflicts }: Held): RunVi
       { type, before: null, writes: mine, isolations: [] },
       shownOf(shownBy[0]?.shown.get(key)?.view),
     )) {
-      if (!isFull || !problem.includes('is gone'))
+      if (!isFull || !problem.includes('is missing'))
         violations.push({ invariant: type === 'counter' ? 'I7' : 'I9', message: `${key}: ${problem}` });
     }
   }

@@ -33,5 +33,5 @@ function problemOf(write: WriteFact, entry: DumpEntry | undefined, writes: reado
   const isWritten = writes.some(
     (other) => other.key === write.key && other.value === entry.value && other.outcome !== 'noEffect',
   );
-  return isWritten ? null : `holds ${showSeen(entry)}, which nobody wrote`;
+  return isWritten ? null : `holds ${showSeen(entry)}, which no client wrote`;
 }

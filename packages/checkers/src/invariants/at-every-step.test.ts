@@ -153,7 +153,7 @@ describe('I10 (region logs apply in order)', () => {
     logs.stored(of('n1'), { origin, first: 3, hashes: [3] });
     expect(logs.positions(of('n1'), [{ origin, first: 1, applied: 3 }])).toEqual({
       invariant: 'I10',
-      message: 'of the log of 77, partition 0, n1 has applied 3 entries, but 2 never came',
+      message: 'in the log of origin 77 for partition 0, n1 has applied 3 entries, but never received entry 2',
     });
   });
 
@@ -170,7 +170,7 @@ describe('I10 (region logs apply in order)', () => {
     logs.stored(of('n1'), { origin, first: 1, hashes: [1, 2, 3] });
     logs.positions(of('n1'), [{ origin, first: 1, applied: 3 }]);
     expect(logs.positions(of('n1'), [{ origin, first: 3, applied: 2 }])?.message).toBe(
-      'of the log of 77, partition 0, n1 had applied 3 entries, and now 2',
+      'in the log of origin 77 for partition 0, n1 had applied 3 entries, but now reports only 2',
     );
   });
 });

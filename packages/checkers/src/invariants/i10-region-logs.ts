@@ -77,14 +77,20 @@ export class RegionLogChecker {
   positions(place: LogPlace, positions: readonly LogPosition[]): Violation | null {
     for (const { origin, applied, first } of positions) {
       const known = this.#of(place, origin);
-      const log = `of the log of ${origin}, partition ${place.partition}, ${place.node}`;
+      const log = `in the log of origin ${origin} for partition ${place.partition}, ${place.node}`;
       if (applied < known.applied)
-        return { invariant: 'I10', message: `${log} had applied ${known.applied} entries, and now ${applied}` };
+        return {
+          invariant: 'I10',
+          message: `${log} had applied ${known.applied} entries, but now reports only ${applied}`,
+        };
       let upTo = Math.max(known.upTo, first - 1);
       known.ahead.sort((a, b) => a.first - b.first);
       for (const { first: from, last } of known.ahead) if (from <= upTo + 1) upTo = Math.max(upTo, last);
       if (upTo < applied)
-        return { invariant: 'I10', message: `${log} has applied ${applied} entries, but ${upTo + 1} never came` };
+        return {
+          invariant: 'I10',
+          message: `${log} has applied ${applied} entries, but never received entry ${upTo + 1}`,
+        };
       known.ahead = known.ahead.filter(({ last }) => last > applied);
       known.upTo = applied;
       known.applied = applied;

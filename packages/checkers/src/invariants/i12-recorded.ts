@@ -50,6 +50,6 @@ export function checkDiscarded(
     .map(({ key, value, process }) => ({
       invariant: 'I12',
       key,
-      message: `${key}=${value} of ${process} is gone, was overwritten by nobody who saw it, and is in no conflict ledger`,
+      message: `${key}=${value} of ${process} is missing: no write that observed it replaced it, and it is in no conflict ledger`,
     }));
 }

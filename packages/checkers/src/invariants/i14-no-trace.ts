@@ -15,7 +15,7 @@ export function checkTwins(reads: readonly TwinsRead[]): Violation[] {
     .filter(({ values }) => values.some((value) => value !== values[0]))
     .map(({ process, values }) => ({
       invariant: 'I14',
-      message: `twins differ in one transaction of ${process}: ${values.join(' and ')}`,
+      message: `keys that are always written together differ in one transaction of ${process}: ${values.join(' and ')}`,
     }));
 }
 

@@ -28,7 +28,7 @@ export function checkAppliedOnce(records: readonly VersionRecord[]): Violation[]
       violations.push({
         invariant: 'I7',
         key,
-        message: `version ${version} is ${JSON.stringify(sameVersion.value)} to ${sameVersion.observer} and ${JSON.stringify(value)} to ${record.observer}`,
+        message: `version ${version} was seen as ${JSON.stringify(sameVersion.value)} by ${sameVersion.observer} and as ${JSON.stringify(value)} by ${record.observer}`,
       });
     }
     if (value === null) continue;
@@ -37,7 +37,7 @@ export function checkAppliedOnce(records: readonly VersionRecord[]): Violation[]
       violations.push({
         invariant: 'I7',
         key,
-        message: `${JSON.stringify(value)} was applied twice: @${sameValue.version} to ${sameValue.observer}, @${version} to ${record.observer}`,
+        message: `${JSON.stringify(value)} was applied twice: ${sameValue.observer} saw it @${sameValue.version}, and ${record.observer} saw it @${version}`,
       });
     }
   }
@@ -88,7 +88,7 @@ export function checkCommittedOnce(
       violations.push({
         invariant: 'I7',
         key,
-        message: `the receipt of ${key}=${value} says ${version}, the log says ${found[0].version}`,
+        message: `the receipt of ${key}=${value} has version ${version}, but the log has ${found[0].version}`,
       });
   }
   return violations;
@@ -111,7 +111,7 @@ export function checkCounterTotals(additions: readonly Addition[], totals: Reado
     const { min, max } = possibleTotals(additions.filter((addition) => addition.key === key));
     if (total >= min && total <= max) continue;
     const wanted = min === max ? `${min}` : `${min} to ${max}`;
-    violations.push({ invariant: 'I7', key, message: `the counter is ${total}, its increments make ${wanted}` });
+    violations.push({ invariant: 'I7', key, message: `the counter is ${total}, but its increments total ${wanted}` });
   }
   return violations;
 }

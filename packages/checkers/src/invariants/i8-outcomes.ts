@@ -35,7 +35,7 @@ export function checkCommitted(
     .map(({ key, value }) => ({
       invariant: 'I8',
       key,
-      message: `${key}=${value} was applied, as its client was told, but never committed`,
+      message: `${key}=${value} was reported to its client as applied, but was never committed`,
     }));
 }
 
@@ -49,7 +49,7 @@ function forbiddenSightings(writes: readonly WriteFact[], sightings: readonly Si
     violations.push({
       invariant: 'I8',
       key: sighting.key,
-      message: `${showSeen(sighting)} had no effect, as ${sources[0]?.process} was told, but ${sighting.where} shows it`,
+      message: `${showSeen(sighting)} was reported to ${sources[0]?.process} as not applied, but ${sighting.where} shows it`,
     });
   }
   return violations;
@@ -65,7 +65,7 @@ function missingWrites(writes: readonly WriteFact[], dumps: readonly Dump[]): Vi
       violations.push({
         invariant: 'I8',
         key: write.key,
-        message: `${showSeen(write)} was applied, as ${write.process} was told, but ${dump.node} holds ${showSeen(seen)}`,
+        message: `${showSeen(write)} was reported to ${write.process} as applied, but ${dump.node} holds ${showSeen(seen)}`,
       });
     }
   }

@@ -46,14 +46,15 @@ function mergeProblem(entry: DumpEntry | undefined, writes: readonly WriteFact[]
   if (winner !== null) {
     if (value === winner.value) return null;
     const order = entry === undefined ? null : compareVersions(entry.version, winner.version);
-    if (order !== null && order <= 0) return `holds ${showSeen(entry as DumpEntry)}, the merge is ${showSeen(winner)}`;
+    if (order !== null && order <= 0)
+      return `holds ${showSeen(entry as DumpEntry)}, but the expected merge result is ${showSeen(winner)}`;
   }
   // Any other winner must be a write whose version is unknown.
   const unseen = writes.some(
     (write) => write.value === value && write.version === undefined && write.outcome !== 'noEffect',
   );
   if (unseen || (winner === null && value === null)) return null;
-  return `holds ${showEntry(entry)}, the merge is ${winner === null ? 'nothing' : showSeen(winner)}`;
+  return `holds ${showEntry(entry)}, but the expected merge result is ${winner === null ? 'nothing' : showSeen(winner)}`;
 }
 
 function lastAcknowledged(writes: readonly WriteFact[]): (WriteFact & DumpEntry) | null {

@@ -130,7 +130,7 @@ describe('I4 and I5 (acknowledged writes are durable)', () => {
 
   it('are violated by a value that no client wrote', () => {
     expect(messages(checkAcknowledgedWrites(writes.slice(0, 1), [dump('n1', { value: '4', version: '12' })]))).toEqual([
-      'I4 write of "1" @8 by c1 was acknowledged, but n1 holds "4" @12, which nobody wrote',
+      'I4 write of "1" @8 by c1 was acknowledged, but n1 holds "4" @12, which no client wrote',
     ]);
   });
 
@@ -201,13 +201,13 @@ describe('I7 (writes take effect once)', () => {
 
   it('is violated by a write that was applied twice', () => {
     expect(messages(checkAppliedOnce([record('a', '1'), record('b', '2'), record('a', '3')]))).toEqual([
-      'I7 "a" was applied twice: @1 to watch, @3 to watch',
+      'I7 "a" was applied twice: watch saw it @1, and watch saw it @3',
     ]);
   });
 
   it('is violated by two values under one version', () => {
     expect(messages(checkAppliedOnce([record('a', '1'), record('b', '1', 'other')]))).toEqual([
-      'I7 version 1 is "a" to watch and "b" to other',
+      'I7 version 1 was seen as "a" by watch and as "b" by other',
     ]);
   });
 
@@ -220,7 +220,7 @@ describe('I7 (writes take effect once)', () => {
     ] as const;
     for (const total of [1, 2, 4, 5]) expect(checkCounterTotals(additions, new Map([['k', total]]))).toEqual([]);
     expect(messages(checkCounterTotals(additions, new Map([['k', 6]])))).toEqual([
-      'I7 the counter is 6, its increments make 1 to 5',
+      'I7 the counter is 6, but its increments total 1 to 5',
     ]);
     expect(checkCounterTotals(additions, new Map())).toHaveLength(1);
     expect(checkCounterTotals([], new Map([['l', 1]]))).toHaveLength(1);
@@ -241,16 +241,16 @@ describe('I8 (reported outcomes are true)', () => {
   it('is violated when a notApplied value is seen by a reader or in a dump', () => {
     const sighting = { key: 'k', value: '2', version: undefined, where: 'a read by c9' };
     expect(messages(checkOutcomes(writes, { sightings: [sighting], dumps: [] }))).toEqual([
-      'I8 "2" had no effect, as c2 was told, but a read by c9 shows it',
+      'I8 "2" was reported to c2 as not applied, but a read by c9 shows it',
     ]);
     expect(
       messages(checkOutcomes(writes, { sightings: [], dumps: [dump('n1', { value: '2', version: '6' })] })),
-    ).toEqual(['I8 "2" @6 had no effect, as c2 was told, but the dump of n1 shows it']);
+    ).toEqual(['I8 "2" @6 was reported to c2 as not applied, but the dump of n1 shows it']);
   });
 
   it('is violated when an applied write is gone and nothing superseded it', () => {
     expect(messages(checkOutcomes(writes, { sightings: [], dumps: [dump('n1')] }))).toEqual([
-      'I8 "1" @5 was applied, as c1 was told, but n1 holds null',
+      'I8 "1" @5 was reported to c1 as applied, but n1 holds null',
     ]);
   });
 
@@ -287,14 +287,16 @@ describe('I9 (convergence)', () => {
 
   it('is violated when the nodes agree on a state that is not the merge of the writes', () => {
     expect(messages(checkConvergence(writes, [dump('n1', { value: '1', version: '9' })]))).toEqual([
-      'I9 n1 holds "1" @9, the merge is "2" @10',
+      'I9 n1 holds "1" @9, but the expected merge result is "2" @10',
     ]);
-    expect(messages(checkConvergence(writes, [dump('n1')]))).toEqual(['I9 n1 holds nothing, the merge is "2" @10']);
+    expect(messages(checkConvergence(writes, [dump('n1')]))).toEqual([
+      'I9 n1 holds nothing, but the expected merge result is "2" @10',
+    ]);
     expect(messages(checkConvergence(writes, [dump('n1', { value: '4', version: '12' })]))).toEqual([
-      'I9 n1 holds "4" @12, the merge is "2" @10',
+      'I9 n1 holds "4" @12, but the expected merge result is "2" @10',
     ]);
     expect(messages(checkConvergence([], [dump('n1', { value: '4', version: '12' })]))).toEqual([
-      'I9 n1 holds "4" @12, the merge is nothing',
+      'I9 n1 holds "4" @12, but the expected merge result is nothing',
     ]);
   });
 });

@@ -36,7 +36,7 @@ describe('I7 (writes take effect once), checked in the log,', () => {
 
   it('is violated by a receipt whose version differs from the committed version', () => {
     expect(messages(checkCommittedOnce([{ key: 'k', value: 'a', version: '7' }], committed))).toEqual([
-      'I7 the receipt of k=a says 7, the log says 5',
+      'I7 the receipt of k=a has version 7, but the log has 5',
     ]);
   });
 });
@@ -45,7 +45,7 @@ describe('I8 (reported outcomes are true), checked in the log,', () => {
   it('is violated by an applied write that was never committed', () => {
     expect(checkCommitted([{ key: 'k', value: 'a' }], committed)).toEqual([]);
     expect(messages(checkCommitted([{ key: 'k', value: 'b' }], committed))).toEqual([
-      'I8 k=b was applied, as its client was told, but never committed',
+      'I8 k=b was reported to its client as applied, but was never committed',
     ]);
   });
 });
@@ -106,7 +106,7 @@ describe('I12 (no write is lost without a record)', () => {
     };
     expect(checkDiscarded(applied, evidence)).toEqual([]);
     expect(messages(checkDiscarded(applied, { ...evidence, ledger: [] }))).toEqual([
-      'I12 k=c of c1 is gone, was overwritten by nobody who saw it, and is in no conflict ledger',
+      'I12 k=c of c1 is missing: no write that observed it replaced it, and it is in no conflict ledger',
     ]);
   });
 });
@@ -115,7 +115,7 @@ describe('I14 (failed requests leave no trace)', () => {
   it('is violated when a transaction reads different values from keys that are always written together', () => {
     expect(checkTwins([{ process: 'c1', values: ['a', 'a'] }])).toEqual([]);
     expect(messages(checkTwins([{ process: 'c1', values: ['a', null] }]))).toEqual([
-      'I14 twins differ in one transaction of c1: a and ',
+      'I14 keys that are always written together differ in one transaction of c1: a and ',
     ]);
   });
 

@@ -17,8 +17,10 @@ describe('judgeByRule on set elements', () => {
 
   it('requires exactly the elements that no write removed, in any order of the writes', () => {
     expect(judgeByRule(writes, ['b'])).toEqual([]);
-    expect(judgeByRule(writes, ['a', 'b'])).toEqual(['a is there, and was taken away by who had seen it']);
-    expect(judgeByRule(writes, [])).toEqual(['b is gone, and nobody took it away']);
+    expect(judgeByRule(writes, ['a', 'b'])).toEqual([
+      'a is present, although an operation that had observed it removed it',
+    ]);
+    expect(judgeByRule(writes, [])).toEqual(['b is missing, although no operation removed it']);
   });
 
   it('accepts either outcome for a write that may have been lost', () => {
@@ -31,9 +33,9 @@ describe('judgeByRule on registers', () => {
   it('requires the latest write to win, and the loser to be in a conflict ledger', () => {
     const writes = [write('a', 'register', { isInLedger: true }), write('b', 'register')];
     expect(judgeByRule(writes, ['b'])).toEqual([]);
-    expect(judgeByRule(writes, ['a'])).toEqual(['b is gone, and is the latest']);
+    expect(judgeByRule(writes, ['a'])).toEqual(['b is missing, although it has the latest timestamp']);
     expect(judgeByRule([write('a', 'register'), write('b', 'register')], ['b'])).toEqual([
-      'a lost by its timestamp, and is in no ledger',
+      'a lost to a later timestamp, but is in no conflict ledger',
     ]);
   });
 
@@ -42,16 +44,16 @@ describe('judgeByRule on registers', () => {
     const others = [lostCopy, write('b', 'register', { isInLedger: true })];
     expect(judgeByRule([...others, write('a', 'register', { isInLedger: true })], ['b'])).toEqual([]);
     expect(judgeByRule([...others, write('a', 'register')], ['b'])).toEqual([
-      'a lost by its timestamp, and is in no ledger',
+      'a lost to a later timestamp, but is in no conflict ledger',
     ]);
     expect(judgeByRule([...others, write('a', 'register', { version: 'bb' })], ['b'])).toEqual([
-      'a is gone, and is the latest',
+      'a is missing, although it has the latest timestamp',
     ]);
   });
 
   it('allows an older write to survive a delete only if the delete had not seen it', () => {
     const writes = [write('a', 'register'), write('b', 'register'), write('c', 'tombstone', { takes: ['b'] })];
     expect(judgeByRule(writes, ['a'])).toEqual([]);
-    expect(judgeByRule(writes, ['b'])).toContain('b is there, and was taken away by who had seen it');
+    expect(judgeByRule(writes, ['b'])).toContain('b is present, although an operation that had observed it removed it');
   });
 });

@@ -56,11 +56,11 @@ export function judgeByRule(writes: readonly RuledWrite[], alive: readonly strin
     const { name, leaves, isInLedger } = write;
     if (leaves !== 'element' && leaves !== 'register') continue;
     if (alive.includes(name)) {
-      if (!may.has(name)) problems.add(`${name} is there, and was taken away by who had seen it`);
+      if (!may.has(name)) problems.add(`${name} is present, although an operation that had observed it removed it`);
     } else if (must.has(name) && write.isSure) {
-      if (leaves === 'element') problems.add(`${name} is gone, and nobody took it away`);
-      else if (isLatest(write)) problems.add(`${name} is gone, and is the latest`);
-      else if (!isInLedger) problems.add(`${name} lost by its timestamp, and is in no ledger`);
+      if (leaves === 'element') problems.add(`${name} is missing, although no operation removed it`);
+      else if (isLatest(write)) problems.add(`${name} is missing, although it has the latest timestamp`);
+      else if (!isInLedger) problems.add(`${name} lost to a later timestamp, but is in no conflict ledger`);
     }
   }
   return [...problems];

@@ -24,7 +24,7 @@ export function heal(world: World): void {
   for (const letter of world.mail.splice(0)) letter.read();
   for (const { region } of world.places) region.taking = null;
   for (let round = 0; !exchangeAll(world); round++)
-    if (round === roundsMax) throw new Broken('apart', 'the regions do not come together');
+    if (round === roundsMax) throw new Broken('apart', 'the regions do not converge');
   judgeLevel(world);
 }
 
@@ -43,7 +43,8 @@ function exchangeAll(world: World): boolean {
     ({ to, from }) =>
       contents.get(to) !== contents.get(from) || [...from.positions].some(([log, n]) => n > to.position(log)),
   );
-  if (apart.length > 0 && world.hasAllLogs) throw new Broken('apart', 'no log was cut, and the logs do not suffice');
+  if (apart.length > 0 && world.hasAllLogs)
+    throw new Broken('apart', 'the regions differ after exchanging their logs, although no log was trimmed');
   for (const { to, from } of apart) takeState(world, to, from);
   return apart.length === 0;
 }

@@ -50,7 +50,7 @@ export function explain(world: World, facts: readonly Fact[], { alive, lastDelet
       const ended = endedDocuments(world, key);
       if ([...documents].some((one) => ended.has(one))) continue;
     }
-    throw new Broken('lost', `#${id} is not at ${where}, and nobody known there had seen it`);
+    throw new Broken('lost', `#${id} is missing at ${where}, although no operation known there had observed it`);
   }
 }
 
@@ -94,7 +94,7 @@ export function judgeNow(world: World, areAllLevel = false): void {
   if (!world.options.isTold && world.mayBeLost.size > 0 && !areAllLevel) return;
   for (const place of world.places) {
     if (place.region.witness.hasLostTwice)
-      throw new Broken('twice', `something is in the ledger of ${place.name} once more`);
+      throw new Broken('twice', `a write was recorded twice in the conflict ledger of ${place.name}`);
     for (const key of place.region.witness.touched) judgeKey(world, place, key);
   }
 }
@@ -107,7 +107,7 @@ function judgeKey(world: World, place: Place, key: number): void {
   explain(world, facts, { alive: new Set(records.flatMap(deedsOf)), lastDelete, where: name });
   const items = new Set(records.flatMap((record) => (record.kind === 'item' ? [record.deed] : [])));
   const gone = place.gone[key] as Set<Call>;
-  for (const one of items) if (gone.has(one)) throw new Broken('back', `#${one} shows at ${name} once more`);
+  for (const one of items) if (gone.has(one)) throw new Broken('back', `#${one} reappeared at ${name}`);
   for (const one of place.shown[key] as Set<Call>) if (!items.has(one)) gone.add(one);
   place.shown[key] = items;
   // A page reflected log entries that have not arrived yet. The records that those entries remove may remain until
@@ -123,7 +123,8 @@ function judgeGone(
 ): void {
   const taken = takenForGood(world, facts);
   for (const one of items)
-    if (taken.has(one)) throw new Broken('back', `#${one} is at ${where}, and was taken away by who had seen it`);
+    if (taken.has(one))
+      throw new Broken('back', `#${one} is present at ${where}, although an operation that had observed it removed it`);
 }
 
 function factsAt(world: World, region: Region, key: number): Deed[] {
@@ -151,7 +152,7 @@ export function judgeLevel(world: World): void {
     judgeGone(world, { facts, items, where: 'every region' });
     const registers = records.filter((record) => slotOf(record) === 'register');
     if (registers.length > 1 || registers.some(({ stamp }) => stamp < region.key(key).deleted))
-      throw new Broken('stamps', `k${key} shows another register than the latest`);
+      throw new Broken('stamps', `k${key} holds a register that is not the latest write`);
     judgeCounter(world, region, key);
   }
 }
@@ -168,7 +169,7 @@ function judgeArrival(world: World): void {
     for (const { deeds } of region.witness.keys)
       for (const id of deeds) for (const one of [id, ...world.deed(id).saw]) known.add(one);
   for (const { id } of world.deeds)
-    if (!known.has(id) && !world.mayBeLost.has(id)) throw new Broken('lost', `#${id} has reached nobody`);
+    if (!known.has(id) && !world.mayBeLost.has(id)) throw new Broken('lost', `#${id} has reached no region`);
 }
 
 /**
@@ -181,7 +182,7 @@ function judgeNames(world: World): void {
   const sizeMax = world.writers + world.deeds.filter(({ hasNewName }) => hasNewName).length;
   for (const { name, region } of world.places)
     if (region.seen.size > sizeMax)
-      throw new Broken('names', `${name} needs ${region.seen.size} numbers for the names that it has seen`);
+      throw new Broken('names', `${name} needs ${region.seen.size} numbers to store its causal context`);
 }
 
 function judgeCounter(world: World, region: Region, key: number): void {
@@ -203,5 +204,8 @@ function judgeCounter(world: World, region: Region, key: number): void {
     if (counted.has(id) || !(world.options.forgetsNotes && isInLedger(world, id))) expected += asked.value;
   }
   if (shown !== expected)
-    throw new Broken('count', `k${key} shows ${shown}, and ${expected} was counted and not reset`);
+    throw new Broken(
+      'count',
+      `k${key} has the value ${shown}, but its increments that were not reset total ${expected}`,
+    );
 }
