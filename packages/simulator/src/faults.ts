@@ -27,7 +27,7 @@ export class Faults {
     this.#kinds = [...world.plan.faults];
     this.#members = new MemberFaults(world, random.fork());
     world.onCrashInTurn = (machine) => {
-      world.sometimes.saw('crash in a turn');
+      world.sometimes.saw('crash during an event-loop iteration');
       this.#crash(machine, randomChance(random, 0.5));
     };
     world.onDiskFailure = (machine, failure) => {
@@ -188,11 +188,11 @@ export class Faults {
       if (machine.isUp) this.#world.crash(machine, randomChance(this.#random, 0.5));
       return [{ machine, life: machine.life }];
     });
-    sometimes.saw('all holders away');
+    sometimes.saw('all replicas of a partition down');
     this.#later(forMs, () => {
       const keepers = [...machines.values()].filter(({ name }) => !holders.includes(name));
       if (keepers.some(({ replica }) => (replica?.partitionsForTests[partition]?.pending.count ?? 0) > 0))
-        sometimes.saw('writes kept for absent holders');
+        sometimes.saw('writes kept for hinted handoff');
       for (const { machine, life } of lives) if (!machine.isUp && machine.life === life) this.#world.start(machine);
     });
   }
@@ -217,7 +217,8 @@ export class Faults {
       for (const b of names)
         if (a !== b && left.has(a) !== left.has(b) && a !== bridge && b !== bridge) cuts.push([a, b]);
     }
-    if (cuts.length > 0) this.#world.sometimes.saw(bridge === null ? 'nodes cut off' : 'nodes cut off, with a bridge');
+    if (cuts.length > 0)
+      this.#world.sometimes.saw(bridge === null ? 'nodes partitioned' : 'nodes partitioned, with a bridge');
     for (const [a, b] of cuts) network.cut(a, b);
     this.#later(forMs, () => {
       for (const [a, b] of cuts) network.heal(a, b);

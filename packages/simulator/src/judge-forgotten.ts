@@ -81,7 +81,7 @@ export function judgeGone({ region, observer, firstLife }: World, isJudged: (key
     if (before?.value === value || !isJudged(key)) return [];
     if (before !== undefined && before.value !== null) gone.add(`${key} ${before.value} ${before.version}`);
     if (value === null || !gone.has(`${key} ${value} ${version}`)) return [];
-    return [{ invariant: 'I11', message: `${key}=${value} @${version} was gone in ${region}, and is back` }];
+    return [{ invariant: 'I11', message: `${key}=${value} @${version} was removed in ${region}, and has reappeared` }];
   });
 }
 

@@ -83,7 +83,7 @@ export class LinkFaults {
       case 'linkOneWayCut':
         return this.#cut([[from, to]], forMs);
       case 'regionCutOff':
-        this.#saw('region cut off');
+        this.#saw('region partitioned');
         return this.#cut(
           this.#links.pairs.filter((pair) => pair.includes(from)),
           forMs,
@@ -137,7 +137,7 @@ export class LinkFaults {
       onAnswer: (answer) => {
         if (answer.kind !== 'done') return false;
         sometimes.saw('region evicted');
-        if (isOneOfSeveral) sometimes.saw('region evicted while another one was');
+        if (isOneOfSeveral) sometimes.saw('several regions evicted at the same time');
         trace.line(`${by} has evicted ${region}`);
         if (!isAwaited) this.#awaitReturn();
         return true;
@@ -150,7 +150,7 @@ export class LinkFaults {
     this.#system.queue.after(100, () => {
       if (!this.#isAtPeace()) return this.#awaitReturn();
       this.#evicting = false;
-      this.#saw('evicted region back');
+      this.#saw('evicted region rejoined');
     });
   }
 

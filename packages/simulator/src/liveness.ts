@@ -20,7 +20,7 @@ const leaseSlackMs = 1_500;
 export async function becomeWhole(system: System, counts: Counts): Promise<string | null> {
   const { queue } = system;
   const endMs = queue.nowMs + livenessMsMax;
-  let problem: string | null = 'nothing was looked at';
+  let problem: string | null = 'no check has run';
   while (problem !== null && queue.nowMs < endMs) {
     await runFor(system, settleEveryMs);
     problem = counts.open > 0 ? `${counts.open} calls are open` : unsettled(system);
@@ -75,7 +75,7 @@ function unsettledIn(world: World, count: number): string | null {
     const holders = holdersIn(world, partition);
     if (partition > 0 && copies !== null) {
       if (holders.length !== copies)
-        return `partition ${partition} is to be on ${holders.length} nodes, not on ${copies}`;
+        return `partition ${partition} is assigned to ${holders.length} nodes instead of ${copies}`;
       const stray = [...machines.values()].find(
         (one) => !holders.includes(one.name) && members.has(one.name) && holds(one, partition),
       );
@@ -89,7 +89,7 @@ function unsettledIn(world: World, count: number): string | null {
     const leader = states.find(({ role }) => role === 'leader');
     if (leader === undefined) return `partition ${partition} has no leader`;
     if (leader.voters.length !== holders.length || leader.learners.length > 0)
-      return `partition ${partition} has not the members it should have`;
+      return `partition ${partition} does not have its assigned members`;
     if (states.some(({ applied }) => applied !== leader.lastIndex))
       return `partition ${partition} is not applied everywhere`;
     if (states.some(({ pending }) => pending > 0)) return `partition ${partition} has pending writes`;
@@ -113,7 +113,7 @@ function unknownRegion(worlds: readonly World[]): string | null {
           .join(' ');
         const real = [...(worlds.find((world) => world.region === other.region)?.members ?? [])].sort().join(' ');
         if (known !== real)
-          return `${name} of ${region} takes ${known} for the nodes of ${other.region}, which are ${real}`;
+          return `${name} of ${region} lists the nodes of ${other.region} as ${known}, but they are ${real}`;
       }
     }
   }

@@ -73,29 +73,36 @@ interface Settings {
 export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--age] [--topologies] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
-  --seeds N   run N worlds, from --first or from a fresh seed on
-  --seed N    run this one
-  --trace     print its trace
-  --time T    go on with fresh seeds for so long: 30s, 10m, 2h
-  --evictions evict regions in every world that has several, not in some of them only
-  --returns   regions evict each other, know only some at first, and are put back to backups; the merge rule's model judges, too
-  --survivors like --returns, and one region continues from a stale node with --sole-survivor
-  --bank      worlds in which clients move money between accounts in all partitions
-  --users     worlds in which real clients make the calls: packages/client with its defaults, and the recipes
-  --placement regions of up to 12 nodes with fewer copies of each partition, which move
-  --splits    partitions split in two, once or several times
-  --lasting   slow links, broken links and stopped nodes that leave a majority; calls must complete meanwhile
-  --voters    real clients wait for a majority of regions and take global locks, while regions are cut off, evicted, rebuilt, restored and added
-  --history   three small regions record history, which is trimmed and purged; other modes keep their own shapes
-  --front-ends clients use program, range and changes as the etcd and Consul APIs do, while operators move lock regions
-  --rollouts  controllers and instances run staged rollouts, with layers, deployments, crashes, failovers, concurrent starts and hotfixes
-  --instances instances must run whole versions and never go back, through failovers, restarts and restored clusters
-  --age       bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
-  --topologies up to eight regions whose links stay broken, with non-voters, evictions, rebuilds, removals and reused names
-  --upgrade   every world starts as an upgraded cluster that an operator finalizes at a random moment; combines with any mode
-  --shrink    make the broken world of a seed smaller, for so long at most, and write regressions/seed-N.json
-  --replay F  run the world of such a file
-  -o json     one object instead of lines`;
+
+Each seed determines one simulation run: the cluster, the workload and the faults.
+
+Options:
+  --seeds N     run N consecutive seeds (default: 20)
+  --first N     start at seed N (default: a random seed)
+  --seed N      run only seed N
+  --trace       print the event trace of each run
+  --time T      keep running seeds for this duration, such as 30s, 10m or 2h
+  --shrink      minimize the failing run of --seed for at most --time (default: 1m), and write regressions/seed-N.json
+  --replay FILE replay a file that --shrink wrote
+  -o json       print the summary as one JSON object
+
+Modes:
+  --evictions   evict regions in every multi-region run, instead of only in some
+  --returns     regions evict each other, start with incomplete peer lists and are restored from backups; results are also checked against the merge model
+  --survivors   like --returns, and one region recovers from a stale node with --sole-survivor
+  --bank        clients transfer money between accounts in all partitions
+  --users       the real client library, with its defaults, and the recipes make the calls
+  --placement   regions have up to 12 nodes, and the replicas of each partition move between them
+  --splits      partitions split in two, once or several times
+  --lasting     links stay slow or broken and nodes stay down, but a majority remains; calls must complete during the fault
+  --voters      real clients wait for a majority of regions and take global locks, while regions are partitioned, evicted, rebuilt, restored and added
+  --history     three small regions record history, which is trimmed and purged; combined with another mode, that mode determines the cluster
+  --front-ends  clients use the operations behind the etcd and Consul APIs (program, range, changes), while operators move lock regions
+  --rollouts    controllers and instances run staged rollouts, with layers, deployments, crashes, failovers, concurrent starts and hotfixes
+  --instances   instances must run complete versions and never revert to an older one, through failovers, restarts and cluster restores
+  --age         bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
+  --topologies  up to eight regions run with permanently broken links, non-voters, evictions, rebuilds, removals and reused names
+  --upgrade     every run starts as an upgraded cluster that an operator finalizes at a random time; combines with any mode`;
 
 /**
  * Runs seeds until the count or the time limit is reached. Returns the exit code: 0 if all passed, 1 if a seed had a
@@ -172,7 +179,7 @@ async function shrinkOne(seed: number, settings: Settings, host: Host): Promise<
     adjust: adjustOf(settings),
   });
   if (found === null) {
-    host.print(`seed ${seed} breaks nothing`);
+    host.print(`seed ${seed} has no violations`);
     return 0;
   }
   const name = `regressions/seed-${seed}`;
@@ -206,7 +213,7 @@ async function replayFile(path: string, { trace }: Settings, host: Host): Promis
   for (const { invariant, message } of violations) host.print(`${path}: ${invariant}: ${message}`);
   for (const what of unknown) host.print(`${path}: ${what} could not be decided`);
   if (violations.length + unknown.length > 0) return 1;
-  host.print(`${path}: breaks nothing`);
+  host.print(`${path}: no violations`);
   return 0;
 }
 
@@ -240,7 +247,7 @@ function printSummary(summary: SimSummary, first: number, { print }: Host): void
   );
   const perSecond = (count: number): string => (seconds === 0 ? '–' : (count / seconds).toFixed(0));
   print(
-    `${perSecond(60 * seeds)} seeds a minute, ${perSecond(operations)} operations and ${perSecond(simulatedSeconds)} simulated seconds a second; by processor time (${summary.processorSeconds.toFixed(1)} s) ${summary.seedsPerMinute} seeds a minute and core, ${summary.medianSeedsPerMinute} if all were like the median world`,
+    `${perSecond(60 * seeds)} seeds per minute, ${perSecond(operations)} operations and ${perSecond(simulatedSeconds)} simulated seconds per second; CPU time ${summary.processorSeconds.toFixed(1)} s, or ${summary.seedsPerMinute} seeds per minute per core (${summary.medianSeedsPerMinute} based on the median run)`,
   );
 }
 

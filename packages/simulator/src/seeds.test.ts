@@ -73,11 +73,11 @@ it.each(
         29,
         [
           'instance crashed on a candidate with a hotfix',
-          'delivery checked beside a partition without a quorum',
+          'delivery checked while another partition has no quorum',
           'cluster restored in place',
         ],
       ],
-      [10, ['cluster restored from a backup', 'client left its home', 'instance reported a lagging node']],
+      [10, ['cluster restored from a backup', 'client left its home region', 'instance reported a lagging node']],
     ],
   ),
 )('instances see transactions atomically in: npm run sim -- --seed %i --instances', async (seed, events) => {

@@ -67,7 +67,7 @@ export function replay(
 export function parseRegression(text: string): Regression {
   const found = JSON.parse(text) as Partial<Regression>;
   if (typeof found.seed !== 'number' || typeof found.invariant !== 'string' || typeof found.plan !== 'object')
-    throw new Error('not a regression: want seed, invariant and plan');
+    throw new Error('not a regression file: expected the fields seed, invariant and plan');
   return found as Regression;
 }
 

@@ -111,7 +111,7 @@ function transfer(client: Caller, keys: readonly [string, string], values: reado
   const then = keys.map((key, i) => ({ kind: 'set' as const, key, value: utf8Encode(after[i] as string) }));
   client.write(keys[0], { kind: 'txn', compares, then, otherwise: [] }, (end) => {
     const results = resultsOf(end);
-    if (end.kind === 'noEffect') world.sometimes.saw('transfer given up');
+    if (end.kind === 'noEffect') world.sometimes.saw('money transfer abandoned');
     for (const [i, entry] of entries.entries()) {
       // A transaction whose comparison failed is recorded as having had no effect.
       if (end.kind === 'noEffect' || results?.length === 0) journal.fail(entry);

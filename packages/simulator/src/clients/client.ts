@@ -208,7 +208,7 @@ export class Client implements Caller {
         ...this.patience(key, copies > 1 ? 300 : this.drawTimeoutMs()),
       },
       onAnswer: (answer, label, seen) => {
-        if (answer.kind !== 'key') this.load.onAnomaly('answer', `a get was answered ${answer.kind}`);
+        if (answer.kind !== 'key') this.load.onAnomaly('answer', `a get returned ${answer.kind}`);
         else if (!answer.timeout) {
           entry.label = label;
           if (copies > 1) world.sometimes.saw('read merged');
@@ -254,7 +254,7 @@ export class Client implements Caller {
     const isLost = answer.kind === 'key' && answer.receipt === undefined && answer.outcome === 'undecided';
     if (isLost && this.load.world.plan.replication !== undefined) return;
     if (answer.kind !== 'key' || answer.receipt === undefined)
-      return this.load.onAnomaly('answer', `a quorum-less write was answered ${JSON.stringify(answer)}`);
+      return this.load.onAnomaly('answer', `a quorum-less write returned ${JSON.stringify(answer)}`);
     this.load.journal.accepted(entry, answer.version);
     if (answer.valid && w > 1) this.load.world.sometimes.saw('w copies');
     if (this.load.world.isWipedSince(entry.label ?? '')) entry.forsaken = true;
@@ -327,7 +327,7 @@ export class Client implements Caller {
         timeoutMs: this.drawTimeoutMs(),
       },
       onAnswer: (answer, label) => {
-        if (answer.kind !== 'list') this.load.onAnomaly('answer', `a list was answered ${answer.kind}`);
+        if (answer.kind !== 'list') this.load.onAnomaly('answer', `a list returned ${answer.kind}`);
         else if (!answer.timeout) {
           for (const entry of entries) {
             const found = answer.entries.find(({ key }) => key === entry.input.key);

@@ -37,7 +37,7 @@ export function holdLease(client: Caller): void {
       if (!isApplied(end)) return;
       read((found) => {
         if (found !== null && world.firstLife === null)
-          load.onAnomaly('lease', `${key} is there after its lease was revoked`);
+          load.onAnomaly('lease', `${key} still exists after its lease was revoked`);
       });
     });
   };
@@ -47,7 +47,7 @@ export function holdLease(client: Caller): void {
       if (!isApplied(set)) return;
       read((found) => {
         if (found === null && world.queue.nowMs < endsMs && !world.evicted.has(world.region))
-          load.onAnomaly('lease', `${key} was gone ${endsMs - world.queue.nowMs} ms before its lease could end`);
+          load.onAnomaly('lease', `${key} was deleted ${endsMs - world.queue.nowMs} ms before its lease could expire`);
         if (found === null) world.sometimes.saw('lease expired');
         if (found !== null && randomChance(random, 0.3)) revoke();
       });

@@ -41,7 +41,7 @@ export function awaitReceipt(
     },
     onAnswer: (answer, _, seen) => {
       if (answer.kind !== 'receipt') {
-        load.onAnomaly('answer', `a receipt was answered ${JSON.stringify(answer)}`);
+        load.onAnomaly('answer', `a receipt query returned ${JSON.stringify(answer)}`);
         load.counts.open--;
         return true;
       }
@@ -60,7 +60,7 @@ export function awaitReceipt(
           world.sometimes.saw(answer.state);
           break;
         case 'unknown':
-          load.onAnomaly('receipt', `${receipt} is settled and unknown`);
+          load.onAnomaly('receipt', `${receipt} is settled, but its state is unknown`);
           break;
       }
       onSettled(entry.receipt);

@@ -110,7 +110,7 @@ function read(
     pickNode: client.pickNode,
     request: { operation: { kind: 'read', key, type, consistent }, ...client.patience(key, client.drawTimeoutMs()) },
     onAnswer: (answer, _, seen) => {
-      if (answer.kind !== 'key') load.onAnomaly('answer', `a read was answered ${JSON.stringify(answer)}`);
+      if (answer.kind !== 'key') load.onAnomaly('answer', `a read returned ${JSON.stringify(answer)}`);
       else if (!answer.timeout) {
         if (seen !== null) client.saw(seen);
         then(answer.view);
@@ -134,7 +134,7 @@ function write(
     if (end.kind !== 'answer') return;
     update.label = end.label;
     const { answer } = end;
-    if (answer.kind !== 'key') return load.onAnomaly('answer', `an update was answered ${JSON.stringify(answer)}`);
+    if (answer.kind !== 'key') return load.onAnomaly('answer', `an update returned ${JSON.stringify(answer)}`);
     if (consistent) {
       journal.acknowledge(update);
       return;
@@ -143,7 +143,7 @@ function write(
     // A removal that found nothing to remove has no receipt.
     if (answer.receipt === undefined && (action.type === 'set' || action.type === 'flag')) return;
     if (answer.receipt === undefined)
-      return load.onAnomaly('answer', `a quorum-less update was answered ${JSON.stringify(answer)}`);
+      return load.onAnomaly('answer', `a quorum-less update returned ${JSON.stringify(answer)}`);
     if (world.isWipedSince(end.label)) update.forsaken = true;
     client.wrote(answer.receipt, () => update.forsaken || update.receipt !== null);
     settle(client, update, { receipt: answer.receipt, fenced: end.fenced });

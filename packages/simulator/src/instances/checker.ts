@@ -101,7 +101,7 @@ export class VersionChecker {
       const [source] = matching;
       if (numbers.length === 0)
         return source === undefined
-          ? { kind: 'unknown value', message: `nobody stored ${key}=${shown}` }
+          ? { kind: 'unknown value', message: `no writer stored ${key}=${shown}` }
           : { kind: 'leftover', message: `${key} is left over from the lost ${describeWrite(source)}` };
       const floor = floors.get(key) ?? 0;
       const allowed = numbers.filter((number) => number >= floor);

@@ -146,6 +146,6 @@ const counterNames = {
   clusterEmptied: 'cluster left empty',
   regionEvicted: 'region evicted',
   regionRebuilt: 'region rebuilt',
-  regionRewound: 'region put back, and told',
+  regionRewound: 'region restored with --restored',
   regionRefilled: 'region refilled without loss',
 } as const;

@@ -128,7 +128,7 @@ export class Instance {
     const { name, home } = this.shape;
     const onMove = (region: string): void => {
       trace.line(`${name} moves to ${region}`);
-      sometimes.saw(region === home.region ? 'client came home' : 'client left its home');
+      sometimes.saw(region === home.region ? 'client returned to its home region' : 'client left its home region');
       this.#checker.regions.add(region);
     };
     const endpoints = machines.map((machine) => `ws://${machine.name}/client`);

@@ -155,7 +155,7 @@ export class InstancesRun {
     const { plan, trace, sometimes } = stage.system;
     const world = stage.living.find(({ members }) => members.size > 1);
     if (world === undefined || plan.partitionCount === 1) return;
-    this.#step = 'a write beside a partition without a quorum';
+    this.#step = 'a write while another partition has no quorum';
     const silenced = randomInt(random, 1, plan.partitionCount - 1);
     const working = [...Array(plan.partitionCount).keys()].filter((partition) => partition !== silenced);
     const changesOf = (name: string, partitions: readonly number[]): Values =>
@@ -180,7 +180,7 @@ export class InstancesRun {
         'delayed',
         `${shape.name} lacks a write that does not touch partition ${silenced}, which has no quorum`,
       );
-    if (local.length > 0) sometimes.saw('delivery checked beside a partition without a quorum');
+    if (local.length > 0) sometimes.saw('delivery checked while another partition has no quorum');
     world.network.silencedPartition = null;
     await stuck;
     await this.#converge();

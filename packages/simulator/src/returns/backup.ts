@@ -81,7 +81,7 @@ export class Backup {
         sometimes.saw('sole survivor behind another region');
       return new MemberFaults(world, random).recoverFrom(survivor);
     }
-    sometimes.saw(isTold ? 'region put back, and told' : 'region put back, and not told');
+    sometimes.saw(isTold ? 'region restored with --restored' : 'region restored without --restored');
     for (const machine of world.machines.values()) machine.isRestored = isTold;
     for (const machine of world.machines.values())
       queue.after(randomInt(random, 1, 500), () => {

@@ -95,7 +95,8 @@ export class LocalWrites {
     const deleted: Set<string> = new Set();
     for (const { key, version, isDeleted } of changes.filter(isRegister)) {
       if (isDeleted) deleted.add(`${key} ${shown.get(key)}`);
-      else if (deleted.has(`${key} ${version}`)) this.#fail('I11', `${key} is back in ${world.region}, as ${version}`);
+      else if (deleted.has(`${key} ${version}`))
+        this.#fail('I11', `${key} has reappeared in ${world.region}, as ${version}`);
       else shown.set(key, version);
     }
   }
@@ -124,7 +125,7 @@ export class LocalWrites {
       const latest = deletedAt.get(key) ?? '';
       if (isDeleted && version > latest) deletedAt.set(key, version);
       if (!isDeleted && version < latest)
-        this.#fail('I11', `${key} is back in ${region} as ${version}, after its delete at ${latest}`);
+        this.#fail('I11', `${key} has reappeared in ${region} as ${version}, after its delete at ${latest}`);
     }
   }
 

@@ -142,7 +142,7 @@ export class Operator {
     await this.#sleep(randomInt(random, 0, 3_000));
     topology.bringBack(world);
     await this.#awaitUp();
-    this.#system.sometimes.saw('evicted region back');
+    this.#system.sometimes.saw('evicted region rejoined');
   }
 
   /** The region restarts at once with empty disks, while the others still have its reports and routes. */

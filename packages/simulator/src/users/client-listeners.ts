@@ -87,7 +87,7 @@ export class ClientListeners implements ClientPort {
     const isAtHome = (other: Machine): boolean =>
       worlds.some(({ machines }) => machines.has(machine.name) && machines.has(other.name));
     const lasting = [...open].filter(([other, sinceMs]) => sinceMs < since && isAtHome(other));
-    if (lasting.length > 1) sometimes.saw('client asked a leader straight');
+    if (lasting.length > 1) sometimes.saw('client connected directly to a leader');
   }
 
   /** Opens a connection from the process of a client. */

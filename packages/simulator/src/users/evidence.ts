@@ -38,7 +38,11 @@ export class Evidence {
   /** Records that a region other than the client's home region served a consistent call. */
   away(user: User, what: string, region: string): void {
     if (!this.#reach.wasGone(user.name, user.home))
-      this.#say('home', user, `a consistent ${what} was answered by ${region}, and its home was there all the time`);
+      this.#say(
+        'home',
+        user,
+        `had a consistent ${what} served by ${region}, although its home region was always reachable`,
+      );
   }
 
   added(user: User): void {
@@ -52,7 +56,8 @@ export class Evidence {
   created(user: User, key: string): void {
     const first = this.#creators.get(key);
     if (first === undefined) this.#creators.set(key, user);
-    else if (!this.#mayHaveLeft(first, user)) this.#say('exclusion', user, `created ${key}, and so had ${first.name}`);
+    else if (!this.#mayHaveLeft(first, user))
+      this.#say('exclusion', user, `created ${key}, which ${first.name} had already created`);
   }
 
   /**
@@ -66,7 +71,7 @@ export class Evidence {
       this.#say(
         'exclusion',
         user,
-        `holds ${name} with ${hold.token}, and so does ${other.user.name} with ${other.hold.token}`,
+        `holds ${name} with token ${hold.token}, while ${other.user.name} holds it with token ${other.hold.token}`,
       );
     this.#holds.set(name, [...others, { user, hold }]);
   }
@@ -82,18 +87,19 @@ export class Evidence {
     for (const record of records) {
       const name = `${user.home} ${record}`;
       const first = this.#records.get(name);
-      if (first !== undefined) this.#say('last log', user, `was given ${record}, and so was ${first.name}`);
+      if (first !== undefined)
+        this.#say('last log', user, `received ${record}, which ${first.name} had already received`);
       this.#records.set(name, user);
     }
   }
 
   readLarge(user: User, isWhole: boolean): void {
-    if (!isWhole) this.#say('value', user, 'read a large value that nobody wrote');
+    if (!isWhole) this.#say('value', user, 'read a large value that no client wrote');
   }
 
   /** Reports that a write did not see the same client's previous write. */
   forgot(user: User, what: string, met: string | null): void {
-    this.#say('order', user, `met ${met ?? 'nothing'} at ${what}`);
+    this.#say('order', user, `found ${met ?? 'nothing'} at ${what}`);
   }
 
   /**
@@ -101,7 +107,7 @@ export class Evidence {
    * outcome.
    */
   rejected(user: User, error: unknown): void {
-    this.#say('error', user, `was told by something else than a SkerryError: ${String(error)}`);
+    this.#say('error', user, `got an error that is not a SkerryError: ${String(error)}`);
   }
 
   /** Checks the final counter values, which `sums` gives by home region, against the recorded increments. */
@@ -115,7 +121,7 @@ export class Evidence {
         this.#say(
           'exclusion',
           first,
-          `and its like added ${applied} times 1 (and ${perhaps} perhaps), which came to ${sum}`,
+          `and the other clients of that region made ${applied} increments (and ${perhaps} with an unknown outcome), but the counter is ${sum}`,
         );
     }
   }

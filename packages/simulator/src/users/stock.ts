@@ -41,7 +41,7 @@ export class Stock {
     else if (answer !== 'perhaps') this.#soldPerhaps -= amount;
     if (answer === 'refused') this.#refused++;
     if (this.#sold > this.#deliveredPerhaps && this.violations.length === 0)
-      this.#say(`sold ${this.#sold} of ${this.#deliveredPerhaps} that were delivered, if all were`);
+      this.#say(`sold ${this.#sold}, but at most ${this.#deliveredPerhaps} were delivered`);
   }
 
   get wasSoldOut(): boolean {

@@ -57,7 +57,7 @@ export class UserFaults {
         sometimes.saw('client busy');
         return this.#keepBusy(process, queue.nowMs + 5 * forMs);
       case 'lineCut': {
-        sometimes.saw('client cut off');
+        sometimes.saw('client disconnected');
         const { to, from } = randomPick(this.#random, roads);
         to.cut();
         from.cut();

@@ -103,7 +103,7 @@ export class Users {
     };
     call.then(end, end);
     for (const endMs = queue.nowMs + callMsMax; isOpen; await this.#system.run(queue.nowMs + 1_000))
-      assert(queue.nowMs < endMs, 'a call must end while nothing is broken', { callMsMax });
+      assert(queue.nowMs < endMs, 'a call must complete while no fault is active', { callMsMax });
     return call;
   }
 
@@ -168,7 +168,10 @@ export class Users {
       connectTimeoutMs: 120_000,
       // These users make few calls, so let even a low call rate open a direct connection to the leader.
       timing: { shortcutEveryMs },
-      onMove: (region) => sometimes.saw(region === worlds[home]?.region ? 'client came home' : 'client left its home'),
+      onMove: (region) =>
+        sometimes.saw(
+          region === worlds[home]?.region ? 'client returned to its home region' : 'client left its home region',
+        ),
     });
     const user = new User({
       name,

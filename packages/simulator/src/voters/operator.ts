@@ -91,7 +91,7 @@ export class Operator {
     if (new Set([...this.#lost, world.region]).size >= plan.founders) return;
     this.#lost.push(world.region);
     trace.line(`fault ${world.region} is ${backup === null ? 'rebuilt' : 'restored'}`);
-    sometimes.saw(backup === null ? 'region rebuilt' : 'region put back, and told');
+    sometimes.saw(backup === null ? 'region rebuilt' : 'region restored with --restored');
     loseDisks(world, backup);
     for (const machine of world.machines.values()) {
       queue.after(randomInt(random, 1, 500), () => {
