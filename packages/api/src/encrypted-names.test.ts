@@ -24,7 +24,7 @@ it.each<readonly [string, string | null, string]>([
   expect([encryptionOf(path), decryptedName(path)]).toEqual([format, name]);
 });
 
-it('a file keeps its name if the instance does not decrypt its format', () => {
+it('decryptedName leaves a file name unchanged if its encryption format is not among the formats to decrypt', () => {
   expect([decryptedName('a.age', ['sops']), decryptedName('a.sops.env', ['age'])]).toEqual(['a.age', 'a.sops.env']);
 });
 
@@ -33,7 +33,7 @@ it('the syntax of a SOPS file follows from its extension', () => {
   expect(names.map(sopsTypeOf)).toEqual(['yaml', 'json', 'dotenv', 'ini', 'binary', 'binary']);
 });
 
-it('the equivalent names of a path are exactly the paths with its decrypted name', () => {
+it('equivalentNames returns exactly the paths that have the same name as the given path after decryption', () => {
   const path = fc
     .array(fc.constantFrom('a', '/', '.age', '.sops', '.env'), { maxLength: 4 })
     .map((all) => all.join(''));

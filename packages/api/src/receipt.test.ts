@@ -3,7 +3,7 @@ import { parseReceipt } from './receipt.ts';
 
 const good = 'region-1:3:0000000000ff-77';
 
-it('parseReceipt returns the region, partition and dot of a receipt', () => {
+it('parseReceipt returns the region, partition, replica ID and sequence number of a write receipt', () => {
   expect(parseReceipt(good)).toEqual({ region: 'region-1', partition: 3, dot: { replica: 255, sequence: 77 } });
 });
 

@@ -35,7 +35,7 @@ function regionWith(entries: readonly RangeEntry[], ...responses: Answer[]) {
 }
 
 describe('a rollback', () => {
-  it('makes each write depend on the version that it read', async () => {
+  it('guards each write with a comparison against the key version that the rollback read', async () => {
     const { ask, writes } = regionWith([changed('p/a')], { ...applied, succeeded: false });
     expect(await rollback(ask, request)).toMatchObject({ outcome: 'refused', applied: 0 });
     expect(writes).toMatchObject([{ compares: [{ kind: 'version', key: 'p/a', relation: '=', version: 'now-p/a' }] }]);
@@ -86,7 +86,7 @@ describe('a rollback', () => {
     expect(pages).toBe(pageCount);
   });
 
-  it('reports how many changes were applied when a later transaction is undecided', async () => {
+  it('reports how many changes were applied when a later transaction times out with an unknown outcome', async () => {
     const undecided = { ...applied, outcome: 'undecided', timeout: true, ticket: 't' } as const;
     const { ask } = regionWith([changed('p/a'), changed('p/b'), changed('p/c')], applied, undecided);
     expect(await rollback(ask, { ...request, atomic: false })).toMatchObject({
@@ -108,7 +108,7 @@ describe('a rollback', () => {
     });
   });
 
-  it('does not delete a key that may have existed in another region', async () => {
+  it('fails with HISTORY_TRIMMED instead of deleting a key that may have existed in another region at the target time', async () => {
     const { ask } = regionWith([{ ...changed('p/a'), value: null, arrivedLate: true }]);
     expect(await rollback(ask, request)).toMatchObject({ code: 'HISTORY_TRIMMED' });
   });

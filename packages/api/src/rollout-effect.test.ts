@@ -39,7 +39,7 @@ it.each<[string, Values, string[]]>([
   expect(effective({ 'default/t': '1', 'default/u': '1', 'north/t': '2' }, candidate)).toEqual(keys);
 });
 
-it('effectiveChanges is empty exactly if the merged layers stay the same, and the changes that it omits have no effect', () => {
+it('effectiveChanges omits only changes that do not affect the merged configuration layers, and is empty exactly if no change does', () => {
   const key = fc.constantFrom('default/a', 'default/b', 'north/a', 'north/b', 'south/a');
   const values = fc.dictionary(key, fc.constantFrom('1', '2', null));
   const merged = (all: Values) => ['a', 'b'].map((name) => all[`north/${name}`] ?? all[`default/${name}`] ?? null);
@@ -52,7 +52,7 @@ it('effectiveChanges is empty exactly if the merged layers stay the same, and th
   fc.assert(property, { seed: 66, numRuns: 1_000 });
 });
 
-it('a set of indexes round-trips through its encoding, and any other text decodes to indexes in range', () => {
+it('decodeIndexes is the inverse of encodeIndexes, and returns only indexes in range for missing or malformed text', () => {
   const indexes = fc.uniqueArray(fc.nat(249)).map((all) => all.sort((a, b) => a - b));
   fc.assert(
     fc.property(indexes, (all) => {

@@ -3,12 +3,12 @@ import { parseTicket, ticketText, type Ticket } from './ticket.ts';
 
 const ticket: Ticket = { region: 'region-1' as never, partition: 3, client: 'ab'.repeat(16) as never, sequence: 77 };
 
-it('a ticket is formatted as REGION:PARTITION:CLIENT:SEQUENCE, and parses back', () => {
+it('a ticket, which identifies a write of unknown outcome, round-trips through the text REGION:PARTITION:CLIENT:SEQUENCE', () => {
   expect(ticketText(ticket)).toBe(`region-1:3:${'ab'.repeat(16)}:77`);
   expect(parseTicket(ticketText(ticket))).toEqual(ticket);
 });
 
-it('parseTicket returns null for malformed tickets', () => {
+it('parseTicket returns null for text that is not a valid REGION:PARTITION:CLIENT:SEQUENCE', () => {
   const good = ticketText(ticket);
   for (const text of [
     '',

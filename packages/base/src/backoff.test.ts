@@ -18,7 +18,7 @@ test.each([
   expect(Math.max(...drawn) - Math.min(...drawn)).toBeGreaterThan((max - min) / 2);
 });
 
-test('retries slow down only in a long outage of several peers, until their combined rate equals that for one peer', () => {
+test('outageRetryMs grows during a long outage of several peers, until all peers together are retried as often as a single peer', () => {
   expect([5_000, 60_000, 3_600_000].map((outageMs) => outageRetryMs(500, outageMs, 22))).toEqual([500, 3_000, 11_000]);
   expect(outageRetryMs(500, 3_600_000, 1)).toBe(500);
 });

@@ -28,7 +28,7 @@ import {
 const wellFormed = fc.string({ unit: 'binary' });
 
 describe('bytes', () => {
-  it('reads back every field that was written', () => {
+  it('ByteReader reads back every field that ByteWriter wrote', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 0, max: replicaIdMax }),

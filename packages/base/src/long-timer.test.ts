@@ -24,7 +24,7 @@ test('a delay above the timer limit is split into several consecutive timers', (
   expect([fire(), fire(), runs, fire(), runs]).toEqual([timerMsMax, timerMsMax, 0, 5, 1]);
 });
 
-test('a long timer can be canceled after its first part', () => {
+test('a long delay that is split into consecutive timers can be canceled after the first timer has fired', () => {
   const { setTimer, fire } = setUp();
   const cancel = setTimer(Number.POSITIVE_INFINITY, () => {});
   fire();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { forEachLimited } from './pool.ts';
 
-test('the items in flight stay within the byte limit, except for one that is larger by itself', async () => {
+test('forEachLimited keeps the items in flight within the byte limit, except for a single item that exceeds the limit', async () => {
   const sizes = [4, 4, 4, 20, 4, 1, 1, 1];
   let bytes = 0;
   const seen: number[] = [];

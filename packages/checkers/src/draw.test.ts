@@ -60,7 +60,7 @@ describe('the timeline of a counterexample', () => {
   ];
   const describeOperation = (input: string, output: string | null): string => `${input}:${output ?? '?'}`;
 
-  it('marks overlap, unknown outcomes and the blocked operation', () => {
+  it('marks overlapping operations, unknown outcomes and the operation that could not be linearized', () => {
     expect(
       drawText({
         describe: describeOperation,

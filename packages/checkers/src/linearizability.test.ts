@@ -207,7 +207,7 @@ describe('the limits of the linearizability search', () => {
     expect(reason({ time: { elapsedMs: () => elapsedMs++, elapsedMsMax: 1 } })).toBe('time');
   });
 
-  it('do not hide a violation in one key when another key reaches them', () => {
+  it('do not hide a violation in one key when the search for another key reaches a limit', () => {
     const model = keyValueModel();
     const hardKey = hard.map((each) => ({
       ...each,

@@ -103,7 +103,7 @@ test('a set element must be absent if removals have seen all its additions', () 
   );
 });
 
-test('a removal cannot have seen an addition in another region while either region was isolated', () => {
+test('a set removal cannot have seen an addition from another region while the adding or the removing region was isolated', () => {
   const both = [add({ fromMs: 20 }), remove({ fromMs: 30, region: 1 })];
   const isolation = { fromMs: 10, toMs: 40 };
   expect(problems(elements(), both, { isolations: [{ ...isolation, region: 0 }] })).toBe(1);

@@ -114,7 +114,7 @@ describe('a transaction', () => {
 });
 
 describe('a receipt', () => {
-  it('yields the current state from changes(), and then the final state', async () => {
+  it('yields the current status of its write from changes(), and then the final status', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = ({ request }) =>

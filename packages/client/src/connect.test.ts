@@ -209,7 +209,7 @@ describe('a connection', () => {
     expect(new Set(cluster.requests.map(({ request }) => request.requestId)).size).toBe(100);
   });
 
-  it('sends a frame after every 64 local reads, unless the frame contains another request', async () => {
+  it('starts a new frame after every 64 local reads, unless the frame also contains another kind of request', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.frames.length = 0;
@@ -335,7 +335,7 @@ describe('a connection', () => {
     expect(cluster.last.request.id).toEqual({ ...first.id, retry: true });
   });
 
-  it('switches nodes for a stalled blocking call, at increasing intervals', async () => {
+  it('moves to another node while a call without a deadline gets no response, at increasing intervals', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     void track(db.get('k'));

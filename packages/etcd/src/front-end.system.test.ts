@@ -75,7 +75,7 @@ describe('a gRPC call', () => {
     expect(await ended).toMatchObject({ code: 14, message, responses: [] });
   });
 
-  test("keeps etcd's message, and gives the node's reason in a header", async () => {
+  test("that fails returns etcd's error message, and gives Skerry's own reason in a header", async () => {
     await start();
     const ended = client.call('Range', { key });
     (await node.call(0)).answer({ kind: 'error', code: 'FORBIDDEN', detail: 'no rule for "ü\n100%"' });

@@ -14,7 +14,7 @@ describe('the limits of a NATS link', () => {
     },
   );
 
-  test("keep each part small enough to fit in the server's max_payload with its headers", () => {
+  test("keep each part of a split message small enough to fit in the server's max_payload with its headers", () => {
     const on = (payloadBytesMax: number): number =>
       partBytesOf({ info: { max_payload: payloadBytesMax } } as NatsConnection, defaultNatsLinkLimits);
     expect(on(8 * 1024 * 1024)).toBe(defaultNatsLinkLimits.partBytesMax);

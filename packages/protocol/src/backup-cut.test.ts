@@ -6,14 +6,14 @@ function history(partition: number, steps: Record<string, [number | null, number
   return { partition, applied: 10, transactions };
 }
 
-test("a transaction that one partition's view has committed is completed in the partitions that had only voted", () => {
+test('a backup completes a transaction in the partitions that had only prepared it, if the snapshot of another partition has committed it', () => {
   expect(consistentCut([history(0, { t: [null, 9] }), history(1, { t: [8, 12] })])).toEqual([
     { partition: 0, upTo: 10, completed: [] },
     { partition: 1, upTo: 10, completed: ['t'] },
   ]);
 });
 
-test("a transaction that no partition's view has committed is left out of the backup", () => {
+test('a backup omits a transaction that is not committed in the snapshot of any partition', () => {
   const cut = consistentCut([history(0, { t: [9, 11] }), history(1, { t: [10, null] })]);
   expect(cut.map(({ upTo, completed }) => [upTo, completed])).toEqual([
     [10, []],
@@ -21,7 +21,7 @@ test("a transaction that no partition's view has committed is left out of the ba
   ]);
 });
 
-test('a lagging partition advances to its vote, and transactions that it committed before that are completed too', () => {
+test('a backup advances a lagging partition until it has prepared a committed transaction, and also completes the transactions that it commits on the way', () => {
   const histories = [
     history(0, { u: [13, 15], later: [16, 17] }),
     history(1, { u: [11, 12], t: [14, 16], later: [17, 18] }),

@@ -24,7 +24,7 @@ function read(kind: 'request' | 'answer', bytes: Uint8Array): RequestMessage | A
   return readHot<RequestMessage | AnswerMessage>(new WireReader(bytes), kind === 'request' ? hotRequest : hotAnswer);
 }
 
-it('the generated codecs write the same bytes as the layouts, and read them back', () => {
+it('the generated codecs write the same bytes as the generic codec, and read them back', () => {
   const kinds = hotMessages.map((one) => (one.kind === 'answer' ? one.answer.kind : one.operation.kind));
   expect(new Set(kinds)).toEqual(new Set(['get', 'set', 'key']));
   for (const message of hotMessages) {
@@ -33,7 +33,7 @@ it('the generated codecs write the same bytes as the layouts, and read them back
   }
 });
 
-it('the generated codecs accept a mutated message only if the generic layouts decode it identically', () => {
+it('the generated codecs accept a mutated message only if the generic codec decodes it identically', () => {
   const change = fc.record({
     part: fc.nat(2),
     at: fc.nat(10),

@@ -13,7 +13,7 @@ const issuer = { name: 'corp', url: 'https://login.example.com', audience: 'sker
 const google = { ...issuer, url: 'https://accounts.google.com' };
 const standard = { issuer: issuer.url, scopes_supported: ['openid', 'offline_access'] };
 
-test("a login requests the issuer's scopes, or the usual ones that the provider lists", () => {
+test('a login requests the scopes that are configured for the issuer, or else the default scopes that the provider supports', () => {
   const metadata = { ...standard, scopes_supported: ['openid', 'email', 'phone'] };
   expect(loginScopes(issuer, metadata)).toEqual(['openid', 'email']);
   expect(loginScopes({ ...issuer, scopes: ['teams'] }, metadata)).toEqual(['openid', 'teams']);
@@ -68,7 +68,7 @@ test.each([
   expect(JSON.parse(standardResponse(issuer, JSON.stringify(given)).body)).toMatchObject(expected);
 });
 
-test("only Google's iss may lack the scheme, and the node gets the token as it was signed", () => {
+test('only Google\'s "iss" claim may lack the URL scheme, and the node receives the ID token unchanged', () => {
   expect([namesIssuer('login.example.com', issuer.url), namesIssuer('accounts.google.com', issuer.url)]).toEqual([
     false,
     false,

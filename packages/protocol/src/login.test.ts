@@ -19,7 +19,7 @@ test.each([
   expect(isProtectedUrl(url)).toBe(expected);
 });
 
-test('a login uses the token that has the audience, and keeps a refresh token that was not rotated', () => {
+test("a login uses the ID or access token that has Skerry's audience, and keeps the old refresh token if it gets no new one", () => {
   const [forCli, forSkerry] = [jwt({ aud: 'cli', exp: 3_600 }), jwt({ aud: ['other', 'skerry'], exp: 3_600 })];
   const now = { nowMs: 0, refreshToken: 'old' };
   const expected = { token: forSkerry, refreshToken: 'old', refreshAtMs: 3_300_000, expiresAtMs: 3_600_000 };

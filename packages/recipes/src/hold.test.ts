@@ -149,7 +149,7 @@ describe('a lock holder', () => {
     expect(await held.release()).toBe(false);
   });
 
-  it('can destructure or copy its hold', async () => {
+  it('can destructure or copy the object that lock() returns', async () => {
     const { held } = await holding();
     const { release, token, lost } = { ...held };
     expect([token, lost]).toEqual([held.token, held.lost]);

@@ -60,7 +60,7 @@ describe('getLastLog', () => {
     expect(await getLastLog(client, 'b', ['1'])).toEqual(['1']);
   });
 
-  it('returns a string for a string, and omits an unfinished last line', async () => {
+  it('returns a string if the log is given as a string, and omits an unfinished last line', async () => {
     const { client } = new MemoryDb();
     expect(await getLastLog(client, 's', 'one\ntw')).toBe('one\n');
     expect(await getLastLog(client, 's', 'one\ntwo\n\nthree')).toBe('two\n\n');
@@ -132,7 +132,7 @@ describe('getLastLog', () => {
 });
 
 describe('a log position', () => {
-  it('matches a simple record count, for any growth and rotation of a log of distinct records', () => {
+  it('equals the number of records returned so far, for any growth and rotation of a log of distinct records', () => {
     const steps = fc.array(
       fc.record({ grow: fc.nat({ max: 40 }), rotate: fc.nat({ max: 30 }), stale: fc.nat({ max: 10 }) }),
       { maxLength: 12 },

@@ -36,7 +36,7 @@ function instanceOf(db: Client) {
 }
 
 test(
-  'leases, locks, leaders and instances outlast 30 retention periods, and expire when their client is cut off',
+  'leases, locks, election leaders and application instances outlast 30 retention periods, and expire when their client is disconnected',
   { tags: 'slow' },
   async () => {
     const cluster = clusterWithShortRetention();
@@ -79,7 +79,7 @@ test(
 );
 
 test.each(['stayed connected', 'was disconnected'])(
-  'a client that %s for 10 retention periods can still write, and its watch and binding catch up',
+  'a client that %s for 10 retention periods can still write, and its watch and its bound configuration catch up',
   async (state) => {
     const cluster = clusterWithShortRetention();
     const [idle, busy] = await cluster.clients([1, 2]);

@@ -53,7 +53,7 @@ describe('shrinking a failing seed', () => {
     });
   });
 
-  it('starts from the adjusted plan, not from the plan that the seed drew', async () => {
+  it('starts from the simulation plan that the option "adjust" returns, not from the plan that the seed generated', async () => {
     const { run } = runOf(({ nodeCount }) => nodeCount > 20);
     expect(await shrinkSeed(1, { ...never, run })).toBeNull();
     const found = await shrinkSeed(1, { ...never, run, adjust: (plan) => ({ ...plan, nodeCount: 22 }) });
@@ -95,7 +95,7 @@ describe('shrinking a failing seed', () => {
     expect(planToJson(again.plan)).toEqual(found.plan);
   });
 
-  it('fills in the fields that an older regression file lacks from the seed', async () => {
+  it('uses the seed to fill in the fields that an older regression file lacks', async () => {
     const drawn = drawPlan(1, new SeededRandom(1));
     const { keyCount: _, ...older } = planToJson({ ...drawn, nodeCount: 7 });
     expect(planFromJson(older, drawn)).toEqual({ ...drawn, nodeCount: 7 });

@@ -38,7 +38,7 @@ async function echoOverHttp2(port: number, body: string): Promise<string> {
   return echoed;
 }
 
-test('one port serves both protocols, even when the first byte arrives alone and could begin either', async () => {
+test('one port serves HTTP/1.1 and HTTP/2, even when the first byte arrives alone and could begin either protocol', async () => {
   const port = await start();
   const [http1, http2] = [await open(port), await open(port)];
   for (const socket of [http1, http2]) socket.write('P');

@@ -52,7 +52,7 @@ describe('the permissions of a data directory', () => {
     expect(warnings).toEqual([expect.stringContaining(`can list ${folder}`)]);
   });
 
-  it('are restricted on both the retired directory and its replacement', async () => {
+  it('are restricted both on the directory that retireFolder moves aside and on its replacement', async () => {
     const folder = join(temporaryFolder(), 'node');
     mkdirSync(folder);
     await modesWhileOpen(folder);

@@ -46,7 +46,7 @@ describe('an LMDB write that failed on a full disk', () => {
     expect(survivesFullDisk(errorOf(text))).toBe(false);
   });
 
-  it('is fatal if it was not a data page, because LMDB would reject all further transactions', () => {
+  it('is fatal if the failed page was not a data page, because LMDB would reject all further transactions', () => {
     expect(survivesFullDisk(errorOf(''))).toBe(false);
   });
 });

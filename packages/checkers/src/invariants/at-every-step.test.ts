@@ -44,7 +44,7 @@ describe('I2 (log safety)', () => {
     );
   });
 
-  it('allows a sole survivor to rewrite its log, but not to apply a different entry at the same index', () => {
+  it('allows a node that restarts as the only survivor of its region to rewrite its log, but not to apply a different entry at the same index', () => {
     const logs = new LogChecker();
     logs.entry({ ...place, term: 2, hash: 11, node: 'n1' });
     logs.applied({ ...place, hash: 5, node: 'n1' });
@@ -98,7 +98,7 @@ describe('the timestamp clamping invariant', () => {
     clamps.committed({ partition: 0, index, key: 'k', wallMs, version: `${wallMs}`, limitMs: clamps.limitAt(0, index) })
       ?.message;
 
-  it("holds for a timestamp within its entry's limit, or just after the highest committed timestamp", () => {
+  it('holds for a timestamp within the limit that the leader set for its log entry, or just after the highest committed timestamp', () => {
     const clamps = new ClampChecker();
     clamps.limited({ partition: 0, index: 1, limitMs: 100 });
     clamps.limited({ partition: 0, index: 2, limitMs: 50 });
@@ -106,7 +106,7 @@ describe('the timestamp clamping invariant', () => {
     expect(commit(clamps, 2, 101)).toBeUndefined();
   });
 
-  it("is violated by a timestamp above the leader's limit", () => {
+  it('is violated by a timestamp above the limit that the leader set for its log entry', () => {
     const clamps = new ClampChecker();
     clamps.limited({ partition: 0, index: 1, limitMs: 100 });
     expect(commit(clamps, 1, 300)).toBe("k got the timestamp 300 at 0/1, 200 ms beyond the leader's limit");

@@ -65,7 +65,7 @@ const messages = (violations: readonly Violation[]): string[] =>
   violations.map(({ invariant, message }) => `${invariant} ${message}`);
 
 describe('I3 (linearizability)', () => {
-  it('treats a promoted write as ending at its promotion, not at its acknowledgement', () => {
+  it('treats a quorum-less write as complete when it is committed to the log, not when it is acknowledged', () => {
     const promoted = script();
     const call = promoted.recorder.invoke('c1', { op: 'set', key: 'k', value: '1' }, { consistent: false });
     call.accepted('5');
@@ -154,14 +154,14 @@ describe('I6 (a node returns its own quorum-less write)', () => {
     expect(checkOwnWrites(own().read('c2', null, { node: 'n2', consistent: false }).facts)).toEqual([]);
   });
 
-  it('holds when the node returns a quorum-less write before learning that another node fenced it', () => {
+  it('holds when the node returns a quorum-less write before learning that another node has ruled that write out', () => {
     const { recorder } = script().notApplied('c3', '2', { node: 'n1', consistent: false });
     recorder.invoke('c1', writeOf('1'), { node: 'n1', consistent: false }).accepted();
     recorder.invoke('c2', { op: 'get', key: 'k' }, local).ok({ outcome: 'read', value: '2', version: '6' });
     expect(checkOwnWrites(factsOf(recorder.history()))).toEqual([]);
   });
 
-  it('is violated when the node returns a consistent write that was not applied, or an older fenced write', () => {
+  it('is violated when the node returns a write that was not applied and is either consistent or older than its own write', () => {
     const { recorder } = script().notApplied('c3', '2', { node: 'n1' });
     recorder.invoke('c1', writeOf('1'), { node: 'n1', consistent: false }).accepted();
     recorder.invoke('c2', { op: 'get', key: 'k' }, local).ok({ outcome: 'read', value: '2', version: '6' });
@@ -362,7 +362,7 @@ describe('I13 (session guarantees)', () => {
     ).toHaveLength(1);
   });
 
-  it('exempts a response that is marked behind, but not the next read', () => {
+  it('allows a stale read that is flagged as "behind", but not a later stale read without that flag', () => {
     const excused = script().wrote('c1', '1', '9').read('c1', null, { behind: true });
     expect(checkSessions(excused.facts)).toEqual([]);
     expect(checkSessions(excused.read('c1', null).facts)).toHaveLength(1);

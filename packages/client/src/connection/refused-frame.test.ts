@@ -17,7 +17,7 @@ describe('a frame that a node cannot decode', () => {
     expect(cluster.dials.length).toBeLessThan(5);
   });
 
-  it('fails the watch and each of the calls that cause one, and then the client stops reconnecting', async () => {
+  it('fails every watch and call whose request is undecodable, after which the client stops reconnecting', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => applied;

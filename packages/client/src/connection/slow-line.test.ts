@@ -54,7 +54,7 @@ describe('on a slow link, a connection', () => {
     expect(cluster.dials).toHaveLength(dials);
   });
 
-  it('that was suspect is kept when data arrives again, and its replacement is closed', async () => {
+  it('that seemed dead is kept when data arrives again, and the connection that was to replace it is closed', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a', 'b'] });
     const db = await cluster.connect();
     const got = track(db.get('k', { as: 'bytes' }));
@@ -74,7 +74,7 @@ describe('on a slow link, a connection', () => {
     expect(cluster.openAt('region-1')).toBe(1);
   });
 
-  it('gets longer timeouts after each silent connection, if the socket exposes only complete messages', async () => {
+  it('gets a longer timeout each time that one times out, if the socket does not report partly received messages', async () => {
     const cluster = new FakeCluster();
     cluster.host.shortSighted = true;
     const db = await cluster.connect();
@@ -91,7 +91,7 @@ describe('on a slow link, a connection', () => {
     expect(cluster.requests.length).toBeLessThan(8);
   });
 
-  it('is established by the first handshake, even if that takes longer than the initial wait for a node', async () => {
+  it('is established by the first handshake, even if the client has begun to dial other nodes meanwhile', async () => {
     const cluster = new FakeCluster();
     cluster.delaysMs.set('a', 700).set('b', 700);
     const connected = track(cluster.connect());

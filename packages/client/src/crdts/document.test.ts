@@ -63,7 +63,7 @@ async function setUp(): Promise<{
 }
 
 describe('a document', () => {
-  it('returns behind from change() if the edited state was behind', async () => {
+  it('flags the result of change() as "behind" if the edit was based on a stale read', async () => {
     const { cluster, db, document, run } = await setUp();
     cluster.onRequest = ({ request: { operation } }) => {
       const answer = document.answer(operation as never);
@@ -365,7 +365,7 @@ describe('document compaction', () => {
     expect(await run(note.get())).toMatchObject({ value: { n: changes } });
   });
 
-  it('lets the editor keep its Automerge actor', async () => {
+  it('does not change the Automerge actor ID of the client that edits the document', async () => {
     const { db, document, run } = await setUp();
     const note = db.document<Note>('d');
     await run(

@@ -72,7 +72,7 @@ describe('a counter', () => {
     expect(cluster.last.request.operation).toMatchObject({ consistent: false, w: 2 });
   });
 
-  it('returns a ticket for an undecided consistent write, but not for a quorum-less one', async () => {
+  it('returns a ticket for looking up the outcome of a timed-out consistent write, but not of a quorum-less write', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     const limits = { blocking: false, timeoutMs: 100 };
@@ -104,7 +104,7 @@ describe('a counter', () => {
     ).toMatchObject({ code: 'MALFORMED_FRAME' });
   });
 
-  it('returns behind if a local read is older than a version already seen and no quorum responds', async () => {
+  it('flags a local read as "behind" if it is older than a version already seen and no quorum responds', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => counted('5', { version: version(9), outcome: 'applied' });
@@ -123,7 +123,7 @@ describe('a bounded counter', () => {
   const left = (total: string, change: Partial<KeyAnswer> = {}): Answer =>
     shown({ type: 'boundedCounter', total, regions: [{ region: 'r1', left: '2' }] }, change);
 
-  it('returns the share of the responding region and the total', async () => {
+  it('returns its total, and the share of the total that the responding region may spend', async () => {
     const { result } = await ask(left('50'), (db) => db.boundedCounter('n').get());
     const { region } = result.value as { region: string };
     expect(result.value).toMatchObject({ valid: true, value: { total: 50n, here: region === 'r1' ? 2n : 0n } });
@@ -207,7 +207,7 @@ it('a flag can be enabled, disabled and read', async () => {
   expect((await ask(flag(false), (db) => db.flag('f').get())).result.value).toMatchObject({ value: false });
 });
 
-it('a multi-value register returns its values with a context, and sends that context with a write', async () => {
+it('a multi-value register returns its values with a causal context, and a write sends the context that it is given', async () => {
   const view: ValueView = { type: 'multiRegister', values: [bytes('a'), bytes('b')], context: 'c1' };
   expect((await ask(shown(view), (db) => db.multi('m').get())).result.value).toMatchObject({
     valid: true,

@@ -145,7 +145,7 @@ describe('a blocking write', () => {
 });
 
 describe('a write that a node rejects as too large', () => {
-  it('is indefinite only if an earlier attempt may have been applied by a node with other limits', () => {
+  it('fails with an unknown outcome only if an earlier attempt got no response and may have been applied', () => {
     const call = write();
     call.ready(start);
     call.lost(start);
@@ -198,7 +198,7 @@ describe('a session that expired', () => {
 });
 
 describe('a write that is too large to send', () => {
-  it('fails definitely on the first attempt, and indefinitely after a lost attempt', () => {
+  it('fails as not applied on the first attempt, and with an unknown outcome if an earlier attempt got no response', () => {
     const call = write();
     call.ready(start);
     expect(call.refuse('VALUE_TOO_LARGE', '')).toMatchObject(failed('VALUE_TOO_LARGE', true));

@@ -105,7 +105,7 @@ describe('the response to a call', () => {
 });
 
 describe('the ID of a write', () => {
-  it('counts from 1 per partition, and acknowledges the writes that have a response', async () => {
+  it('has a sequence number that counts from 1 per partition, and tells the node which earlier writes have received a response', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
@@ -162,29 +162,33 @@ describe('the ID of a write', () => {
     expect(second).toMatchObject({ sequence: 1, retry: false });
   });
 
-  it('starts with the current time of the node, even days after the handshake', { tags: 'slow' }, async () => {
-    const cluster = new FakeCluster();
-    const db = await cluster.connect();
-    const dayMs = 24 * 3_600_000;
-    await cluster.host.advance(2 * dayMs + 0.5);
-    // As a region that forgets sessions which are a day old.
-    const regionNowMs = (): number => 1_700_000_000_000 + cluster.host.nowMs() - 1_000;
-    cluster.onRequest = ({ request }) =>
-      Number.parseInt(request.id?.client.slice(0, 12) ?? '', 16) < regionNowMs() - dayMs
-        ? errorAnswer('SESSION_EXPIRED')
-        : applied;
-    const first = track(db.set('k', 'v'));
-    await cluster.host.settle();
-    expect(first.value).toMatchObject({ outcome: 'applied' });
-    await cluster.host.advance(2 * dayMs);
-    const second = track(db.set('k', 'w'));
-    await cluster.host.settle();
-    expect(second.value).toMatchObject({ outcome: 'applied' });
-    expect(cluster.dials).toEqual(['a']);
-    for (const { request } of cluster.requests) expect(request.id?.client).toMatch(/^[0-9a-f]{32}$/);
-  });
+  it(
+    'starts with the current time on the clock of the node, even days after the handshake',
+    { tags: 'slow' },
+    async () => {
+      const cluster = new FakeCluster();
+      const db = await cluster.connect();
+      const dayMs = 24 * 3_600_000;
+      await cluster.host.advance(2 * dayMs + 0.5);
+      // As a region that forgets sessions which are a day old.
+      const regionNowMs = (): number => 1_700_000_000_000 + cluster.host.nowMs() - 1_000;
+      cluster.onRequest = ({ request }) =>
+        Number.parseInt(request.id?.client.slice(0, 12) ?? '', 16) < regionNowMs() - dayMs
+          ? errorAnswer('SESSION_EXPIRED')
+          : applied;
+      const first = track(db.set('k', 'v'));
+      await cluster.host.settle();
+      expect(first.value).toMatchObject({ outcome: 'applied' });
+      await cluster.host.advance(2 * dayMs);
+      const second = track(db.set('k', 'w'));
+      await cluster.host.settle();
+      expect(second.value).toMatchObject({ outcome: 'applied' });
+      expect(cluster.dials).toEqual(['a']);
+      for (const { request } of cluster.requests) expect(request.id?.client).toMatch(/^[0-9a-f]{32}$/);
+    },
+  );
 
-  it('belongs to a session that is at most 12 hours old, long before a region refuses it', async () => {
+  it('belongs to a session that is at most 12 hours old, so the session is replaced long before it expires', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => applied;
@@ -198,7 +202,7 @@ describe('the ID of a write', () => {
     expect(third?.client).not.toBe(first?.client);
   });
 
-  it('comes from a session based on a new handshake if the renewed session is refused too', async () => {
+  it('comes from a session that is created after a new handshake, if the node also rejects the first replacement session as expired', async () => {
     for (const endpoints of [['ws://a'], ['ws://a', 'ws://b']]) {
       const cluster = new FakeCluster();
       const db = await cluster.connect({ endpoints });
@@ -216,7 +220,7 @@ describe('the ID of a write', () => {
     }
   });
 
-  it('is renewed until the write fails definitely with SESSION_EXPIRED, if every session is refused', async () => {
+  it('is replaced a limited number of times if every new session is rejected, and the write then fails with SESSION_EXPIRED', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.onRequest = () => errorAnswer('SESSION_EXPIRED');
@@ -225,7 +229,7 @@ describe('the ID of a write', () => {
     expect(set.error).toMatchObject({ code: 'SESSION_EXPIRED', definite: true, ticket: null });
   });
 
-  it('is renewed until the write fails definitely with SESSION_EXPIRED, if no new handshake is possible', async () => {
+  it('is not replaced forever if no new handshake is possible: the write fails with SESSION_EXPIRED', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.onRequest = () => errorAnswer('SESSION_EXPIRED');
@@ -235,7 +239,7 @@ describe('the ID of a write', () => {
     expect(set.error).toMatchObject({ code: 'SESSION_EXPIRED', definite: true });
   });
 
-  it('is returned as a ticket after SESSION_EXPIRED if an attempt may have been applied', async () => {
+  it('is returned as a ticket for looking up the outcome, if the session expires after an attempt that may have been applied', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const set = track(db.set('k', 'v'));
@@ -312,7 +316,7 @@ describe('a non-blocking call', () => {
     expect(got.value).toEqual({ valid: false, timeout: true, value: null, version: null, stamp: null, region: null });
   });
 
-  it('is undecided with a ticket if its node is silent, and is canceled on that node', async () => {
+  it('returns an unknown outcome and a ticket for looking it up if its node is silent, and is canceled on that node', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     const set = track(db.set('k', 'v', { blocking: false, timeoutMs: 300 }));
@@ -334,7 +338,7 @@ describe('a non-blocking call', () => {
     expect(set.value).toMatchObject({ timeout: true, outcome: 'notApplied' });
   });
 
-  it('has no ticket if it is an undecided quorum-less write, even if the node supplies one', async () => {
+  it('returns no ticket for looking up the unknown outcome of a quorum-less write, even if the node supplies a ticket', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     const abort = new AbortController();
@@ -364,7 +368,7 @@ describe('a non-blocking call', () => {
     expect(told.value).toEqual({ ...unanswered, region: 'region-1', receipt: 'r' });
   });
 
-  it('returns the ticket from the node if the node reports it as undecided', async () => {
+  it('passes on the ticket for looking up the outcome if the node reports the outcome as unknown', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => keyAnswer({ valid: false, timeout: true, outcome: 'undecided', ticket: 'of the node' });
@@ -470,7 +474,7 @@ describe('a local read', () => {
     expect(value).not.toHaveProperty('behind');
   });
 
-  it('that is too old returns behind if no quorum responds in time', async () => {
+  it('that is older than a version already seen is flagged as "behind" if no quorum responds in time', async () => {
     expect(await read([keyAnswer({ value: bytes('old'), version: version(3) })])).toMatchObject({
       valid: true,
       value: 'old',
@@ -478,13 +482,13 @@ describe('a local read', () => {
     });
   });
 
-  it('of a key that was deleted meanwhile is not behind', async () => {
+  it('is not flagged as "behind" if a quorum confirms that the key has been deleted', async () => {
     const value = await read([keyAnswer({}), keyAnswer({})]);
     expect(value).toMatchObject({ valid: true, value: null });
     expect(value).not.toHaveProperty('behind');
   });
 
-  it('returns behind if even the quorum lacks a quorum-less write of this client', async () => {
+  it('is flagged as "behind" if even a consistent read lacks a quorum-less write of this client', async () => {
     expect(await read([keyAnswer({}), keyAnswer({})], withReceipt)).toMatchObject({
       valid: true,
       value: null,

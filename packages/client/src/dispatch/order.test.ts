@@ -35,7 +35,7 @@ function answer({ request: { operation } }: Arrived): ReturnType<typeof keyAnswe
 const local = { consistent: false } as const;
 
 describe('a consistent call after a quorum-less write', () => {
-  it('goes to the node that accepted the write until the write is known to be promoted', async () => {
+  it('goes to the node that accepted the write, until the client learns that the write is committed', async () => {
     const { region, db } = await setUp();
     region.onRequest = answer;
     void db.set(key, 'v', local);
@@ -54,7 +54,7 @@ describe('a consistent call after a quorum-less write', () => {
     expect(region.last).toMatchObject({ node: 'b', request: { operation: { key } } });
   });
 
-  it('goes to the same node while the write has no response yet', async () => {
+  it('goes to the same node as the write while the write has no response yet', async () => {
     const { region, db } = await setUp();
     region.onRequest = () => undefined;
     const before = region.requests.length;
@@ -65,7 +65,7 @@ describe('a consistent call after a quorum-less write', () => {
   });
 });
 
-it('a quorum-less write asks its node to wait for an earlier write that a leader acknowledged directly', async () => {
+it('a quorum-less write tells its node to catch up first with an earlier write that the client sent directly to the leader', async () => {
   const { region, db } = await setUp();
   tell(region, 'b', 10);
   await region.host.settle();
@@ -78,8 +78,8 @@ it('a quorum-less write asks its node to wait for an earlier write that a leader
   expect(region.requests.slice(before)).toMatchObject([{ node: 'a', request: { operation: { kind: 'set' }, after } }]);
 });
 
-describe('on a 0.2 node, after a direct response from a leader,', () => {
-  it('a quorum-less write waits until its node has caught up with that response, and so do later calls', async () => {
+describe('with nodes of version 0.2, after a write that the client sent directly to the leader,', () => {
+  it('a quorum-less write and later calls wait until their node has caught up with the earlier write', async () => {
     const { region, db } = await setUp({ hasFeatures: false });
     tell(region, 'b', 10);
     await region.host.settle();
@@ -153,7 +153,7 @@ describe('on a 0.2 node, after a direct response from a leader,', () => {
 });
 
 describe('a read that depends on writes that the region has lost', () => {
-  it('waits only once, and not again on each leader connection', async () => {
+  it('waits for the lost writes only once, and not again on each connection to a leader', async () => {
     const region = ledRegion(['a', 'b', 'c', 'b']);
     const db = await region.connect({ endpoints: ['ws://a'] });
     tell(region, 'a', 10);

@@ -26,7 +26,7 @@ describe('a client of an overloaded node', () => {
     expect(write.value).toMatchObject({ valid: false, timeout: true, outcome: 'notApplied' });
   });
 
-  it('rejects the excess early, keeps the node busy, reports the rejections and stays connected', async () => {
+  it('rejects excess calls early and reports their number, while it keeps the node busy and stays connected', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.send('a', { kind: 'credit', queue, requests: 20 });
@@ -186,7 +186,7 @@ describe('a client of a region that other clients overload', () => {
 });
 
 describe('a client whose calls wait for an unreachable region', () => {
-  it('sends other calls past them, and keeps the order of each key', async () => {
+  it('lets calls for other keys overtake the waiting calls, and keeps the order of the calls for each key', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const [key = '', other = ''] = Array.from({ length: 32 }, (_, at) => `k${at}`).filter(

@@ -30,7 +30,7 @@ describe('a burst of calls', () => {
     );
   });
 
-  it('without responses does not block local reads or calls for other partitions', async () => {
+  it('that has no responses yet does not block local reads or calls for other partitions', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     for (let index = 0; index < 300; index++) void track(db.set('k', String(index)));

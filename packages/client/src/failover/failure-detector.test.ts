@@ -34,7 +34,7 @@ const allRefuse = { 'ws://a/': refused, 'ws://b/': refused };
 const oneIsSilent = { 'ws://a/': refused, 'ws://b/': silent };
 
 describe('a region counts as down', () => {
-  it('after goneMs if all its nodes refuse connections, and after three times as long if some are silent', () => {
+  it('after the timeout goneMs if all its nodes refuse connections, and after three times as long if some are silent', () => {
     expect(goneAfterMs(allRefuse)).toBe(goneMs);
     expect(goneAfterMs(oneIsSilent)).toBe(3 * goneMs);
     expect(goneAfterMs({ 'ws://a/': refused })).toBe(3 * goneMs);
@@ -44,7 +44,7 @@ describe('a region counts as down', () => {
     expect(goneAfterMs(allRefuse, { everyMs: 4 * lookEveryMs })).toBe(4 * goneMs);
   });
 
-  it('ten times later if some nodes were not dialed, or if nodes send data but complete no handshake', () => {
+  it('ten times later than usual if some nodes were not dialed, or if nodes send data but complete no handshake', () => {
     expect(goneAfterMs(oneIsSilent, { hasTriedAll: false })).toBe(30 * goneMs);
     expect(goneAfterMs(oneIsSilent, { heard: (nowMs) => nowMs })).toBe(30 * goneMs);
   });

@@ -117,7 +117,7 @@ describe('a client that has failed over', () => {
     expect(next.done).toBe(false);
   });
 
-  it('ends a write as undecided and retries a read if the failover region fails after the return', async () => {
+  it('gives a write an unknown outcome and retries a read, if their failover region fails after the client has returned home', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
@@ -217,7 +217,7 @@ describe('the home region given to connect()', () => {
     expect(db.connection?.region).toBe('region-1');
   });
 
-  it('is not left for a nearer one', async () => {
+  it('stays in use even if another region is nearer', async () => {
     const { cluster, db } = await setUp({ region: 'region-1' }, (its) => {
       delay(its, 'region-1', 80);
     });

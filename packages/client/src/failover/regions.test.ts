@@ -116,7 +116,7 @@ describe('when its region is down, a client', () => {
     expect(db.connection?.region).toBe('region-3');
   });
 
-  it('fails over to a region without leaders only after waiting for a better one', async () => {
+  it('fails over to a region without leaders only after waiting for a region that has leaders', async () => {
     const { cluster, db } = await setUp();
     cluster.leaderless.add('d').add('e');
     cluster.blackHole('region-3');
@@ -248,7 +248,7 @@ describe('tickets, receipts and leases stay with their region:', () => {
     return { cluster, db, ticket: sent.value?.ticket ?? '' };
   };
 
-  it('resolve() waits for the region of the ticket, while other calls use the failover region', async () => {
+  it('resolve() waits for the region that received the write, while other calls use the failover region', async () => {
     const { cluster, db, ticket } = await lost();
     const resolved = track(db.resolve(ticket));
     await cluster.host.advance(5_000);
@@ -305,7 +305,7 @@ describe('tickets, receipts and leases stay with their region:', () => {
     expect(new Set(asked.map(({ node }) => cluster.regionOf(node)))).toEqual(new Set(['region-1']));
   });
 
-  it('a ticket of an unknown region goes to the current region, which returns TICKET_UNKNOWN', async () => {
+  it('resolve() sends a ticket from an unknown region to the current region, which returns TICKET_UNKNOWN', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => errorAnswer('TICKET_UNKNOWN');
     const resolved = track(db.resolve(`elsewhere:0:${'0'.repeat(32)}:1`));
@@ -314,7 +314,7 @@ describe('tickets, receipts and leases stay with their region:', () => {
     expect(cluster.last.node).toBe('a');
   });
 
-  it('the connection opened for a ticket closes after 10 idle seconds', async () => {
+  it('a connection that resolve() opened to the region of a write closes after 10 idle seconds', async () => {
     const { cluster, db, ticket } = await lost();
     cluster.revive('region-1');
     cluster.onRequest = () => applied;

@@ -231,7 +231,7 @@ describe('the home region', () => {
     expect(connecting.value?.home).toBe('region-1');
   });
 
-  it('rejects a call without failover with REGION_UNKNOWN if no node of it is known', async () => {
+  it('must have a known node, or a call with failover: false rejects with REGION_UNKNOWN', async () => {
     const { db } = await setUp({ region: 'elsewhere' });
     expect([db.home, db.connection?.region]).toEqual(['elsewhere', 'region-1']);
     await expect(db.set('k', 'v', { failover: false })).rejects.toMatchObject({

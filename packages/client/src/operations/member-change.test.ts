@@ -18,7 +18,7 @@ async function asked(codes: ErrorCode[]) {
   return changes;
 }
 
-it('a membership change retries only the remaining parts after a lost response', async () => {
+it('after a lost response, a membership change retries only the additions and removals that have not taken effect', async () => {
   expect(await asked(['CONNECTION_LOST', 'CONNECTION_LOST'])).toEqual([
     [1, 1],
     [1, 1],
@@ -36,7 +36,7 @@ it('a membership change retries only the remaining parts after a lost response',
   ]);
 });
 
-it('a membership change fails on any error that an earlier lost attempt does not explain', async () => {
+it('a membership change fails on any error that is not explained by an earlier attempt whose response was lost', async () => {
   await expect(asked(['MEMBER_UNKNOWN'])).rejects.toMatchObject({ code: 'MEMBER_UNKNOWN' });
   await expect(asked(['CONNECTION_LOST', 'NO_LEADER'])).rejects.toMatchObject({ code: 'NO_LEADER' });
 });

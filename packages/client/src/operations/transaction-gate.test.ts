@@ -28,7 +28,7 @@ function syncedGate(partitions = [0, 1, 2]): TransactionGate {
   return gate;
 }
 
-test('a part of a transaction and later changes of its keys wait for the other parts, while other changes pass', () => {
+test('a watch holds back the events of a transaction, and later changes of the same keys, until all its partitions have reported', () => {
   const gate = syncedGate();
   expect(entry(gate, 0, 'a', mark('t'))).toBe('');
   expect(entry(gate, 0, 'ab')).toBe('');
@@ -37,13 +37,13 @@ test('a part of a transaction and later changes of its keys wait for the other p
   expect(gate.isEmpty).toBe(true);
 });
 
-test('a part that changed nothing completes its transaction', () => {
+test('a watch releases a transaction when its last partition reports, even if that partition changed no key', () => {
   const gate = syncedGate();
   entry(gate, 0, 'a', mark('t'));
   expect(entry(gate, 1, '', mark('t'))).toBe('a');
 });
 
-test('a complete transaction waits if one of its keys is held by an earlier incomplete transaction', () => {
+test('a watch holds back a complete transaction that shares a key with an earlier incomplete transaction', () => {
   const gate = syncedGate();
   entry(gate, 2, 'z', mark('later', [0, 2]));
   entry(gate, 0, 'a', mark('earlier'));
@@ -51,11 +51,11 @@ test('a complete transaction waits if one of its keys is held by an earlier inco
   expect(entry(gate, 1, 'x', mark('earlier'))).toBe('zaax');
 });
 
-test('the state of a single partition needs no sync round', () => {
+test('the initial snapshot of a watch on a single partition is complete without a sync request', () => {
   expect(new TransactionGate([part(0)])).toMatchObject({ isStateWhole: true, wantsSync: false });
 });
 
-test('a state of several partitions needs a sync round, and a second one if a partial transaction arrives meanwhile', () => {
+test('the initial snapshot of a watch on several partitions needs a sync request, and another if half a transaction arrives meanwhile', () => {
   const gate = new TransactionGate([part(0), part(1)]);
   gate.take([], [], [0, 1]);
   expect(gate.isStateWhole).toBe(false);
@@ -68,7 +68,7 @@ test('a state of several partitions needs a sync round, and a second one if a pa
   expect([gate.isStateWhole, gate.wantsSync, gate.hasOverdue()]).toEqual([true, false, false]);
 });
 
-test('without a quorum, the recent transactions of each partition show whether a state has a partial transaction', () => {
+test('without a quorum, a watch detects half a transaction in its initial snapshot from the recent transactions of each partition', () => {
   const seems = (...parts: StatePart[]): boolean => new TransactionGate(parts).seemsStateWhole;
   expect(seems(part(0, [mark('old'), mark('t')]), part(1, [mark('t')]))).toBe(true);
   expect(seems(part(0), part(1, [], true))).toBe(false);
@@ -78,7 +78,7 @@ test('without a quorum, the recent transactions of each partition show whether a
   expect(gate.seemsStateWhole).toBe(true);
 });
 
-test('for any initial state and any interleaving of the logs, the gate exposes only complete transactions', () => {
+test('a watch exposes only complete transactions, for any initial snapshot and any interleaving of the partition logs', () => {
   const partitions = [0, 1, 2];
   const keysOfTxn = fc.uniqueArray(fc.nat(5), { minLength: 1, maxLength: 4 });
   const picks = fc.array(fc.nat(1_000), { minLength: 80, maxLength: 80 });

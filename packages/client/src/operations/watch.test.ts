@@ -66,7 +66,7 @@ describe('a watch', () => {
     expect(cluster.requests.map(({ node }) => node)).toEqual(nodes);
   });
 
-  it('keeps moving while it is behind, until it reaches a node that knows the leaders', async () => {
+  it('moves from node to node while its results are flagged as "behind", until it reaches a node that knows the leaders', async () => {
     const cluster = new FakeCluster();
     cluster.leaderless.add('a').add('b');
     const db = await cluster.connect({ endpoints: ['ws://a', 'ws://b', 'ws://c'] });
@@ -265,7 +265,7 @@ describe('a watch', () => {
     expect(late.error).toMatchObject({ code: 'OVERLOADED' });
   });
 
-  it('beyond the limit per client fails immediately with LIMIT_EXCEEDED, which leaves room for calls', async () => {
+  it('beyond the limit per client fails immediately with LIMIT_EXCEEDED, so that watches cannot use up all request slots', async () => {
     const cluster = new FakeCluster();
     cluster.welcome = (node) => {
       const welcome = cluster.welcomeOf(node);

@@ -18,7 +18,7 @@ describe('a call to a node that lacks writes that the session has seen', () => {
   };
 
   it.each(Object.entries(calls))(
-    'lists them in one request, and takes the behind flag from the node: %s',
+    'lists the missing writes in its request, and is flagged as "behind" only if the node says so: %s',
     async (_, [answer, call]) => {
       const { cluster, db } = await moved([7, 9]);
       for (const flag of [{}, { behind: true }] as const) {
@@ -54,7 +54,7 @@ describe('a call to a node that lacks writes that the session has seen', () => {
     expect(cluster.last.request).not.toHaveProperty('after');
   });
 
-  it('does not wait for them if it is a consistent set', async () => {
+  it('does not wait for the missing writes if the call is a consistent set()', async () => {
     const { cluster, db } = await moved([7, 9]);
     cluster.onRequest = () => applied;
     void db.set('k', 'v');
@@ -81,7 +81,7 @@ it('reads on another node wait for a quorum-less write of the session until that
   }
 });
 
-it('a watch whose state was behind requests a new state when it reconnects', async () => {
+it('a watch whose initial snapshot was flagged as "behind" requests a new snapshot when it reconnects', async () => {
   const { cluster, db } = await moved([7, 9]);
   cluster.onRequest = () => ({ kind: 'watch', events: [], cursor: 'region-2:1', reset: 'last', behind: true });
   const first = track(db.watch('k', { cursor: '' }).next());

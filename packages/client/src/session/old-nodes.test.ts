@@ -21,7 +21,7 @@ describe('a read on a 0.2 node requests no catch-up', () => {
     expect(read.value).not.toHaveProperty('behind');
   });
 
-  it('for positions that a node reported but no response reflected', async () => {
+  it('for log positions that an earlier node announced, but on which no response to the client depended', async () => {
     const { cluster, db } = await setUp(old);
     seen(cluster, 'a', [10, 5]);
     await cluster.host.settle();
@@ -109,7 +109,7 @@ describe('a read on a 0.2 node that lags behind the session', () => {
     expect(cluster.requests.slice(asked).map(({ request }) => 'after' in request)).toEqual([false]);
   });
 
-  it('waits once for the catchUpMs of the call, and then only for the quorum', async () => {
+  it('waits up to catchUpMs for the node to catch up, and is then sent again to wait only for the quorum', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = ({ request }) =>
       request.after === undefined ? undefined : keyAnswer({ valid: false, timeout: true });
@@ -233,7 +233,7 @@ describe('on 0.2 nodes, a quorum-less write of the session', () => {
     expect(cluster.last.request).not.toHaveProperty('after');
   });
 
-  it('is replaced in the session token by its log position once it is promoted', async () => {
+  it('is replaced in the session token by its log position once it is committed', async () => {
     const { cluster, db } = await written();
     seen(cluster, 'a', [11, 5], 1);
     await cluster.host.settle();

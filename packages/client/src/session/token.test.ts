@@ -130,7 +130,7 @@ describe('the session token', () => {
     );
   });
 
-  it('keeps at most 64 origins and 256 quorum-less writes per partition', () => {
+  it('keeps at most 64 region log positions and 256 quorum-less writes per partition', () => {
     const token = new SessionToken();
     const node = new NodeSeen();
     for (let i = 1; i <= 1_000; i++) {
@@ -144,7 +144,7 @@ describe('the session token', () => {
     expect(token.text('c').length).toBeLessThan(5_000);
   });
 
-  it('drops the origin whose position advanced least recently', () => {
+  it('drops the region log position that advanced least recently when it exceeds its limit', () => {
     const token = new SessionToken();
     const node = new NodeSeen();
     for (let i = 2; i <= 64; i++) {
@@ -186,7 +186,7 @@ describe('the session token', () => {
     expect(new SessionToken(token.text('c')).missing(511, new NodeSeen())[0]?.positions).toHaveLength(63);
   });
 
-  it('clears the timed-out mark of a partition once the node has caught up', () => {
+  it('forgets that a wait for a partition timed out once the node has caught up in that partition', () => {
     const token = new SessionToken();
     const [far, near] = [new NodeSeen(), new NodeSeen()];
     far.take(seenMessage(0, { 1: 5 }, { replica: 1, sequence: 0 }));
@@ -200,7 +200,7 @@ describe('the session token', () => {
   });
 });
 
-it('a position that a node has confirmed without reporting it is not requested again on that connection', () => {
+it('a session does not ask a node again for a log position that the node has confirmed, even if the node never announces that position', () => {
   const told = (origin: number): NodeSeen => {
     const node = new NodeSeen();
     const positions = [{ origin: replicaId(origin), sequence: 9 }];

@@ -8,7 +8,7 @@ function fleetOf(prefixes: readonly Partial<PrefixOverview>[], scope: Scope = 'a
   return { state: 'known', scope, isSupported: true, isComplete, prefixes: rows };
 }
 
-test('the cluster is called healthy only if all instances are visible and none has a problem', () => {
+test('the console calls the cluster healthy only if it can see all application instances and none has a problem', () => {
   expect(verdictOf(fleetOf([{ rollout: running }])).heading).toBe('Cluster is healthy');
   const others: Fleet[] = [
     { state: 'checking' },
@@ -24,7 +24,7 @@ test('the cluster is called healthy only if all instances are visible and none h
   for (const fleet of others) expect(verdictOf(fleet).heading).not.toMatch(/cluster is healthy/i);
 });
 
-test('problems are added up by kind, and a failed rollout is not also counted as unattended', () => {
+test('the console adds up problems by kind, and does not also count a failed rollout as lacking a controller', () => {
   const fleet = fleetOf([
     { unhealthy: 1, rollout: { ...running, unattended: true, failure } },
     { prefix: 'b/', unhealthy: 2 },

@@ -87,7 +87,7 @@ test.each<readonly [string, Faults, readonly string[], Readonly<Record<string, s
   expect(Object.fromEntries(marked.map(({ name, conditions }) => [name, conditions.join()]))).toEqual(marks);
 });
 
-test('a relayed link is a warning and its voting regions count as connected, even for an injected fault', () => {
+test('two regions that communicate only through a third cause a warning but count as connected, even if the fault was injected', () => {
   const cluster = clusterWith(shapeOf(3), { relays: { 'r1 r3': 'r2' }, change: { 'r1-1': { cutRegions: ['r3'] } } });
   expect(diagnose(cluster)).toMatchObject([
     { severity: 'warning', title: expect.stringContaining('through r2 (fault injection)') },
@@ -117,7 +117,7 @@ test('a changed link or node triggers a poll of every region, but a growing back
   expect([cluster, clusterWith(shape, { dead: ['r7-1'] })].map((each) => isNews(each, silent))).toEqual([true, false]);
 });
 
-test('with many regions, the chart of unconfirmed writes shows the regions with the most, not every pair', () => {
+test('with many regions, the chart of unconfirmed writes shows the regions that have the most such writes, not every pair of regions', () => {
   const histories = names.map((region, writes) => {
     const disk = { writtenBytes: 0, lastSyncMs: 0, usedBytes: 0 };
     const figures = all(without(region), { writes, seconds: 0 });

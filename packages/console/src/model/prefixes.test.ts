@@ -14,7 +14,7 @@ function rowsOf(prefixes: Readonly<Record<string, Partial<PrefixOverview>>>): Pr
 
 const aborted = { state: 'aborted', id: 'a1', timeMs: 1, isUnresolved: true, reason: null } as const;
 
-test('the prefix table lists problems first, then open rollouts, then prefixes on other commits', () => {
+test('the prefix table lists problems first, then open rollouts, then prefixes whose git commit differs from the most common commit', () => {
   const { rows } = tableOf(
     rowsOf({
       calm: {},

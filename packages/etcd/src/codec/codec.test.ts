@@ -126,7 +126,7 @@ describe('a JSON request', () => {
   ])('%s is refused', (json, reason) => expect(() => requestOfJson('Compare', json)).toThrow(reason));
 });
 
-test('both readers return the same requests however the bytes are split', () => {
+test('the gRPC and JSON request readers return the same requests however the bytes are split', () => {
   const puts = fc.array(messages(definitions.lookupType('PutRequest')), { maxLength: 5 });
   fc.assert(
     fc.property(puts, fc.infiniteStream(fc.integer({ min: 1, max: 200 })), (plains, sizes) => {
@@ -148,7 +148,7 @@ test('both readers return the same requests however the bytes are split', () => 
   );
 });
 
-test('a shared list is encoded once, and responses with it decode as others do', () => {
+test('a key-value list that several responses share is encoded once, and those responses decode like unshared ones', () => {
   const kvs = [{ key: 'a', value: Buffer.alloc(70_000), modRevision: 3 }];
   const responseAt = (revision: number, list = kvs) => ({ header: { revision }, kvs: list, more: true, count: 2 });
   shareList(kvs);

@@ -37,7 +37,7 @@ test('the two branches may write the same key, and deletes may overlap', () => {
   expect(operationOf(success, [put('a')])).toMatchObject({ kind: 'program', consistent: true });
 });
 
-test('a transaction has at most 128 operations with those of its parents, and 1,024 in all', () => {
+test('a nested transaction and its parents may have 128 operations together, and a whole request may have 1,024', () => {
   const gets = (count: number): object[] => Array.from({ length: count }, () => get(false));
   expect(operationOf([...gets(27), nested(gets(100))])).toBeDefined();
   expect(() => operationOf([...gets(28), nested(gets(100))])).toThrow('too many operations');

@@ -57,7 +57,7 @@ describe('a watch', () => {
     ]);
   });
 
-  test('asks for the next page after one whose events were all filtered', () => {
+  test('requests the next page of events after a page whose events were all filtered out', () => {
     const changes = create({ filters: ['NOPUT'] });
     changes.answer(pageOf(2, stateOf('k', 2)));
     expect([sent.length, changes.readyCount]).toEqual([1, 1]);
@@ -83,7 +83,7 @@ describe('a watch', () => {
     expect(sent).toMatchObject([{ created: true }, { canceled: true, compactRevision: 5 }]);
   });
 
-  test('is the only one canceled when it loses its permissions, whereas a node that stops ends the whole stream', () => {
+  test('that loses its permissions is canceled without the other watches, whereas a stopping node ends the whole stream', () => {
     const [first, second] = [create(), create()];
     first.answer({ kind: 'error', code: 'FORBIDDEN', detail: '' });
     const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
@@ -93,8 +93,8 @@ describe('a watch', () => {
   });
 });
 
-describe('the progress of a stream', () => {
-  test('waits for every watch, and is never below an event that was sent', () => {
+describe('the progress notification of a watch stream', () => {
+  test('waits for every watch, and never has a lower revision than an event that was already sent', () => {
     const [idle, busy] = [create(), create()];
     request({ progress_request: {} });
     idle.answer(progressAt(5));
@@ -123,7 +123,7 @@ describe('the progress of a stream', () => {
     expect(streamProgress()).toEqual([5]);
   });
 
-  test('is not sent, for the stream or for the watch, while a watch starts at a future revision', () => {
+  test('is withheld, as is that of the watch itself, while the start revision of a watch is in the future', () => {
     const future = create({ start_revision: 100, progress_notify: true });
     future.answer(progressAt(5));
     request({ progress_request: {} });

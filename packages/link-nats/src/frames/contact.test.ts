@@ -30,7 +30,7 @@ describe('a link that fails at time 0 while frames replace its pings', () => {
     return [0, 1, 2].map((pingsMissed) => (nowMs += timeoutOfPing({ ...contact, pingsMissed }, nowMs, timing)));
   }
 
-  test('is noticed as early as with regular pings if the contact hangs', () => {
+  test('is noticed as early as with regular pings if the remote node hangs', () => {
     expect(timeouts(0, 1_000)).toEqual([1_500, 2_500, 3_500]);
   });
 

@@ -32,7 +32,7 @@ class History {
   }
 }
 
-describe('in the I24 checker, a configuration version', () => {
+describe('in the checker of atomic configuration updates (I24), a configuration version', () => {
   it('is reported as torn if it has only some values of a transaction', () => {
     const history = new History(['a=1 b=1', 'a=2 b=2']);
     expect(history.run('a=1', 'a=1 b=1', 'a=2 b=1', 'a=2 b=2')).toEqual(['torn', 'ok', 'torn', 'ok']);
@@ -47,14 +47,14 @@ describe('in the I24 checker, a configuration version', () => {
     expect(new History(['a=1 b=1', 'a=2', 'b=3']).run('a=1 b=3')).toEqual(['ok']);
   });
 
-  it('is torn if a later write hides half of a transaction, unless that write is from another region', () => {
+  it('is torn if it has half of a transaction and a later write replaced the other half, unless that write is from another region', () => {
     expect(new History(['a=1 b=1', 'a=2 b=2', 'a=3']).run('a=3 b=1')).toEqual(['torn']);
     const history = new History(['a=1 b=1', 'a=2 b=2']);
     history.write('a=3', 'r2');
     expect(history.run('a=3 b=1')).toEqual(['ok']);
   });
 
-  it('is not torn if any delete of a missing key explains it', () => {
+  it('is not torn if at least one of the deletes of a missing key is consistent with its other values', () => {
     const history = new History(['a=1 b=1', '-a', 'a=3', '-a b=4']);
     expect(history.run('b=1', 'a=3 b=1', 'b=1')).toEqual(['ok', 'ok', 'torn']);
   });
@@ -66,7 +66,7 @@ describe('in the I24 checker, a configuration version', () => {
     expect(history.run('a=z b=3')).toEqual(['unknown value']);
   });
 
-  it('may be torn only in writes that anti-entropy carried to a region that the instance reads', () => {
+  it('may have part of a transaction only if anti-entropy carried that transaction to a region that the instance reads', () => {
     const history = new History(['a=1 b=1', 'a=2 b=2']);
     history.ledger.noteAntiEntropy('r2');
     history.write('a=3 b=3');
@@ -81,7 +81,7 @@ describe('in the I24 checker, a configuration version', () => {
     expect(history.run('a=2')).toEqual(['unknown value']);
   });
 
-  it("may have a candidate's value only if the instance does not report it as stored", () => {
+  it('may have a value from an open rollout only if the instance does not report the version as the stored one', () => {
     const { checker } = new History(['mode=1']);
     const values = new Map([['mode', 'candidate2']]);
     expect(checker.check({ values, isStored: false })).toBeNull();
@@ -89,7 +89,7 @@ describe('in the I24 checker, a configuration version', () => {
   });
 });
 
-describe('the I24 checker reports an instance that goes back', () => {
+describe('the checker of atomic configuration updates (I24) reports an instance that goes back', () => {
   it.each([
     ['to an older value', ['a=1', 'a=2'], 'a=2', 'a=1'],
     ['to a deleted key', ['a=1', '-a b=2'], 'b=2', 'a=1'],
@@ -104,7 +104,7 @@ describe('the I24 checker reports an instance that goes back', () => {
   });
 });
 
-describe('in the I24 checker, after a restore from a backup,', () => {
+describe('in the checker of atomic configuration updates (I24), after a restore from a backup,', () => {
   /** The instance has run the second write, which the backup lacks. */
   function restored({ hasReported }: { readonly hasReported: boolean }): History {
     const history = new History(['a=1 b=1', 'a=2 c=2']);
@@ -114,12 +114,12 @@ describe('in the I24 checker, after a restore from a backup,', () => {
     return history;
   }
 
-  it('an instance may keep a lost version, but must not return to it after running the restored one', () => {
+  it('an instance may keep a version that the restore lost, but must not return to it after running the restored version', () => {
     const verdicts = restored({ hasReported: true }).run('a=2 b=1 c=2', 'a=1 b=1', 'a=2 b=1 c=2');
     expect(verdicts).toEqual(['ok', 'ok', 'leftover']);
   });
 
-  it('an instance must report the reset', () => {
+  it('an instance that switches to the restored values must report that its configuration was reset', () => {
     expect(restored({ hasReported: false }).run('a=1 b=1')).toEqual(['silent reset']);
   });
 
@@ -129,7 +129,7 @@ describe('in the I24 checker, after a restore from a backup,', () => {
     expect(history.run('a=1 b=1 c=2', 'a=2 b=3 c=2')).toEqual(['leftover', 'leftover']);
   });
 
-  it('an instance must not run the empty prefix', () => {
+  it('an instance must not run an empty configuration', () => {
     expect(restored({ hasReported: true }).run('')).toEqual(['empty']);
   });
 });

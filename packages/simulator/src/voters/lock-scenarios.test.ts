@@ -165,7 +165,7 @@ describe('a regional lock', () => {
     expect(await cluster.finish(lock(first, 'l', { wait: false }))).toBeNull();
   });
 
-  it('reports its holder and a lost home region, and is acquired in the region set by setHome', async () => {
+  it('tells a waiter the holder and the loss of the home region, and is then acquired in the region given to setHome', async () => {
     const cluster = clusterOf(2);
     const [holder, db] = await cluster.clients([1, 1], { failover: false });
     await cluster.finish(lock(holder, 'l', { holder: 'web 1' }));

@@ -259,7 +259,7 @@ test('the header decoder reads the requests of RFC 7541, appendix C.4', () => {
   ]);
 });
 
-describe("the bandwidth PING of Go's client", () => {
+describe("the PING with which Go's gRPC client estimates the bandwidth", () => {
   const bandwidthPing = frame(frameType.ping, 0, Buffer.of(2, 4, 16, 16, 9, 14, 7, 7));
   const acknowledged = (peer: Peer): number[] => peer.of(frameType.ping).map(({ payload }) => payload[0] as number);
 

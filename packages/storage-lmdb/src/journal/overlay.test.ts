@@ -18,8 +18,8 @@ class Tree extends MemoryStorage {
   }
 }
 
-describe('the overlay', () => {
-  it('keeps a view of a large layer stable, and still checkpoints the newest value of each key', () => {
+describe('the in-memory overlay of journal writes', () => {
+  it('keeps a view of 5,000 keys stable during later writes, and still checkpoints the newest value of each key', () => {
     const overlay = new Overlay(256);
     const many = Array.from({ length: 5_000 }, (_, i) => put(`k${i}`, 'old'));
     overlay.add(encodeJournalBatch(many), 1);
@@ -52,7 +52,7 @@ describe('the overlay', () => {
     expect(content(reader)).toBe('a=new c=old d=');
   });
 
-  it('drops a checkpointed file and keeps later writes', () => {
+  it('drops the writes of a checkpointed journal file, and keeps later writes', () => {
     const overlay = new Overlay(256);
     overlay.add(encodeJournalBatch([put('a', '1'), put('b', '1')]), 1);
     overlay.add(encodeJournalBatch([put('b', '2')]), 2);
@@ -85,7 +85,7 @@ describe('the overlay', () => {
     expect(content(view)).toBe('a=7 b=7');
   });
 
-  it('checkpoints only the keys of the oldest full file that no newer full file overwrites', () => {
+  it('checkpoints the keys of the oldest full journal file, except those that a newer full file overwrites', () => {
     const overlay = new Overlay(256);
     overlay.add(encodeJournalBatch([put('a', '1'), put('b', '1'), put('a', '2'), remove('c'), put('d', '1')]), 1);
     overlay.add(encodeJournalBatch([put('b', '2')]), 2);

@@ -4,7 +4,7 @@ import { nameOf, Names, type Name, type Writer } from './names.ts';
 
 const writers = [1, 2, 3] as Writer[];
 
-test('a set of dots contains exactly the dots that were added to it or merged into it', () => {
+test('a set of write IDs contains exactly the IDs that were added to it or merged into it', () => {
   const random = new SeededRandom(1);
   for (let round = 0; round < 200; round++) {
     const [names, others] = [new Names(), new Names()];
@@ -20,7 +20,7 @@ test('a set of dots contains exactly the dots that were added to it or merged in
   }
 });
 
-test('a set of dots stores consecutive dots as one range per writer, in any insertion order', () => {
+test('a set of write IDs stores consecutive IDs as one range per writer, in any insertion order', () => {
   const names = new Names();
   for (const n of [3, 1, 4, 2, 5]) for (const writer of writers) names.add(nameOf(writer, n));
   expect(names.size).toBe(3);

@@ -36,7 +36,7 @@ describe('the merge model, when a region reconnects:', () => {
     expect(r3.shows()).toEqual(['y']);
   });
 
-  test("a write that one region's tombstone rejects is also removed where the tombstone was collected", () => {
+  test('a write that loses to a tombstone in one region is also removed from a region that has already collected that tombstone', () => {
     const scene = new Scene();
     const { r1, r2, r3 } = scene;
     r3.sets('y');
@@ -101,7 +101,7 @@ describe('the merge model, during a paged state transfer:', () => {
     scene.heal();
   });
 
-  test('a page without records is ignored if the receiver changed the key after the digests matched', () => {
+  test('an empty page is ignored if the receiver changed the key after its digest had matched that of the sender', () => {
     const scene = new Scene();
     const { r1, r2, r3 } = scene;
     r3.sets('x');
@@ -148,7 +148,7 @@ describe('the merge model, during a paged state transfer:', () => {
 describe('timestamps in the merge model:', () => {
   // The region deleted a value with a future timestamp and then forgot the delete. Its next write must still be later
   // than the delete that other regions remember.
-  test("a write is ordered after its region's delete of a future-dated value, even without the tombstone", () => {
+  test('a write that follows the delete of a future-dated value wins over that value, even after the tombstone is collected', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r2.node(1).hasItsClockAhead();
@@ -164,7 +164,7 @@ describe('timestamps in the merge model:', () => {
 
   // If x kept its old dot, its new timestamp would beat z at r1. Then x would be removed too, because r2 has seen that
   // dot removed, and both values would be lost.
-  test('a write that a restored region promotes again with a different timestamp gets a new dot', () => {
+  test('a pending write gets a new ID if a region that was restored from a backup commits it again with a different timestamp', () => {
     const scene = new Scene({ isTold: false });
     const { r1, r2 } = scene;
     r1.node(1).hasItsClockAhead();
@@ -182,7 +182,7 @@ describe('timestamps in the merge model:', () => {
     expect([...r1.lost, ...r2.lost]).toContain('z');
   });
 
-  test('overwriting a duplicate of a future-dated write also beats the values that the original beat', () => {
+  test('a write that overwrites a duplicate of a future-dated write also wins over the values that lost to the original', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r1.node(0).hasItsClockAhead();
@@ -213,7 +213,7 @@ describe('the merge model, when a client retries at another node:', () => {
     scene.heal();
   });
 
-  test('a retried delete also removes the elements that only the second node had seen', () => {
+  test('a retried delete also removes the set elements that only the node of the retry had seen', () => {
     const scene = new Scene();
     const { r1 } = scene;
     r1.node(0).isCutOff();
@@ -227,7 +227,7 @@ describe('the merge model, when a client retries at another node:', () => {
     scene.heal();
   });
 
-  test('a write that was deleted before its promotion stays deleted', () => {
+  test('a pending write that was deleted before it was committed stays deleted', () => {
     const scene = new Scene();
     const { r1 } = scene;
     const x = r1.node(0).takes({ type: 'set', action: 'add', value: 'x' });
@@ -241,7 +241,7 @@ describe('the merge model, when a client retries at another node:', () => {
 });
 
 describe('backups in the merge model:', () => {
-  test('a restored region uses new dots, so other regions accept its new writes', () => {
+  test('a restored region does not reuse write IDs, so other regions accept its new writes', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r1.backsUp();
@@ -282,7 +282,7 @@ describe('counters and documents in the merge model:', () => {
     expect(r2.shows()).toEqual([]);
   });
 
-  test('a change that builds on a retried change survives when another node compacts its own duplicate', () => {
+  test('a document change survives when another node compacts a duplicate of the retried change that it depends on', () => {
     const scene = new Scene();
     const { r1 } = scene;
     r1.node(1).takes(change('a'));

@@ -60,7 +60,7 @@ describe.each([
 });
 
 describe('a region that does not respond', () => {
-  test('is not reported as down based on nodes that have lost NATS', () => {
+  test('is not reported as down if the nodes that cannot reach it have lost their NATS server', () => {
     const faults = { hidden: regionB, nats: oneNats, deadNats: ['nats://x'], isOpenedLate: true };
     expect(titles(faults)).toEqual(['The NATS server nats://x is down', 'This browser cannot reach b']);
   });
@@ -69,7 +69,7 @@ describe('a region that does not respond', () => {
     expect(titles({ dead: regionB, hidden: ['c-1'] })[0]).toBe('Region b is down or unreachable');
   });
 
-  test('is reported with a working majority among three regions, and without blaming the network', () => {
+  test('is reported without blaming the network, and with a note that the other two of three regions still form a majority', () => {
     const { effect, nextStep } = only({ dead: regionB });
     expect(effect).toContain('work in a and c. Global locks work');
     expect(effect).toContain('their number is unknown');
@@ -77,13 +77,13 @@ describe('a region that does not respond', () => {
     expect(effect + nextStep).not.toMatch(/network|link/);
   });
 
-  test('is reported as blocking the majority of two regions, with advice to force its eviction', () => {
+  test('is reported as blocking majority calls if there are only two regions, with advice to force its eviction', () => {
     const { effect, nextStep } = only({ dead: regionB }, { a: 3, b: 3 });
     expect(effect).toContain('are blocked everywhere. Global locks are unavailable.');
     expect(nextStep).toContain('`skerry region evict b --force`');
   });
 
-  test('is still an incident after its eviction while it blocks the majority', () => {
+  test('is still an incident after its eviction, as long as its vote is needed for a majority of regions', () => {
     const voters = ['a', 'b'].map((region) => ({ region, counts: true }));
     const change = { 'a-1': { votingRegions: { version: 1, voters, pending: 'b is evicted but still votes' } } };
     expect(only({ dead: ['b-1'], evicted: ['b'], change }, { a: 1, b: 1 })).toMatchObject({
@@ -93,13 +93,13 @@ describe('a region that does not respond', () => {
   });
 });
 
-test("a partition's incident names the side on which majority calls work, and the writes at risk", () => {
+test('the incident for a network partition names the regions in which majority calls still work, and counts the writes at risk', () => {
   const { effect } = only({ cutLinks: ['a b', 'b c'], backlog: 12 });
   expect(effect).toContain('work in a and c, and are blocked in b.');
   expect(effect).toContain('12 writes of b');
 });
 
-test('the incident for broken links reports that majority calls are blocked, but global locks work', () => {
+test('the incident for a failure of all links between regions reports that majority calls are blocked, but that global locks work', () => {
   expect(only({ cutLinks: ['a b', 'a c', 'b c'] }).effect).toContain('are blocked everywhere. Global locks work');
 });
 

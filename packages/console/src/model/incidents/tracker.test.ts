@@ -54,7 +54,7 @@ test('a fault that ends and recurs is a new incident', () => {
   expect(states.map(({ open }) => open[0]?.firstSeenMs)).toEqual([startMs, startMs, undefined, startMs + 3_000]);
 });
 
-test('a tab that was hidden does not assume that a fault lasted throughout', () => {
+test('after its browser tab was in the background, the console does not assume that a fault lasted the whole time', () => {
   const faults = { dead: ['b-1'], isOpenedLate: true };
   const [before = noIncidents] = watch({ ...faults, events: { 'a-1': [down(10_000)] } });
   const later = clusterWith(shape, { ...faults, events: { 'a-1': [down(150_000)] } });
