@@ -103,7 +103,7 @@ async function selectForCandidate(prefix: string, id: string): Promise<void> {
   await db.set(keys.selection(report.slice(keys.report('').length)), JSON.stringify({ id, stage: 1 }));
 }
 
-test('an agent that is killed during a reload completes it after a restart, while Skerry is down', async () => {
+test('an agent that is killed while it reloads the application repeats the reload after a restart, even while Skerry is down', async () => {
   const host = new Host('killed/');
   await db.set('killed/main', 'A');
   expect((await host.agent(['--once', ...reload]).ended).code).toBe(0);
@@ -119,7 +119,7 @@ test('an agent that is killed during a reload completes it after a restart, whil
   expect((await agent.ended).code).toBe(0);
 });
 
-test('a failed reload is retried, changes during a reload are combined, and the metrics and the JSON log follow', async () => {
+test('an agent retries a failed reload, combines changes that arrive during a reload, and reports its state in metrics and the JSON log', async () => {
   const host = new Host('busy/');
   const [port] = await freePorts(1);
   const metrics = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
@@ -145,24 +145,27 @@ test('a failed reload is retried, changes during a reload are combined, and the 
   expect(Number(/^skerry_agent_last_contact\w+ (.*)/m.exec(text)?.[1])).toBeGreaterThan(Date.now() / 1_000 - 60);
 });
 
-test.each(['SIGTERM', 'SIGKILL'] as const)('an agent reverts a candidate after %s and a restart', async (signal) => {
-  const prefix = `${signal}/`;
-  const host = new Host(prefix);
-  await db.set(`${prefix}main`, 'A');
-  const agent = host.agent(reload);
-  await agent.prints(': healthy');
-  await selectForCandidate(prefix, 'r1');
-  await agent.prints('of rollout r1: baking');
-  await agent.until('the reload', () => host.read('loaded') === 'AC');
-  agent.signal(signal);
-  await agent.ended;
-  expect(host.read('loaded')).toBe(signal === 'SIGTERM' ? 'ACA' : 'AC');
-  const once = host.agent(['--once', '--timeout', '100', ...reload], { SKERRY_ENDPOINTS: deadEndpoint });
-  expect((await once.ended).code, once.describe()).toBe(0);
-  expect([host.read('files/main'), host.read('loaded')]).toEqual(['A', 'ACA']);
-});
+test.each(['SIGTERM', 'SIGKILL'] as const)(
+  'an agent that gets %s during a rollout has reverted to the stored configuration after its restart',
+  async (signal) => {
+    const prefix = `${signal}/`;
+    const host = new Host(prefix);
+    await db.set(`${prefix}main`, 'A');
+    const agent = host.agent(reload);
+    await agent.prints(': healthy');
+    await selectForCandidate(prefix, 'r1');
+    await agent.prints('of rollout r1: baking');
+    await agent.until('the reload', () => host.read('loaded') === 'AC');
+    agent.signal(signal);
+    await agent.ended;
+    expect(host.read('loaded')).toBe(signal === 'SIGTERM' ? 'ACA' : 'AC');
+    const once = host.agent(['--once', '--timeout', '100', ...reload], { SKERRY_ENDPOINTS: deadEndpoint });
+    expect((await once.ended).code, once.describe()).toBe(0);
+    expect([host.read('files/main'), host.read('loaded')]).toEqual(['A', 'ACA']);
+  },
+);
 
-test('files stay when the token loses its right to a part of the prefix', async () => {
+test('an agent keeps its files when its token loses access to a part of the prefix', async () => {
   const host = new Host('rights/');
   for (const name of ['main', 'private']) await db.set(`rights/${name}`, 'A');
   await dev.skerry('access', 'role', 'set', 'web', '--allow', 'read,watch,report:rights/');
@@ -198,7 +201,7 @@ test('an agent whose token is revoked continues with the new token in its token 
   await agent.until('the change', () => host.read('files/main') === 'B', 20_000);
 });
 
-test('--once exits with 2 for a version that is rejected, and with 3 if it finds none', async () => {
+test('agent --once exits with 2 if it rejects the configuration, and with 3 if it has no files and cannot reach Skerry', async () => {
   const host = new Host('once/');
   expect(await host.agent(['--once']).ended).toMatchObject({
     code: 2,
@@ -213,7 +216,7 @@ test('--once exits with 2 for a version that is rejected, and with 3 if it finds
   expect([host.read('files'), host.read('main')]).toEqual([null, null]);
 });
 
-test('an agent that is killed during the reload of a candidate reloads the stored files after that reload has ended', async () => {
+test('after a kill during the reload for a rollout, the next agent waits for that reload to end, and then reloads the stored configuration', async () => {
   const host = new Host('orphan/');
   await db.set('orphan/main', 'A');
   const slow = [
@@ -234,7 +237,7 @@ test('an agent that is killed during the reload of a candidate reloads the store
   expect(host.read('loaded')).toBe('ACA');
 });
 
-test('an agent without its token file starts from its files, and follows once the file exists', async () => {
+test('an agent whose token file is missing starts from its local files, and receives changes once the token file exists', async () => {
   const host = new Host('late-token/');
   const env = { SKERRY_ACCESS_TOKEN: '', SKERRY_ACCESS_TOKEN_FILE: 'token' };
   await db.set('late-token/main', 'A');
@@ -257,7 +260,7 @@ test('apply warns of an executable file, and --executable restores its mode', as
   expect(statSync(host.path('files/run.sh')).mode & 0o777).toBe(0o750);
 });
 
-test('a stored version whose check failed is retried, but not with --once', async () => {
+test('an agent retries a configuration whose --check command failed, but not with --once', async () => {
   const host = new Host('retried/');
   await db.set('retried/main', 'A');
   const flags = ['--check', 'printf x >> checks; test -e ready', ...reload];
@@ -269,7 +272,7 @@ test('a stored version whose check failed is retried, but not with --once', asyn
   expect(host.read('loaded')).toBe('A');
 });
 
-test('a stored version is installed once a full disk has space again, and the log on that disk continues', async ({
+test('an agent installs a configuration change once its full disk has space again, and resumes writing its log on that disk', async ({
   skip,
 }) => {
   const disk = mountTmpfs(1_024 * 1_024) ?? skip('this user may not mount a file system');
@@ -292,7 +295,7 @@ test('a stored version is installed once a full disk has space again, and the lo
   expect(readFileSync(join(dir, 'main'), 'utf8')).toBe('B');
 });
 
-test('a local edit does not reappear when a later value is rolled back', async () => {
+test("a manual edit of an agent's file does not reappear when its key is changed and then rolled back", async () => {
   const host = new Host('rollback/');
   await db.set('rollback/main', 'A');
   const agent = host.agent([]);
@@ -305,7 +308,7 @@ test('a local edit does not reappear when a later value is rolled back', async (
   expect(host.read('files/main')).toBe('A');
 });
 
-test('an agent repairs an edit and a deleted directory, reports both, and follows later changes', async () => {
+test('an agent restores an edited file and a deleted directory, reports both repairs, and receives later changes', async () => {
   const host = new Host('repaired/');
   const [port] = await freePorts(1);
   await db.set('repaired/main', 'A');
@@ -324,7 +327,7 @@ test('an agent repairs an edit and a deleted directory, reports both, and follow
   expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).toContain('skerry_agent_repairs_total 2');
 });
 
-test('an agent that restarts on an edit restores the stored files and reloads, without Skerry', async () => {
+test('an agent that finds an edited file at startup restores the file and reloads the application, even while Skerry is down', async () => {
   const host = new Host('edited/');
   await db.set('edited/main', 'A');
   expect((await host.agent(['--once', ...reload]).ended).code).toBe(0);
@@ -334,7 +337,7 @@ test('an agent that restarts on an edit restores the stored files and reloads, w
   expect([host.read('files/main'), host.read('loaded')]).toEqual(['A', 'AA']);
 });
 
-test('--once fails on an empty prefix, also after an agent has waited there for the first keys', async () => {
+test('agent --once fails on an empty prefix, even if an earlier agent has run on that empty prefix', async () => {
   const host = new Host('mistyped/');
   const waiting = host.agent([]);
   await waiting.prints(': healthy');
@@ -345,7 +348,7 @@ test('--once fails on an empty prefix, also after an agent has waited there for 
   });
 });
 
-test('--layers merges directories, and the home region of the first connection is saved', async () => {
+test('agent --layers merges several key directories into one, and the agent remembers the home region of its first connection', async () => {
   const host = new Host('layered/');
   const files = {
     'default/main': 'default',

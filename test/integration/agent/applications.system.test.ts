@@ -20,7 +20,7 @@ function start(sandbox: Sandbox, script: string, ...args: readonly string[]): Pr
 
 // The provider polls its file every five seconds, so the tests run concurrently.
 test.concurrent(
-  "OpenFeature's flagd provider evaluates a promoted flag, and again after a bad one",
+  "OpenFeature's flagd provider evaluates the flag of a promoted rollout, and returns to that value after a failed rollout",
   { tags: 'slow' },
   async (context) => {
     const host = await start(new Sandbox(context), 'flagd.mjs');

@@ -65,7 +65,7 @@ describe.skipIf(!canRunContainers)('in a PID namespace (skipped without root and
   });
 });
 
-test("the image installs its init, and the manual's pod keeps it although `command` replaces the entry point", () => {
+test('the image installs an init process, and the pod in the manual still runs it although `command` replaces the entry point', () => {
   expect(containerfile).toMatch(new RegExp(`apt-get install .* ${init[0]} `));
   const { spec } = parse(blockOfManual('yaml')) as { spec: Record<string, { image: string; command: string[] }[]> };
   const containers = [...(spec['initContainers'] ?? []), ...(spec['containers'] ?? [])];
@@ -73,7 +73,7 @@ test("the image installs its init, and the manual's pod keeps it although `comma
   expect(ofSkerry.map(({ command }) => before('skerry', command))).toEqual([init, init]);
 });
 
-describe.skipIf(!hasCommand('nginx'))('with an absolute include (skipped without nginx)', () => {
+describe.skipIf(!hasCommand('nginx'))('with an absolute include path in nginx.conf (skipped without nginx)', () => {
   const [good, typo] = ['default_type text/plain;', 'default_typo text/plain;'];
 
   /** Returns a function that stores a site, and resolves with the exit code and the output of an agent that fetches it. */
@@ -101,7 +101,7 @@ describe.skipIf(!hasCommand('nginx'))('with an absolute include (skipped without
 
   const refused = [2, expect.stringContaining('unknown directive "default_typo"')];
 
-  test("the manual's check tests the old files and the agent warns, until the include is relative", async () => {
+  test('the --check command from the manual tests the old files and the agent warns, until the path is made relative', async () => {
     const check = /--check '(.*?)'/.exec(blockOfManual('ini'))?.[1]?.replaceAll('$$', '$') ?? '';
     const deliver = nginxHost(() => check);
     expect(await deliver('absolute', typo)).toEqual([
@@ -113,13 +113,16 @@ describe.skipIf(!hasCommand('nginx'))('with an absolute include (skipped without
     expect(await deliver('relative', typo)).toEqual(refused);
   });
 
-  test.skipIf(!canMount)("the manual's bind mount tests the new files (skipped without root)", async () => {
-    const script = /^exec unshare .*$/m.exec(read('docs/agent.md'))?.[0] ?? '';
-    const deliver = nginxHost((dir) => script.replaceAll('/etc/shop', dir));
-    expect(await deliver('absolute', good)).toEqual([0, expect.anything()]);
-    expect(await deliver('absolute', typo)).toEqual(refused);
-    expect(await deliver('absolute', `${good} # corrected`)).toEqual([0, expect.stringContaining('switched')]);
-  });
+  test.skipIf(!canMount)(
+    'the check with a bind mount from the manual tests the new files (skipped without root)',
+    async () => {
+      const script = /^exec unshare .*$/m.exec(read('docs/agent.md'))?.[0] ?? '';
+      const deliver = nginxHost((dir) => script.replaceAll('/etc/shop', dir));
+      expect(await deliver('absolute', good)).toEqual([0, expect.anything()]);
+      expect(await deliver('absolute', typo)).toEqual(refused);
+      expect(await deliver('absolute', `${good} # corrected`)).toEqual([0, expect.stringContaining('switched')]);
+    },
+  );
 });
 
 test('SIGHUP stops the agent cleanly, without a reload', async () => {
@@ -142,15 +145,18 @@ test("the manual's unit and pod stop the agent before the application", () => {
   expect(spec.containers).toMatchObject([{ name: 'shop', lifecycle: { preStop: {} } }, { name: 'agent' }]);
 });
 
-test.each([0, 1])("the manual's unit %i keeps the files in memory across restarts, and loads its identity", (index) => {
-  const unit = blockOfManual('ini', index);
-  const setting = (name: string): string => new RegExp(`^${name}=([^:\n]*)`, 'm').exec(unit)?.[1] ?? '';
-  expect(unit).toContain(`--dir /run/${setting('RuntimeDirectory')} `);
-  expect(unit).toContain(`--age-identity \${CREDENTIALS_DIRECTORY}/${setting('LoadCredential')} `);
-  expect(setting('RuntimeDirectoryPreserve')).toBe('yes');
-});
+test.each([0, 1])(
+  "systemd unit %i of the manual keeps the agent's files in memory across restarts, and loads the age private key as a credential",
+  (index) => {
+    const unit = blockOfManual('ini', index);
+    const setting = (name: string): string => new RegExp(`^${name}=([^:\n]*)`, 'm').exec(unit)?.[1] ?? '';
+    expect(unit).toContain(`--dir /run/${setting('RuntimeDirectory')} `);
+    expect(unit).toContain(`--age-identity \${CREDENTIALS_DIRECTORY}/${setting('LoadCredential')} `);
+    expect(setting('RuntimeDirectoryPreserve')).toBe('yes');
+  },
+);
 
-test("the manual's pod keeps the files in memory, and mounts the identity only for the agents", () => {
+test("the pod in the manual keeps the agent's files in memory, and mounts the age private key only in the agent containers", () => {
   const config = { name: 'config', mountPath: '/config' };
   const agent = {
     command: expect.arrayContaining(['--dir=/config', '--age-identity=/identity/age.key']),

@@ -118,7 +118,7 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
     );
   });
 
-  test('a good file reaches every instance with one reload and no failed request, and etcd only at the promotion', async () => {
+  test('a good file reaches every instance with one reload and no failed request, and etcd clients see it only once the rollout is promoted', async () => {
     const etcd = new Etcd3({ hosts: skerry.endpoints('etcd') });
     onTestFinished(() => etcd.close());
     const site = siteConfig('good');

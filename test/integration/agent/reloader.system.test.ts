@@ -84,7 +84,7 @@ class Host {
   }
 }
 
-test('a reload waits for the shell of an agent that was killed as soon as that shell began', async () => {
+test('a reload waits for the reload command of an earlier agent, even if that agent was killed as soon as the command began', async () => {
   const host = new Host();
   expect((await host.reloadElsewhere(`kill -KILL $PPID; ${slowReload}`).ended).code).toBe('SIGKILL');
   await host.pid();
@@ -92,7 +92,7 @@ test('a reload waits for the shell of an agent that was killed as soon as that s
   expect(await host.reloader('true').awaitEarlier()).toBe(false);
 });
 
-test('an earlier reload that passes the time limit is killed with its group', async () => {
+test('the reload command of an earlier agent is killed with its process group when it exceeds the time limit', async () => {
   const host = new Host();
   await host.reloadElsewhere('kill -KILL $PPID; sleep 60 & echo $! > pid; wait').ended;
   const child = await host.pid();
@@ -101,7 +101,7 @@ test('an earlier reload that passes the time limit is killed with its group', as
   await expect.poll(() => isRunning(child)).toBe(false);
 });
 
-test('an earlier reload is killed when its record is deleted, because no agent could wait for it', async () => {
+test('the reload command of an earlier agent is killed when the state directory is replaced, because no agent could wait for the command', async () => {
   const host = new Host();
   await host.reloadElsewhere('kill -KILL $PPID; sleep 60 & echo $! > pid; wait').ended;
   const child = await host.pid();
@@ -111,7 +111,7 @@ test('an earlier reload is killed when its record is deleted, because no agent c
   await expect.poll(() => isRunning(child), { timeout: 10_000 }).toBe(false);
 });
 
-test('a command does not run if the agent dies before the guard knows of it', async () => {
+test('a reload command does not run if the agent dies before it has registered the command for supervision', async () => {
   const host = new Host();
   await host.script(
     `const { runHook } = await import('${compiled}hooks.js');
@@ -124,7 +124,7 @@ test('a command does not run if the agent dies before the guard knows of it', as
   expect(host.read('loaded')).toBe('');
 });
 
-test('concurrent calls run one after the other, also without a state directory', async () => {
+test('concurrent reloads run one after the other, even if the state directory is missing', async () => {
   const host = new Host();
   const reloader = host.reloader('echo begin >> loaded; sleep 0.1; echo end >> loaded');
   await reloader.prepare();

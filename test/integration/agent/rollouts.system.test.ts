@@ -45,8 +45,8 @@ async function exits(code: number, program: Program): Promise<string> {
 const canaryOf = (apply: Program, hosts: readonly Host[]): Promise<Host> =>
   apply.until('a canary', () => hosts.find(({ loaded }) => loaded.includes('new')));
 
-describe('a bad change', () => {
-  test('of a layer is tested on an agent that it affects', slow, async () => {
+describe('the rollout of a bad change', () => {
+  test('to one configuration layer is tested on an agent that the change affects', slow, async () => {
     const fleet = await fleetWith({ 'default/main': 'old', 'region-1/main': 'own', 'region-3/main': 'own' });
     const hosts = await hostsOf(fleet, 3, { flags: layers });
     const stages = ['--stages', '1', '--bake', '3s'];
@@ -56,7 +56,7 @@ describe('a bad change', () => {
     expect(hosts.map(({ loaded }) => loaded.join())).toEqual(['own', 'old,bad,old', 'own,bad,own']);
   });
 
-  test('that kills each agent after its bake is not promoted', slow, async () => {
+  test('that kills each agent after its observation period is not promoted', slow, async () => {
     const fleet = await fleetWith();
     await hostsOf(fleet, 3, { flags: ['--reload', 'grep -q old files/main || { (sleep 5; kill -KILL $PPID) & }'] });
     const output = await exits(2, fleet.apply({ main: 'fatal' }, '--stages', '1,100%', '--bake', '3s'));
@@ -64,19 +64,23 @@ describe('a bad change', () => {
     expect(await fleet.stored()).toBe('old');
   });
 
-  test('names an agent that follows a longer prefix, which no stage can select', slow, async () => {
-    const fleet = await fleetWith({ main: 'old', 'prod/main': 'old' });
-    const prod = `${fleet.prefix}prod/`;
-    const nested = fleet.add('nested', { flags: ['--prefix', prod] });
-    await fleet.reported(nested, { state: 'healthy' }, prod);
-    const apply = (): Program => fleet.apply({ 'prod/main': 'bad' }, '--stages', '100%', '--bake', '200ms');
-    const mention = new RegExp(`nested.*${prod}|${prod}.*nested`);
-    expect(await exits(2, apply())).toMatch(mention);
-    await hostsOf(fleet, 1);
-    expect(await exits(0, apply())).toMatch(mention);
-  });
+  test(
+    'names an agent that watches a nested prefix, because no rollout stage can select that agent',
+    slow,
+    async () => {
+      const fleet = await fleetWith({ main: 'old', 'prod/main': 'old' });
+      const prod = `${fleet.prefix}prod/`;
+      const nested = fleet.add('nested', { flags: ['--prefix', prod] });
+      await fleet.reported(nested, { state: 'healthy' }, prod);
+      const apply = (): Program => fleet.apply({ 'prod/main': 'bad' }, '--stages', '100%', '--bake', '200ms');
+      const mention = new RegExp(`nested.*${prod}|${prod}.*nested`);
+      expect(await exits(2, apply())).toMatch(mention);
+      await hostsOf(fleet, 1);
+      expect(await exits(0, apply())).toMatch(mention);
+    },
+  );
 
-  test('that wedges the application is not reported as reverted', slow, async () => {
+  test('that leaves the application stuck is not reported as reverted', slow, async () => {
     const fleet = await fleetWith();
     const reload = 'test ! -e wedged && { grep -q old files/main || touch wedged; }';
     await hostsOf(fleet, 1, { flags: ['--reload', reload, '--health', 'test ! -e wedged'] });
@@ -85,29 +89,37 @@ describe('a bad change', () => {
     expect(output).toContain('web-1 is stuck: reload exited with 1');
   });
 
-  test('is reverted on all canaries without a controller, and does not block the next apply', slow, async () => {
-    const fleet = await fleetWith();
-    const flags = ['--health', 'grep -qv new files/main || test ! -e broken'];
-    const [first, second] = (await hostsOf(fleet, 2, { flags })) as [Host, Host];
-    const apply = fleet.apply({ main: 'new' }, '--stages', '100%', '--bake', '10m');
-    for (const host of [first, second]) await canaryOf(apply, [host]);
-    await apply.kill();
-    writeFileSync(join(first.root, 'broken'), '');
-    await second.agent.until('the return', () => second.loaded.join() === 'old,new,old', 20_000);
-    expect(await exits(0, fleet.apply({ main: 'fixed' }))).toMatch(/aborted the open rollout .*web-1/);
-    await second.agent.until('the fix', () => second.main === 'fixed');
-  });
+  test(
+    'is reverted on all canaries even if its controller was killed, and does not block the next apply',
+    slow,
+    async () => {
+      const fleet = await fleetWith();
+      const flags = ['--health', 'grep -qv new files/main || test ! -e broken'];
+      const [first, second] = (await hostsOf(fleet, 2, { flags })) as [Host, Host];
+      const apply = fleet.apply({ main: 'new' }, '--stages', '100%', '--bake', '10m');
+      for (const host of [first, second]) await canaryOf(apply, [host]);
+      await apply.kill();
+      writeFileSync(join(first.root, 'broken'), '');
+      await second.agent.until('the return', () => second.loaded.join() === 'old,new,old', 20_000);
+      expect(await exits(0, fleet.apply({ main: 'fixed' }))).toMatch(/aborted the open rollout .*web-1/);
+      await second.agent.until('the fix', () => second.main === 'fixed');
+    },
+  );
 });
 
-describe('a good change', () => {
-  test('is promoted although its canary gets SIGTERM during the bake', { timeout: 120_000 }, async () => {
-    const fleet = await fleetWith();
-    const hosts = await hostsOf(fleet, 2);
-    const apply = fleet.apply({ main: 'new' }, '--stages', '1', '--bake', '1500ms');
-    await (await canaryOf(apply, hosts)).stop();
-    await exits(0, apply);
-    expect(hosts.map(({ loaded }) => loaded.join()).toSorted()).toEqual(['old,new', 'old,new,old']);
-  });
+describe('the rollout of a good change', () => {
+  test(
+    'is promoted although its canary agent gets SIGTERM during the observation period',
+    { timeout: 120_000 },
+    async () => {
+      const fleet = await fleetWith();
+      const hosts = await hostsOf(fleet, 2);
+      const apply = fleet.apply({ main: 'new' }, '--stages', '1', '--bake', '1500ms');
+      await (await canaryOf(apply, hosts)).stop();
+      await exits(0, apply);
+      expect(hosts.map(({ loaded }) => loaded.join()).toSorted()).toEqual(['old,new', 'old,new,old']);
+    },
+  );
 
   test('is promoted although an application stops just before its agent', slow, async () => {
     const fleet = await fleetWith();
@@ -129,28 +141,32 @@ describe('a good change', () => {
     expect(await exits(0, apply)).toContain('added web-1');
   });
 
-  test('is tested on an unhealthy fleet, also on an agent without a good version', slow, async () => {
-    const fleet = await fleetWith({ main: 'bad' });
-    const sick = fleet.add('sick');
-    const empty = fleet.add('empty', { region: 2, flags: ['--check', '! grep -qx bad "$SKERRY_DIR/main"'] });
-    const apply = (main: string, ...flags: string[]): Program =>
-      fleet.apply({ main }, '--stages', '100%', '--bake', '1s', ...flags);
-    const bothSick = async (): Promise<void> => {
-      for (const host of [sick, empty]) await fleet.reported(host, { state: 'unhealthy', rollout: null });
-    };
-    await bothSick();
-    expect(await exits(2, apply('new'))).toContain('--include-unhealthy');
+  test(
+    'can be tested on unhealthy agents with --include-unhealthy, even on an agent that never had a good configuration',
+    slow,
+    async () => {
+      const fleet = await fleetWith({ main: 'bad' });
+      const sick = fleet.add('sick');
+      const empty = fleet.add('empty', { region: 2, flags: ['--check', '! grep -qx bad "$SKERRY_DIR/main"'] });
+      const apply = (main: string, ...flags: string[]): Program =>
+        fleet.apply({ main }, '--stages', '100%', '--bake', '1s', ...flags);
+      const bothSick = async (): Promise<void> => {
+        for (const host of [sick, empty]) await fleet.reported(host, { state: 'unhealthy', rollout: null });
+      };
+      await bothSick();
+      expect(await exits(2, apply('new'))).toContain('--include-unhealthy');
 
-    await exits(2, apply('still bad', '--include-unhealthy', '--deadline', '6s'));
-    await bothSick();
-    expect([sick.loaded, empty.loaded, empty.main]).toEqual([['bad', 'still bad', 'bad'], ['still bad'], null]);
+      await exits(2, apply('still bad', '--include-unhealthy', '--deadline', '6s'));
+      await bothSick();
+      expect([sick.loaded, empty.loaded, empty.main]).toEqual([['bad', 'still bad', 'bad'], ['still bad'], null]);
 
-    await exits(0, apply('new', '--include-unhealthy'));
-    await fleet.healthy(sick, empty);
-    await empty.agent.kill();
-    await empty.start().prints(': healthy');
-    expect([sick.main, empty.loaded]).toEqual(['new', ['still bad', 'new']]);
-  });
+      await exits(0, apply('new', '--include-unhealthy'));
+      await fleet.healthy(sick, empty);
+      await empty.agent.kill();
+      await empty.start().prints(': healthy');
+      expect([sick.main, empty.loaded]).toEqual(['new', ['still bad', 'new']]);
+    },
+  );
 });
 
 describe('in three regions', () => {
@@ -180,7 +196,7 @@ describe('in three regions', () => {
     await expect.poll(() => fresh.map(({ loaded }) => loaded.join())).toEqual(Array(6).fill('old,new'));
   });
 
-  test('a change that makes its agents stop cleanly is aborted in its first stage', slow, async () => {
+  test('the rollout of a change that makes agents exit cleanly is aborted in its first stage', slow, async () => {
     const fleet = await fleetWith();
     const reload = 'cat files/main >> loaded; echo >> loaded; grep -q old files/main || { (sleep 2; kill $PPID) & }';
     const hosts = await hostsOf(fleet, 9, { flags: ['--reload', reload] });
@@ -201,36 +217,41 @@ describe('in three regions', () => {
     expect([await fleet.stored(), output.includes('stage 2')]).toEqual(['old', false]);
   });
 
-  test('the agents of a stopped region keep their home, test its override, and move back', slow, async () => {
-    const fleet = await fleetWith({ 'default/main': 'old', 'region-3/main': 'own' });
-    const [, , third] = (await hostsOf(fleet, 3, { flags: layers })) as [Host, Host, Host];
-    const { process: before } = await fleet.reported(third, {});
-    const [node] = skerry.region(2).nodes;
-    await node?.kill();
-    const rollOut = (main: string): Program => fleet.apply({ 'region-3/main': main }, '--stages', '1', '--bake', '3s');
-    const isAway = (host: Host) => async () =>
-      (await fleet.reports()).find(({ name, via, state }) => name === host.name && via && state === 'healthy');
-    const away = await third.agent.until('a failover', isAway(third), 15_000);
-    expect(away).toMatchObject({ region: 'region-3', earlier: [before] });
-    expect(await exits(2, rollOut('bad'))).toContain('web-3 (region-3) failed');
+  test(
+    'agents whose region is down fail over, still test changes to the overrides of that region, and return when it restarts',
+    slow,
+    async () => {
+      const fleet = await fleetWith({ 'default/main': 'old', 'region-3/main': 'own' });
+      const [, , third] = (await hostsOf(fleet, 3, { flags: layers })) as [Host, Host, Host];
+      const { process: before } = await fleet.reported(third, {});
+      const [node] = skerry.region(2).nodes;
+      await node?.kill();
+      const rollOut = (main: string): Program =>
+        fleet.apply({ 'region-3/main': main }, '--stages', '1', '--bake', '3s');
+      const isAway = (host: Host) => async () =>
+        (await fleet.reports()).find(({ name, via, state }) => name === host.name && via && state === 'healthy');
+      const away = await third.agent.until('a failover', isAway(third), 15_000);
+      expect(away).toMatchObject({ region: 'region-3', earlier: [before] });
+      expect(await exits(2, rollOut('bad'))).toContain('web-3 (region-3) failed');
 
-    // The restarted agent has only its saved home, and the new one has only the flag.
-    await third.stop();
-    third.start({ hasHome: false });
-    const fresh = fleet.add('web-4', { region: 3, flags: layers });
-    for (const host of [third, fresh])
-      expect([(await host.agent.until('a report', isAway(host))).region, host.main]).toEqual(['region-3', 'own']);
-    await exits(0, rollOut('new'));
+      // The restarted agent has only its saved home, and the new one has only the flag.
+      await third.stop();
+      third.start({ hasHome: false });
+      const fresh = fleet.add('web-4', { region: 3, flags: layers });
+      for (const host of [third, fresh])
+        expect([(await host.agent.until('a report', isAway(host))).region, host.main]).toEqual(['region-3', 'own']);
+      await exits(0, rollOut('new'));
 
-    node?.start();
-    await skerry.cluster.joined();
-    for (const host of [third, fresh]) {
-      const isHome = async (): Promise<boolean> => {
-        const own = (await fleet.reports()).filter(({ name, process }) => name === host.name && process !== before);
-        return own.length === 1 && own[0]?.via === undefined;
-      };
-      await host.agent.until('the move home', isHome);
-      expect(host.main).toBe('new');
-    }
-  });
+      node?.start();
+      await skerry.cluster.joined();
+      for (const host of [third, fresh]) {
+        const isHome = async (): Promise<boolean> => {
+          const own = (await fleet.reports()).filter(({ name, process }) => name === host.name && process !== before);
+          return own.length === 1 && own[0]?.via === undefined;
+        };
+        await host.agent.until('the move home', isHome);
+        expect(host.main).toBe('new');
+      }
+    },
+  );
 });

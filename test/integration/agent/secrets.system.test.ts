@@ -38,7 +38,7 @@ describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)
 
   afterAll(() => skerry.stop());
 
-  test('rereads its identity, and restarts without Skerry and without a key', async () => {
+  test('rereads its private key after a failure, and restarts from its files while Skerry is down and the key is missing', async () => {
     const root = temporaryDirectory();
     const read = (path: string): string | null =>
       existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : null;
@@ -75,7 +75,7 @@ describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)
   });
 
   test(
-    'is not selected for an encrypted default that its region replaces with a plain file',
+    'is not selected for the rollout of an encrypted default file that another of its layers overrides with a plain file',
     { tags: 'slow' },
     async () => {
       const identity = createIdentity(temporaryDirectory());

@@ -65,7 +65,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
 
   afterAll(() => regions.stop());
 
-  test('bindings and an agent see each transaction whole, across layers and from their first state on', async () => {
+  test('bound configurations and an agent never see part of a transaction, whether across layers or in their initial values', async () => {
     const names = ['default/cert', 'default/chain', 'default/port', 'east/key', 'east/name', 'west/key', 'west/name'];
     const write = (round: number): Promise<void> =>
       commit(east, 'tls/', { ...Object.fromEntries(names.map((name) => [name, `${round}`])), outside: 'x' });
@@ -129,7 +129,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
 });
 
 test(
-  'instances ignore the empty cluster that replaces theirs, and take a restored backup as a whole',
+  'application instances keep their values when an empty cluster replaces theirs, and switch completely to a restored backup',
   { timeout: 120_000, tags: 'slow' },
   async () => {
     const region: TestRegion = await startRegion(['a']);
@@ -170,7 +170,7 @@ test(
 );
 
 test(
-  'canaries that restart without Skerry keep a hotfix that was made during the rollout',
+  'canaries that restart while Skerry is down keep a direct write that was made during the rollout',
   { tags: 'slow', timeout: 120_000 },
   async () => {
     const region = await startRegion(['a']);

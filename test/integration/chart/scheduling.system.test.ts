@@ -6,7 +6,7 @@ function podSpecOf(values: readonly string[]): object {
 }
 
 describe.skipIf(!hasHelm)('the pods of the chart (skipped without helm)', () => {
-  test('get the setting voting only in a non-voter, because earlier images reject it', () => {
+  test('get SKERRY_VOTING only in a non-voting region, because earlier images reject that setting', () => {
     expect(JSON.stringify(podSpecOf([]))).not.toContain('SKERRY_VOTING');
     expect(JSON.stringify(podSpecOf(['voting=false']))).toContain('{"name":"SKERRY_VOTING","value":"false"}');
   });

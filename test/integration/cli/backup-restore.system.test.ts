@@ -26,7 +26,7 @@ function watch(region: TestRegion, cursor: string): Promise<string> {
 }
 
 test(
-  'a restore into a new region keeps the lock regions, and does not resume a watch of the lost region',
+  'a restore into a new region keeps the rules for which region grants locks, and rejects watch cursors from the lost region',
   { tags: 'slow' },
   async () => {
     const lost = await startRegion(['a'], frontEnds);
@@ -55,7 +55,7 @@ test(
   },
 );
 
-test('a blocking Consul query with an index that a sole survivor lacks returns at once', async () => {
+test('after a node restarts as the only survivor of its region, a blocking Consul query with an index beyond its log returns immediately', async () => {
   const region = await startRegion(['a'], frontEnds);
   await region.set('a', 'k', 'kept');
   await region.kill('a');

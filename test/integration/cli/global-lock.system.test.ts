@@ -25,7 +25,7 @@ async function clientOf(region: number, options: Partial<ConnectOptions> = {}): 
   return db;
 }
 
-test('skerry lock --global excludes another region and names the holder, and a regional lock warns', async () => {
+test('skerry lock --global is refused while a client in another region holds the lock, and skerry lock without --global warns', async () => {
   const hold = await lock(await clientOf(1), 'job', { scope: 'global', holder: 'web-1' });
   const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> =>
     dev.skerry('lock', 'job', '--endpoint', urlOf(2), ...words, '--', 'printenv', 'SKERRY_LOCK_TOKEN');
@@ -61,7 +61,7 @@ test('a token that is limited to the prefix of a lock can take that global lock 
   await expect(lock(db, 'other', { scope: 'global' })).rejects.toMatchObject({ code: 'FORBIDDEN' });
 });
 
-test('a global lock fails clearly if the client may not look for other regions', async () => {
+test('a global lock fails with REGION_UNKNOWN if the client has discover: false and knows only one region', async () => {
   await expect(lock(await clientOf(1, { discover: false }), 'job', { scope: 'global' })).rejects.toMatchObject({
     code: 'REGION_UNKNOWN',
     detail: expect.stringContaining('needs a majority of the voting regions') as string,
@@ -69,7 +69,7 @@ test('a global lock fails clearly if the client may not look for other regions',
 });
 
 test(
-  'when a region dies, a global leader moves by itself, and a regional lock waits for a new home',
+  'when a region dies, a global election gets a new leader automatically, and a regional lock waits until setHome names another region',
   { tags: 'slow' },
   async () => {
     const [first, second, survivor] = [await clientOf(1), await clientOf(2), await clientOf(1)];

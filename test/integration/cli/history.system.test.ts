@@ -115,7 +115,7 @@ describe('the command line', () => {
     expect((await run('kv rollback one --to 2999-01-01')).err).toContain('is in the future');
   });
 
-  test('rolls back past writes that repeated the current value, and compares with the same value', async () => {
+  test('skips writes that repeated the current value when kv rollback and kv diff look for the previous value', async () => {
     for (const value of ['good', 'bad', 'bad', 'bad', 'bad']) await run('kv set repeated', value);
     expect((await run('kv diff repeated')).out).toMatch(/-good\n\+bad\n$/);
     expect((await run('kv rollback repeated')).code).toBe(0);
@@ -236,7 +236,7 @@ describe('the command line', () => {
   });
 });
 
-describe('HTTP', () => {
+describe('the HTTP API', () => {
   const entriesAt = async (path: string): Promise<Listed[]> =>
     (await region.call(`GET ${path}`)).body['entries'] as Listed[];
 
@@ -255,7 +255,7 @@ describe('HTTP', () => {
     expect((await region.call(`GET /v1/kv/web%2Fk?revision=${rest[0]?.revision}`)).body['value']).toBe('a');
   });
 
-  test('rolls back only the version in If-Match, and purges', async () => {
+  test('rolls a key back only if If-Match has its current version, and purges its old values', async () => {
     const old = await region.call('PUT /v1/kv/h', { body: '1' });
     const now = await region.call('PUT /v1/kv/h', { body: '2' });
     const rollBack = ({ headers }: typeof old): Promise<typeof old> =>
@@ -272,7 +272,7 @@ describe('HTTP', () => {
     expect((await region.call(`GET /v1/kv/h?revision=${entries[1]?.revision}`)).status).toBe(410);
   });
 
-  test('repeats a failed precondition for the same Idempotency-Key', async () => {
+  test('returns the same 412 response when a rollback is repeated with the same Idempotency-Key', async () => {
     await region.untilFinalized();
     await run('kv set guarded 1');
     await run('kv set guarded 2');

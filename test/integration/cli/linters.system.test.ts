@@ -38,7 +38,7 @@ describe.skipIf(!has('helm'))('the chart (skipped without helm)', () => {
     expect(said).toContain('south=wss://s:7111');
   });
 
-  test('renders the values of 0.2 with their image, and with the names that their certificates have', () => {
+  test('renders a values file of version 0.2 with a versioned image, and with the short host names that its certificates have', () => {
     const { code, said } = template('tls.secret=certs');
     expect(code, said).toBe(0);
     expect(said).toMatch(/image: 'skerry:\d/);

@@ -33,7 +33,7 @@ async function etcdCreate(region: number, name: string): Promise<unknown> {
   return (await fetch(url, { method: 'POST', body: JSON.stringify(txn) })).json();
 }
 
-it('only the lock region grants a lock, and an operator can move it once the lock is released', async () => {
+it('only the region that is assigned to a prefix grants its locks, and an operator can assign another region once they are released', async () => {
   const [first, second] = [await session(0), await session(1)];
   expect(await consul(0, `kv/db/leader?acquire=${first}`)).toEqual({
     status: 403,

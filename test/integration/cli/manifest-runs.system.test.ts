@@ -106,7 +106,7 @@ async function startInstance(prefix: string): Promise<void> {
   await expect.poll(states, { timeout: 10_000 }).toEqual(['healthy']);
 }
 
-test('a manifest refuses to make a key both a file and a directory, and --prefix warns', async () => {
+test('plan and apply of a manifest refuse to make a key both a file and a directory, whereas plan --prefix only warns', async () => {
   const repository = new Repository('clash');
   repository.commit({ 's/web/sites': 'all' });
   await repository.run('apply');
@@ -120,7 +120,7 @@ test('a manifest refuses to make a key both a file and a directory, and --prefix
   expect(await valuesUnder('clash/prod/')).toEqual({ 'web/sites/one': 'one' });
 });
 
-test('a stricter schema is checked against unchanged files, and against drift that is kept', async () => {
+test('a stricter schema is checked against unchanged files, and against directly written values that --drift keep retains', async () => {
   const repository = new Repository('strict', "schemas: { '*.json': schema.json }");
   repository.commit({ 'schema.json': '{}', 's/web/a.json': '5' });
   await repository.run('apply');
@@ -136,7 +136,7 @@ test('a stricter schema is checked against unchanged files, and against drift th
   await expect(db.set('strict/prod/web/a.json', '9')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
 });
 
-test("an operator's schema still applies, and its secrecy covers the manifest's checks", async () => {
+test("a schema that an operator set also applies to a manifest, and if it is secret, the errors of the manifest's own schemas quote no value", async () => {
   await region.call('PUT /v1/schemas/op', {
     body: { keys: ['op/**.json'], schema: '{ "type": "object" }', secret: true },
   });
@@ -153,7 +153,7 @@ test("an operator's schema still applies, and its secrecy covers the manifest's 
   expect(planned.out).not.toContain('hunter2');
 });
 
-test('a secret file that is renamed out of its pattern stays hidden, and the unused pattern is named', async () => {
+test('the plan does not show a secret file that was renamed so that its secret pattern no longer matches, and warns of the unused pattern', async () => {
   const repository = new Repository('renamed', 'schemas: { db.yaml: { secret: true } }');
   repository.commit({ 's/web/db.yaml': 'password: hunter2' });
   expect(await repository.run('apply')).toMatchObject({ code: 0, err: '' });
@@ -164,7 +164,7 @@ test('a secret file that is renamed out of its pattern stays hidden, and the unu
   expect(planned.out).not.toContain('hunter2');
 });
 
-test('a missing permission for only the last target refuses the run before any write', async () => {
+test('apply writes nothing if its token lacks a permission, even if only for the last prefix of the manifest', async () => {
   const repository = new Repository('rights', 'rollout: { stages: [1], bake: 100ms }');
   const tokenFor = (name: string, allow: ('read' | 'write')[]) =>
     region.secure.token(name, [
@@ -186,7 +186,7 @@ test('a missing permission for only the last target refuses the run before any w
   expect(await valuesUnder('rights/')).toEqual({ 'prod/web/a': '1', 'staging/web/a': '1' });
 });
 
-test('of two pipelines that run at the same time, the newer commit wins in either order', async () => {
+test('when two pipelines apply different commits concurrently, the newer commit wins in either order', async () => {
   const repository = new Repository('race');
   const plansOf = async (older: string, newer: string) => {
     repository.commit({ 's/web/a': older });
@@ -206,7 +206,7 @@ test('of two pipelines that run at the same time, the newer commit wins in eithe
   expect(await valuesUnder('race/')).toEqual({ 'prod/web/a': '4', 'staging/web/a': '4' });
 });
 
-test('a hotfix made after the plan but before its target is applied is not overwritten, whatever was decided about drift', async () => {
+test('a direct write between plan and apply is not overwritten, even with the option to overwrite drift', async () => {
   const repository = new Repository('late-fix');
   repository.commit({ 's/web/a': '1' });
   await repository.run('apply');
@@ -242,7 +242,7 @@ test('commits are ordered by ancestry even if their timestamps disagree, and by 
   expect(await orderAt(head)).toBe('newer');
 });
 
-test('only uncommitted changes of applied files mark the commit as modified, and a broken checkout refuses', async () => {
+test('the plan marks a commit as modified only for uncommitted changes to applied files, and apply refuses a broken git checkout', async () => {
   const repository = new Repository('dirty');
   repository.commit({ 's/web/a': '1' });
   repository.write({ 'plan.md': 'a comment' });
@@ -259,7 +259,7 @@ test('only uncommitted changes of applied files mark the commit as modified, and
   expect((await repository.run('apply --allow-older')).code).toBe(0);
 });
 
-test('no target starts after an abort, while the instances of the aborted rollout are still returning', async () => {
+test('apply starts no further prefix after a rollout is aborted, even while the instances of that rollout are still reverting', async () => {
   const repository = new Repository('abort', 'rollout: { stages: [1], bake: 10ms }');
   repository.commit({ 's/a/file': '1', 's/b/file': '1', 's/c/file': '1' });
   await repository.run('apply');
@@ -288,7 +288,7 @@ test('no target starts after an abort, while the instances of the aborted rollou
   expect(results.slice(0, 3).map(({ state }) => state)).toEqual(['failed', 'promoted', 'not-started']);
 });
 
-test('a held rollout keeps the later target of its service waiting, until it is promoted', async () => {
+test('while the staging rollout of a service waits for manual promotion, apply does not start its production prefix', async () => {
   const repository = new Repository('held', "rollout: { stages: [1], bake: 100ms, hold: true, gate: 'touch gated' }");
   repository.commit({ 's/web/a': '1' });
   await repository.run('apply');
@@ -306,7 +306,7 @@ test('a held rollout keeps the later target of its service waiting, until it is 
   expect(endsOf(await repository.run('apply -o json'))).toEqual(['unchanged', 'applied: no-instances']);
 });
 
-test('a shared file is warned about once, in the format of its schema, and never quoted if any target hides it', async () => {
+test('a file that several prefixes share gets one warning, for the format that its schema names, and is not quoted if it is secret', async () => {
   const options = `unchecked: [template.yaml]\nschemas: { a.conf: { format: yaml }, pin.yaml: { secret: true } }`;
   const repository = new Repository('warned', options);
   const [text, pin] = ['mode: 0644', 'pin: 0123'];

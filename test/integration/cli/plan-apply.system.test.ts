@@ -81,7 +81,7 @@ async function valueOf(key: string): Promise<string | null> {
   return (await db.get(key)).value;
 }
 
-test('a directory goes through a pipeline: plan with a read-only token, apply, and a second apply that wakes no watcher', async () => {
+test('a pipeline can plan a directory with a read-only token and then apply it, and a repeated apply triggers no watch event', async () => {
   const shop = new Checkout('shop/');
   expect(await shop.run('plan --check', 'reader')).toMatchObject(ended(2, 'out', 'Plan for shop/: 3 to create'));
   expect(await shop.run('apply', 'reader')).toMatchObject(ended(1, 'err', 'needs "write" on all of "shop/"'));
@@ -122,7 +122,7 @@ test('one invalid file stops the whole apply, unless an operator skips the schem
   expect(await valueOf('invalid/prod/app.yaml')).toBe('\ufeffretries: 1\r\ntimeoutMs: fast\r\n');
 });
 
-test('a file that kv import would skip stops the plan, and is never pruned', async () => {
+test('a file that kv import would skip, such as a broken link, makes apply fail instead of pruning its key', async () => {
   const checkout = new Checkout('files/');
   checkout.write('wide.txt', Buffer.from('\ufeffa', 'utf16le'));
   symlinkSync('missing', join(checkout.directory, 'link'));
@@ -132,7 +132,7 @@ test('a file that kv import would skip stops the plan, and is never pruned', asy
   expect(await checkout.run('apply --bytes --exclude link')).toMatchObject(ended(0, 'out', 'Binary values differ'));
 });
 
-test('drift names its author and message, and is kept or overwritten only on request', async () => {
+test('apply reports the author and message of a write made outside of apply, and keeps or overwrites that write only on request', async () => {
   const checkout = new Checkout('drift/');
   await checkout.run('apply');
   const lease = await db.lease(60_000, { key: 'drift/prod/app.yaml' });
@@ -154,7 +154,7 @@ test('drift names its author and message, and is kept or overwritten only on req
   expect((await checkout.run('plan --check')).code).toBe(0);
 });
 
-test('a key of another type is drift that can be kept or pruned, but not replaced by a file', async () => {
+test('if a counter has replaced the key of a file, apply can keep or prune the counter, but cannot overwrite it', async () => {
   const checkout = new Checkout('types/');
   await checkout.run('apply');
   await db.delete('types/prod/flags.json');
@@ -166,7 +166,7 @@ test('a key of another type is drift that can be kept or pruned, but not replace
   expect(await valueOf('types/prod/flags.json')).toBeNull();
 });
 
-test('the schema decides which values are hidden, also for a key whose file is gone', async () => {
+test('plan and apply do not print a value that a schema marks as secret, even if its file was deleted', async () => {
   const checkout = new Checkout('secret/');
   checkout.write('password', 'hunter2');
   expect((await checkout.run('apply')).out).not.toContain('hunter2');
@@ -203,7 +203,7 @@ test('a large change needs --no-atomic, shows progress, and is completed by a se
   expect(await checkout.run('apply --no-atomic')).toMatchObject(ended(0, 'out', '22 to create, 501 unchanged'));
 });
 
-test('a prefix can be applied inside another only after --forget, which leaves the keys', async () => {
+test('apply refuses a prefix inside an applied prefix until apply --forget releases the outer prefix, whose keys remain', async () => {
   const [outer, inner] = [new Checkout('outer/'), new Checkout('outer/inner/', 'inner')];
   await outer.run('apply');
   expect(await inner.run('apply')).toMatchObject(ended(2, 'err', 'skerry apply --forget'));

@@ -51,7 +51,7 @@ async function serviceOf(prefix: string, first: string) {
 }
 
 test(
-  'a token without "operate" cannot start, promote or undo a rollout to an invalid value',
+  'a token without the permission "operate" cannot start, promote or undo a rollout if the result would violate a schema',
   { tags: 'slow' },
   async () => {
     const { apply, running } = await serviceOf('shop/web/', 'invalid');
@@ -83,7 +83,7 @@ test(
   },
 );
 
-test('after a staged rotation and a purge, no record has the old password, and undo refuses', async () => {
+test('after a password is replaced by a rollout and purged, no rollout record has the old password, and rollout undo is refused', async () => {
   const { apply } = await serviceOf('shop/db/', 'initial');
   for (const value of ['hunter2', 'rotated']) expect((await apply(value, stages)).code).toBe(0);
   const readRecords = async (name: string): Promise<string> => {

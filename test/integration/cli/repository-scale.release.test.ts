@@ -57,7 +57,7 @@ async function timesOf(targets: number) {
   return { first, unchanged, again: await timeOf(checkout, 'apply --parallel 1') };
 }
 
-test('the plan of 200 targets takes at most 15 times as long as that of 20, and 80 ms per round trip add at most 5 s', async ({
+test('planning 200 prefixes takes at most 15 times as long as planning 20, and a round-trip time of 80 ms adds at most 5 s', async ({
   annotate,
 }) => {
   const [small, large] = [await timesOf(20), await timesOf(200)];

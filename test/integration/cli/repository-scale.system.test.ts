@@ -83,7 +83,7 @@ async function costsOf(name: string, targets: number, filesPerTarget: number) {
 }
 
 test(
-  'a plan takes a few round trips and constant calls per target, and a second apply only reads',
+  'a plan takes at most ten round trips and a constant number of calls per prefix, and a repeated apply only reads',
   { tags: 'slow' },
   async () => {
     const [small, large] = [await costsOf('small', 4, 20), await costsOf('large', 40, 1)];

@@ -163,7 +163,7 @@ describe.concurrent('the example repository:', () => {
   );
 
   test(
-    'instances run their own layers, and applying the same commit again writes nothing',
+    'each instance gets the files of its environment and region, and applying the same commit again writes nothing',
     inTurn,
     async ({ site }) => {
       const { checkout } = site;
@@ -227,7 +227,7 @@ describe.concurrent('the example repository:', () => {
   });
 
   test(
-    'a bad shared file stops in staging, and its revert needs no rollout there',
+    'a bad change to a shared file fails in staging and never reaches production, and reverting the commit starts no rollout',
     { ...inTurn, tags: 'slow' },
     async ({ site }) => {
       const { checkout } = site;
@@ -260,29 +260,33 @@ describe.concurrent('the example repository:', () => {
     },
   );
 
-  test('the abort of a bad change leaves the old schema', inTurn, async ({ site }) => {
-    const { checkout } = site;
-    const key = 'prod/search/default/app.yaml';
-    const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
-    const { before, after } = renameField(site);
-    const bad = after.replace('timeoutMs: 800', 'timeoutMs: 1');
-    checkout.write('services/search/prod/default/app.yaml', bad);
-    await checkout.commit('rename pageSize, and fail fast in production');
+  test(
+    'an aborted rollout that changes a file and its schema leaves the old schema in force',
+    inTurn,
+    async ({ site }) => {
+      const { checkout } = site;
+      const key = 'prod/search/default/app.yaml';
+      const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
+      const { before, after } = renameField(site);
+      const bad = after.replace('timeoutMs: 800', 'timeoutMs: 1');
+      checkout.write('services/search/prod/default/app.yaml', bad);
+      await checkout.commit('rename pageSize, and fail fast in production');
 
-    const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.schemas));
-    expect(outcomesOf(applied, 2)).toEqual({
-      'staging/search/': 'applied no-instances',
-      'prod/search/': 'failed instance-failed',
-    });
-    const histories = prod.map((one) => one.ran('app.yaml')).toSorted((a, b) => a.length - b.length);
-    expect(histories).toEqual([[before], [before, bad, before]]);
-    expect([await site.value(key), await accepts(site, key, before)]).toEqual([before, true]);
-    await expect(site.db.set(key, after)).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
-    expect(await accepts(site, 'staging/search/default/app.yaml', after)).toBe(true);
-  });
+      const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.schemas));
+      expect(outcomesOf(applied, 2)).toEqual({
+        'staging/search/': 'applied no-instances',
+        'prod/search/': 'failed instance-failed',
+      });
+      const histories = prod.map((one) => one.ran('app.yaml')).toSorted((a, b) => a.length - b.length);
+      expect(histories).toEqual([[before], [before, bad, before]]);
+      expect([await site.value(key), await accepts(site, key, before)]).toEqual([before, true]);
+      await expect(site.db.set(key, after)).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+      expect(await accepts(site, 'staging/search/default/app.yaml', after)).toBe(true);
+    },
+  );
 
   test(
-    'a hotfix fails the check until git adopts it, and its drift skips only that service',
+    'a direct write fails plan --check until it is committed to git, and makes apply skip only the affected service',
     inTurn,
     async ({ site }) => {
       const { checkout, db } = site;
@@ -320,7 +324,7 @@ describe.concurrent('the example repository:', () => {
   );
 
   test(
-    'a pipeline that finishes late reverts nothing, with a full or a shallow clone',
+    'a pipeline with an older commit does not revert a newer commit, whether its clone is full or shallow',
     { ...inTurn, tags: 'slow' },
     async ({ site }) => {
       const { checkout } = site;
@@ -354,26 +358,30 @@ describe.concurrent('the example repository:', () => {
     },
   );
 
-  test('a deleted service keeps its keys and fails the check, until --remove', inTurn, async ({ site }) => {
-    const { checkout } = site;
-    const remove = (prefix: string, actions: string): Promise<CommandResult> =>
-      site.runOn(checkout, `apply --remove ${prefix}`, site.token(actions));
-    const keysOfMailer = async (): Promise<string[]> =>
-      Object.keys(await site.versions()).filter((key) => key.includes('/mailer/'));
-    const keys = await keysOfMailer();
-    expect(keys).toContain('prod/mailer/default/app.yaml');
-    expect((await remove('prod/mailer/', rights.schemas)).code).not.toBe(0);
+  test(
+    'a service that is deleted from git keeps its keys and fails plan --check, until apply --remove deletes the keys',
+    inTurn,
+    async ({ site }) => {
+      const { checkout } = site;
+      const remove = (prefix: string, actions: string): Promise<CommandResult> =>
+        site.runOn(checkout, `apply --remove ${prefix}`, site.token(actions));
+      const keysOfMailer = async (): Promise<string[]> =>
+        Object.keys(await site.versions()).filter((key) => key.includes('/mailer/'));
+      const keys = await keysOfMailer();
+      expect(keys).toContain('prod/mailer/default/app.yaml');
+      expect((await remove('prod/mailer/', rights.schemas)).code).not.toBe(0);
 
-    await checkout.git('rm', '-r', 'services/mailer');
-    await checkout.commit('retire the mailer');
-    expectExit(await site.apply(rights.staged), 0);
-    expect(expectExit(await site.plan('--check'), 2)).toContain('--remove');
-    expect(expectExit(await remove('prod/mailer/', rights.staged), 1)).toContain('"schema"');
-    expect(await keysOfMailer()).toEqual(keys);
+      await checkout.git('rm', '-r', 'services/mailer');
+      await checkout.commit('retire the mailer');
+      expectExit(await site.apply(rights.staged), 0);
+      expect(expectExit(await site.plan('--check'), 2)).toContain('--remove');
+      expect(expectExit(await remove('prod/mailer/', rights.staged), 1)).toContain('"schema"');
+      expect(await keysOfMailer()).toEqual(keys);
 
-    for (const prefix of ['staging/mailer/', 'prod/mailer/']) expectExit(await remove(prefix, rights.schemas), 0);
-    expect(await keysOfMailer()).toEqual([]);
-    await until('the schemas to end', () => accepts(site, 'prod/mailer/default/app.yaml', 'anything: 1'));
-    expectExit(await site.plan('--check'), 0);
-  });
+      for (const prefix of ['staging/mailer/', 'prod/mailer/']) expectExit(await remove(prefix, rights.schemas), 0);
+      expect(await keysOfMailer()).toEqual([]);
+      await until('the schemas to end', () => accepts(site, 'prod/mailer/default/app.yaml', 'anything: 1'));
+      expectExit(await site.plan('--check'), 0);
+    },
+  );
 });

@@ -95,7 +95,7 @@ async function fleetOf(prefix: string) {
   return { applying, running, stored: async () => (await db.get(`${prefix}app`)).value };
 }
 
-test('a bad change stops at one instance, a good one is promoted, and an undo counts as drift', async () => {
+test('a rollout stops a bad change at the first instance and promotes a good change, and the next apply reports an undo as drift', async () => {
   const { applying, running, stored } = await fleetOf('shop/web/');
   const bad = await run(...applying('bad', '--stages 1,100% --bake 5s'));
   expect(bad).toMatchObject({ code: 2, err: '' });
@@ -124,7 +124,7 @@ test('a bad change stops at one instance, a good one is promoted, and an undo co
   expect(await run(...applying('new'))).toMatchObject({ code: 2, out: expect.stringContaining('drift shop/web/app') });
 });
 
-test('an interrupted rollout blocks other applies, hides its secrets, and is resumed and promoted', async () => {
+test('an interrupted rollout blocks other applies, does not print its secret values, and can be resumed and promoted', async () => {
   const prefix = 'shop/held/';
   const { applying, running, stored } = await fleetOf(prefix);
   const terminal = testTerminal({
@@ -176,7 +176,7 @@ test('the status and the undo of a rollout describe an encrypted file that is se
   expect(status.out + json.out + undone.out).not.toMatch(ciphertextPattern);
 });
 
-test('the status of a rollout hides a plain file whose encrypted twin was applied earlier', async () => {
+test('rollout status does not print a plain file if an encrypted file with the same decrypted name was applied earlier', async () => {
   const prefix = 'shop/twin/';
   const applying = applier(prefix);
   const encrypted = { 'all/db.sops.json': sopsFile(['password'], ['age1alice']) };
@@ -205,19 +205,23 @@ test('a hotfix during a rollout blocks even a forced promotion, and an abort end
   await expect.poll(running).toEqual(['hotfix', 'hotfix', 'hotfix']);
 });
 
-test('the report that a restarted instance has left behind does not abort a rollout', { tags: 'slow' }, async () => {
-  const prefix = 'shop/restarted/';
-  const { applying } = await fleetOf(prefix);
-  const { report } = rolloutKeys(prefix);
-  const [live] = (await db.list(report(''))).entries;
-  const lease = await db.lease(2_000, { key: report('old') });
-  await db.set(lease.key, JSON.stringify({ ...JSON.parse(live?.value ?? ''), process: 'old' }), { lease: lease.id });
-  lease.stop();
-  const { code, out } = await run(...applying('new', '--stages 100% --bake 30ms'));
-  expect([code, out]).toEqual([0, expect.stringContaining('stage 1 of 1: 3 of 3 instances')]);
-});
+test(
+  'a stale health report from the previous process of a restarted instance does not abort a rollout',
+  { tags: 'slow' },
+  async () => {
+    const prefix = 'shop/restarted/';
+    const { applying } = await fleetOf(prefix);
+    const { report } = rolloutKeys(prefix);
+    const [live] = (await db.list(report(''))).entries;
+    const lease = await db.lease(2_000, { key: report('old') });
+    await db.set(lease.key, JSON.stringify({ ...JSON.parse(live?.value ?? ''), process: 'old' }), { lease: lease.id });
+    lease.stop();
+    const { code, out } = await run(...applying('new', '--stages 100% --bake 30ms'));
+    expect([code, out]).toEqual([0, expect.stringContaining('stage 1 of 1: 3 of 3 instances')]);
+  },
+);
 
-test('a change is tested where its layer takes effect, and what stays untested is named or refused', async () => {
+test('a rollout tests a change on the instances whose layers it affects, and names or refuses the keys that no instance tested', async () => {
   const prefix = 'shop/layered/';
   const applying = applier(prefix);
   await run(...applying({ 'default/t': '1', 'north/t': '2' }));
@@ -253,7 +257,7 @@ test('a change is tested where its layer takes effect, and what stays untested i
   expect((await run('rollout', 'status', prefix)).out).toContain(`Promoted untested: ${prefix}north/t`);
 });
 
-test('a promotion replaces an instance that stopped during the hold, and the gate learns the names', async () => {
+test('rollout promote first tests a replacement for a canary that has stopped, and the --gate command receives the instance names', async () => {
   const prefix = 'shop/deployed/';
   const applying = applier(prefix);
   await run(...applying({ t: '1' }));
@@ -270,30 +274,34 @@ test('a promotion replaces an instance that stopped during the hold, and the gat
   );
 });
 
-test('a key whose instance joins after the gate is gated before its promotion', { tags: 'slow' }, async () => {
-  const prefix = 'shop/gated/';
-  const applying = applier(prefix);
-  await run(...applying({ 'north/t': '1', 'south/t': '1', 'west/t': '1' }));
-  await instanceOf(prefix, 'north', ['north/']);
-  const flags = ['--stages', '1', '--bake', '30ms', '--hold', '--gate', 'true'];
-  expect((await run(...applying({ 'north/t': '2', 'south/t': '2', 'west/t': '2' }), ...flags)).code).toBe(0);
-  await instanceOf(prefix, 'south', ['south/']);
-  expect((await run('rollout', 'promote', prefix)).err).toContain(
-    `no instance ran ${prefix}south/t when the gate passed`,
-  );
-  const gated: string[] = [];
-  const gate: Gate = async ({ instances }) => {
-    if (gated.push(instances.join()) === 1) await instanceOf(prefix, 'west', ['west/']);
-    return null;
-  };
-  await runRollout(db, prefix, { gate });
-  expect(gated).toEqual(['north,south', 'north,south,west']);
-  expect((await run('rollout', 'status', prefix)).out).toContain('Now: 3 of 3 healthy');
-  expect((await run('rollout', 'promote', prefix)).code).toBe(0);
-});
+test(
+  'if the first instance that uses a changed key joins after the gate command has passed, the gate must run again before promotion',
+  { tags: 'slow' },
+  async () => {
+    const prefix = 'shop/gated/';
+    const applying = applier(prefix);
+    await run(...applying({ 'north/t': '1', 'south/t': '1', 'west/t': '1' }));
+    await instanceOf(prefix, 'north', ['north/']);
+    const flags = ['--stages', '1', '--bake', '30ms', '--hold', '--gate', 'true'];
+    expect((await run(...applying({ 'north/t': '2', 'south/t': '2', 'west/t': '2' }), ...flags)).code).toBe(0);
+    await instanceOf(prefix, 'south', ['south/']);
+    expect((await run('rollout', 'promote', prefix)).err).toContain(
+      `no instance ran ${prefix}south/t when the gate passed`,
+    );
+    const gated: string[] = [];
+    const gate: Gate = async ({ instances }) => {
+      if (gated.push(instances.join()) === 1) await instanceOf(prefix, 'west', ['west/']);
+      return null;
+    };
+    await runRollout(db, prefix, { gate });
+    expect(gated).toEqual(['north,south', 'north,south,west']);
+    expect((await run('rollout', 'status', prefix)).out).toContain('Now: 3 of 3 healthy');
+    expect((await run('rollout', 'promote', prefix)).code).toBe(0);
+  },
+);
 
 test(
-  'a change that keeps stopping one of two instances does not pass between its restarts',
+  'a rollout stage does not pass between the restarts of an instance that the change keeps stopping',
   { tags: 'slow' },
   async () => {
     const prefix = 'shop/stopping/';
@@ -322,7 +330,7 @@ test(
 );
 
 test(
-  'the gate of a stage that adds no instance receives the start time of the stage that has baked',
+  'if a rollout stage adds no instance, its gate receives the start time of the previous stage',
   { tags: 'slow' },
   async () => {
     const prefix = 'shop/small/';
@@ -347,7 +355,7 @@ test(
   },
 );
 
-test('apply aborts a rollout without a controller once it has failed, or with --abort-open', async () => {
+test('apply aborts an open rollout whose controller has stopped, if that rollout has failed or --abort-open is given', async () => {
   const prefix = 'shop/cancelled/';
   const applying = applier(prefix);
   await run(...applying({ t: '1' }));
@@ -379,7 +387,7 @@ test('apply aborts a rollout without a controller once it has failed, or with --
   ]);
 });
 
-test('an undo shows its diff, asks, and does not skip over a later apply unless it is given the ID', async () => {
+test('rollout undo shows its diff, asks for confirmation, and needs the rollout ID if there was a later apply', async () => {
   const prefix = 'shop/undone/';
   const applying = applier(prefix);
   await run(...applying({ a: 'a1', b: 'b1', pruned: 'p1' }));

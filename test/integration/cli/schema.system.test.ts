@@ -53,7 +53,7 @@ test('a refused write prints the violation, and only an operator can skip the sc
   expect(await run('kv import - --plain --skip-schema', lines)).toMatchObject({ code: 0 });
 });
 
-test('stored violations are listed by a refused schema set, counted with --allow-existing, and found on every page', async () => {
+test('schema set lists the stored values that violate the schema or, with --allow-existing, counts them, and schema check finds them on every page', async () => {
   const values = Array.from({ length: 150 }, (_, at) => ({
     key: `old/a b&${at + 100}`,
     value: at % 149 === 0 ? '{"timeoutMs":"x"}' : '{}',

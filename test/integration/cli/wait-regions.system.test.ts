@@ -38,7 +38,7 @@ test('the client can wait for regions as a default option, for a receipt, and in
   expect((await db.get('rejected')).value).toBeNull();
 });
 
-test('every type waits for regions, also in a repeated call that has nothing left to write', async () => {
+test('writes of every data type can wait for replication to other regions, even if a repeated call has nothing left to write', async () => {
   const db = await clientOf(1);
   const options = { regions: 'all' } as const;
   // The type is refused until the regions have announced their versions to each other.
@@ -63,7 +63,7 @@ test('every type waits for regions, also in a repeated call that has nothing lef
   expect(await repeated.json()).toMatchObject({ deleted: 0 });
 });
 
-test('a prefix delete that waits for regions applies at once, and spares later local writes', async () => {
+test('a prefix delete that waits for other regions takes effect locally at once, and does not delete later local writes', async () => {
   const [db, far] = [await clientOf(1), await clientOf(3)];
   const setAll = (client: Client, name: string, options = {}): Promise<unknown> =>
     Promise.all(['ws', 'http'].map((api) => client.set(`purged/${api}/${name}`, name, options)));
@@ -94,30 +94,34 @@ test('region evict names the locks that it would free', async () => {
   await lease.revoke();
 });
 
-test('HTTP and the command line wait for regions, and the voters follow evictions', { tags: 'slow' }, async () => {
-  const put = (query: string): Promise<Response> =>
-    fetch(`${urlOf(1, 'http')}/v1/kv/app%2Fmode?${query}`, { method: 'PUT', body: 'fast' });
-  const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> => dev.skerry(...words, '--home', 'region-1');
-  expect(await (await put('regions=all')).json()).toMatchObject({ valid: true, replicatedTo: everywhere });
-  expect((await put('regions=2&consistent=false')).status).toBe(400);
-  expect(await skerry('region', 'sync')).toMatchObject({ code: 0, out: `replicated to ${everywhere.join(', ')}\n` });
-  expect((await skerry('check', 'convergence', '--prefix', 'app/')).out).toMatch(/^equal: 1 key /);
+test(
+  'HTTP and CLI calls can wait for replication to other regions, and an evicted region stops being a voter',
+  { tags: 'slow' },
+  async () => {
+    const put = (query: string): Promise<Response> =>
+      fetch(`${urlOf(1, 'http')}/v1/kv/app%2Fmode?${query}`, { method: 'PUT', body: 'fast' });
+    const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> => dev.skerry(...words, '--home', 'region-1');
+    expect(await (await put('regions=all')).json()).toMatchObject({ valid: true, replicatedTo: everywhere });
+    expect((await put('regions=2&consistent=false')).status).toBe(400);
+    expect(await skerry('region', 'sync')).toMatchObject({ code: 0, out: `replicated to ${everywhere.join(', ')}\n` });
+    expect((await skerry('check', 'convergence', '--prefix', 'app/')).out).toMatch(/^equal: 1 key /);
 
-  await dev.skerry('chaos', 'kill', 'region-3-1');
-  expect(await (await put('regions=all&timeout=200')).json()).toMatchObject({ status: 504, outcome: 'applied' });
-  expect((await skerry('kv', 'set', 'k', 'v', '--wait-regions', 'majority')).out).toMatch(
-    /regions region-1,region-2\n/,
-  );
-  expect((await skerry('kv', 'del', 'app/mode', '--wait-regions', 'all', '--timeout', '300')).code).toBe(3);
-  const again = await skerry('kv', 'del', 'app/mode', '--wait-regions', 'majority', '-o', 'json');
-  expect(JSON.parse(again.out)).toMatchObject({ valid: true, existed: false });
-  expect((await skerry('region', 'sync', '--timeout', '1s')).code).toBe(3);
-  await skerry('region', 'evict', 'region-3');
-  await expect.poll(async () => (await skerry('region', 'ls')).out, { timeout: 60_000 }).toMatch(/^region-3 .* no$/m);
+    await dev.skerry('chaos', 'kill', 'region-3-1');
+    expect(await (await put('regions=all&timeout=200')).json()).toMatchObject({ status: 504, outcome: 'applied' });
+    expect((await skerry('kv', 'set', 'k', 'v', '--wait-regions', 'majority')).out).toMatch(
+      /regions region-1,region-2\n/,
+    );
+    expect((await skerry('kv', 'del', 'app/mode', '--wait-regions', 'all', '--timeout', '300')).code).toBe(3);
+    const again = await skerry('kv', 'del', 'app/mode', '--wait-regions', 'majority', '-o', 'json');
+    expect(JSON.parse(again.out)).toMatchObject({ valid: true, existed: false });
+    expect((await skerry('region', 'sync', '--timeout', '1s')).code).toBe(3);
+    await skerry('region', 'evict', 'region-3');
+    await expect.poll(async () => (await skerry('region', 'ls')).out, { timeout: 60_000 }).toMatch(/^region-3 .* no$/m);
 
-  await dev.skerry('chaos', 'kill', 'region-2-1');
-  expect((await skerry('region', 'evict', 'region-2')).err).toMatch(/have not changed yet.*--force/);
-  const forced = await skerry('region', 'evict', 'region-2', '--force');
-  expect(forced.err).toMatch(/without a majority[^]*are now region-1 /);
-  expect(await skerry('kv', 'get', 'k', '--wait-regions', 'majority')).toMatchObject({ code: 0, out: 'v\n' });
-});
+    await dev.skerry('chaos', 'kill', 'region-2-1');
+    expect((await skerry('region', 'evict', 'region-2')).err).toMatch(/have not changed yet.*--force/);
+    const forced = await skerry('region', 'evict', 'region-2', '--force');
+    expect(forced.err).toMatch(/without a majority[^]*are now region-1 /);
+    expect(await skerry('kv', 'get', 'k', '--wait-regions', 'majority')).toMatchObject({ code: 0, out: 'v\n' });
+  },
+);

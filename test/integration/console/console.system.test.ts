@@ -301,7 +301,7 @@ describe.skipIf(chromiumPath === null)(
     });
 
     test(
-      'replication: a write is seen to arrive at every node, and survives the leader',
+      'replication: the page shows a write arriving at every node, and writes continue after the leader is killed',
       { tags: 'slow' },
       async () => {
         await view('Try it');

@@ -87,7 +87,7 @@ async function abandonRollout(prefix: string): Promise<void> {
   await root.set(keys.attendance('a1'), JSON.stringify({ region: 'region-1' }));
 }
 
-test('superseded reports do not count, and the instances of an unreachable region are unknown', async () => {
+test('the overview ignores superseded instance reports, and counts the instances of an unreachable region as unknown', async () => {
   await putReports(root, 'count/', [
     {},
     unhealthy,
@@ -105,7 +105,7 @@ test('superseded reports do not count, and the instances of an unreachable regio
   ]);
 });
 
-test('the overview tracks an open rollout through the states unattended, attended, held, failed and aborted', async () => {
+test('the overview tracks an open rollout as it lacks a controller, gains one, awaits promotion, fails and is aborted', async () => {
   const keys = rolloutKeys('open/');
   const overviewOf = follow(root);
   const open = (): unknown => overviewOf('open/')?.rollout;
@@ -131,7 +131,7 @@ test('the overview tracks an open rollout through the states unattended, attende
   await expect.poll(open, patiently).toBeUndefined();
 });
 
-test('an abort is unresolved until the next apply, and a removed prefix has no row', async () => {
+test('the overview shows an aborted rollout as unresolved until the next apply, and has no row for a removed prefix', async () => {
   const [prefix, commit] = ['ended/', commitOf('a', 'Add the app')];
   const overviewOf = follow(root);
   const rollout = (): unknown => overviewOf(prefix)?.rollout;
@@ -153,7 +153,7 @@ test('an abort is unresolved until the next apply, and a removed prefix has no r
   await expect.poll(() => overviewOf(prefix), patiently).toBeUndefined();
 });
 
-test('a rollout that a controller of 0.4 runs is not unattended', async () => {
+test('the overview does not show a rollout as lacking a controller if a controller of version 0.4 runs it', async () => {
   await abandonRollout('legacy/');
   await root.set(rolloutKeys('legacy/').legacyProbe, 'nonce');
   const overview = (await readOverview(root)).prefixes.find(({ prefix }) => prefix === 'legacy/');
@@ -231,7 +231,7 @@ test.for([200, 2_000])(
   expectBoundedCost,
 );
 
-test('the overview follows 2,000 instances and an open rollout without rereading reports or reading the candidate', async () => {
+test('the overview tracks 2,000 instances and an open rollout without rereading instance reports or reading the values being rolled out', async () => {
   await putReports(
     root,
     'large/',
@@ -257,7 +257,7 @@ test('the overview lists no prefixes if the cluster version is below 0.4', { tag
   expect(await readOverview(db)).toEqual({ isSupported: false, isComplete: true, prefixes: [] });
 });
 
-test('the stream fails when the region stops responding', { tags: 'slow' }, async () => {
+test('followOverview fails with TIMEOUT when the region stops responding', { tags: 'slow' }, async () => {
   const dying = await ErrorNode.start();
   const db = await connect({ endpoints: [dying.server.clientUrl] });
   onTestFinished(() => db.close());

@@ -179,7 +179,7 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('Prefixes you may read').waitFor();
     });
 
-    test('a rollout whose controller was cancelled is unattended, and the page has the commands to finish it', async () => {
+    test('a rollout whose controller was cancelled is shown as "unattended", with the commands to resume or abort it', async () => {
       const prefix = "bob's shop/";
       await startFleet([db], prefix);
       const stages = [{ count: 1 }, { percent: 100 }];
@@ -264,7 +264,7 @@ describe.skipIf(chromiumPath === null)(
       await inspect(page, 'aborted');
     });
 
-    test('a promotion shows its gaps before it is confirmed, and waits for the instances', async () => {
+    test('the promote dialog lists untested keys and instances, and the promotion waits for the instances to confirm their health', async () => {
       const prefix = 'gaps/';
       await apply(db, await planOf(db, prefix, { app: 'old', jobs: 'old' }), {});
       const reading = (key: string): object => ({ reads: [{ key, prefix: false }] });
@@ -309,7 +309,7 @@ describe.skipIf(chromiumPath === null)(
       await inspect(page, 'promoted-untested');
     });
 
-    test('the promote button does not start a bake on an instance that replaced a stopped one', async () => {
+    test('the promote button refers to the CLI instead of starting to test an instance that replaces a stopped canary', async () => {
       const fleet = await startFleet([db], 'swap/');
       await fleet.start(settingsOf('green'), { message: 'Move to the green upstream', stages: [{ count: 1 }] });
       await runRollout(db, 'swap/');

@@ -10,7 +10,7 @@ test('a region whose leader is killed loses no acknowledged write, and applies n
   runCheck(context, failoverKill, 1));
 test('a region has every acknowledged write after a power cut', (context) => runCheck(context, powerCut, 1));
 test(
-  'the last node of a region serves reads and writes, which are promoted when the others return',
+  'the last running node of a region serves reads and quorum-less writes, and the writes are committed when the other nodes return',
   { tags: 'slow' },
   (context) => runCheck(context, quorumless, 2),
 );

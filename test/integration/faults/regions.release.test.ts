@@ -7,7 +7,7 @@ import { stayHome } from '../../faults/stay-home.ts';
 import { runCheck, runShort } from './run-check.ts';
 
 describe('several regions', () => {
-  test('share requests among concurrent majority calls, count unconfirmed writes and survive an outage over NATS', (context) =>
+  test('that are linked over NATS batch concurrent majority calls, count unconfirmed writes and survive the outage of a region', (context) =>
     runShort(context, datacenterOutage, { trials: 1, link: 'nats' }));
   test('keep their guarantees when the broker fails', (context) => runCheck(context, brokerFaults, 2));
   test('keep their guarantees when a region is lost or restored', (context) => runCheck(context, lostRegion, 2));

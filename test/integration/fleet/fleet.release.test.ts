@@ -10,7 +10,7 @@ test.for(['native', 'etcd', 'consul'])('a region serves a fleet of %s clients', 
   expect(tooSlow(await runShort(context, fleet, { trials: fleet.trials, only }))).toEqual([]);
 });
 
-test('the cost of a rollout grows no faster than its fleet, and idle instances only renew', async (context) => {
+test('the cost of a rollout grows at most linearly with the number of instances, and idle instances only renew their leases', async (context) => {
   await runShort(context, rolloutFleet, { trials: rolloutFleet.trials });
 });
 

@@ -19,7 +19,7 @@ async function output(args: readonly string[], env: Record<string, string> = {})
 
 // Needs a real nats-server.
 test.skipIf(!hasNatsServer)(
-  'regions with an NKey that is limited to skerry.> link without --peer, replicate, and report the denial (skipped without nats-server)',
+  'regions whose NKey allows only the subjects "skerry.>" connect without --peer, replicate, and report that JetStream is denied (skipped without nats-server)',
   async () => {
     const [directory, user] = [temporaryDirectory(), nkeys.createUser()];
     const server = await NatsServer.start({

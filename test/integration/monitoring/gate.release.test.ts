@@ -110,7 +110,7 @@ describe.skipIf(!hasPrometheus)('the error rate gate (skipped without prometheus
   });
   const failed = (reason: string) => ({ code: 1, output: expect.stringContaining(`gate failed: ${reason}`) as string });
 
-  test('passes without an error series, and ignores the errors of other instances and jobs', async () => {
+  test('passes if there is no time series of errors, and ignores the errors of other instances and jobs', async () => {
     const gate = await stage(() => {
       app('web.1').serve('200', 100);
       for (const other of [app('web-1'), app('web.10'), namesake]) other.serve('500', 100);
@@ -120,7 +120,7 @@ describe.skipIf(!hasPrometheus)('the error rate gate (skipped without prometheus
     expect(await gate([], variable)).toEqual(failed('100 of 200'));
   });
 
-  test('ignores errors from before the stage, even if no scrape saw them before it', async () => {
+  test('ignores errors from before the rollout stage, even if Prometheus first scraped them during the stage', async () => {
     app('web.1').serve('500', 500);
     const gate = await stage(() => app('web.1').serve('200', 100));
     expect(await gate(['web.1'])).toEqual(passed(0, 100));

@@ -59,7 +59,7 @@ async function open(prefix: string, region: string | null = 'north') {
   return keys;
 }
 
-test('a configuration binding is counted under its state until it is closed', async () => {
+test('the metrics count a bindConfig instance under its health state until it is closed', async () => {
   await db.set('bound/app', 'v');
   let isHealthy = true;
   const config = await bindConfig(db, {
@@ -76,7 +76,7 @@ test('a configuration binding is counted under its state until it is closed', as
   await expect.poll(scrape, patiently).not.toContain('bound/');
 });
 
-test('superseded and malformed reports are ignored, and nested or unusual prefixes are counted separately', async () => {
+test('the metrics ignore superseded and malformed instance reports, and count nested or unusual prefixes separately', async () => {
   await report('shop/', 'old', { state: 'unhealthy' });
   await report('shop/', 'new', { earlier: ['old'] });
   await report('shop/', 'misfiled', { process: 'other', state: 'unhealthy' });
@@ -91,7 +91,7 @@ test('superseded and malformed reports are ignored, and nested or unusual prefix
   await expectStates('instances', 'shop/"eu"\\\n/', { unhealthy: 1 });
 });
 
-test('an open rollout has exactly one state, and an ended one has none', async () => {
+test('the metrics show an open rollout in exactly one state, and omit a rollout that has ended', async () => {
   const failure = { name: 'web', process: 'p', region: 'north', reason: 'bad', afterMs: 1 };
   const keys = await open('roll/');
   for (const process of ['a', 'b', 'c', 'd']) await put(keys.selection(process), { id: 'r1', stage: 1 });
@@ -113,7 +113,7 @@ test('an open rollout has exactly one state, and an ended one has none', async (
   expect((await scrape()).match(/^skerry_rollouts_open\{prefix="roll.*/gm)).toHaveLength(1);
 });
 
-test('a token sees metrics by name only for prefixes that it may read, and one total for the others', async () => {
+test('a token sees metrics per prefix only for the prefixes that it may read, and one total for all other prefixes', async () => {
   const token = await north.secure.token('metrics', [{ prefix: 'public/unused/', allow: ['read'] }]);
   const before = statesIn(await scrape(token), 'instances', '')['baking'] ?? 0;
   for (const prefix of ['secret/a/', 'secret/b/', 'public/']) await report(prefix, 'p', { state: 'baking' });

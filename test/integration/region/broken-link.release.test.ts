@@ -89,7 +89,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
         },
       );
 
-      test('a write to all regions succeeds at both ends', async () => {
+      test('a write that waits for all regions succeeds from both region-1 and region-3', async () => {
         const options = { regions: 'all', blocking: false, timeoutMs: eventually.timeout } as const;
         const expected = { valid: true, replicatedTo: ['region-1', 'region-2', 'region-3'] };
         expect(await near.set('from-first', 'value', options)).toMatchObject(expected);
@@ -116,7 +116,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
         for (const hold of holds) expect(await hold.release()).toBe(true);
       });
 
-      test('both ends trim their logs, collect tombstones and have no unconfirmed writes', async () => {
+      test('region-1 and region-3 trim their logs, collect tombstones and have no unconfirmed writes', async () => {
         const ends = [
           { node: first, db: near, other: 'region-3' },
           { node: third, db: far, other: 'region-1' },

@@ -60,7 +60,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
   describe.skipIf(link === 'nats' && !hasNatsServer)(
     'spokes that reach only the hub (skipped without nats-server)',
     () => {
-      test('agree with the hub on the first voters, and serve majority calls', async () => {
+      test('agree with the hub on the initial voting regions, and serve calls that need a majority of regions', async () => {
         const cluster = await plan(link, { count: 3, founderCount: 3 });
         const [hub, left, right] = [cluster.region(0), cluster.region(1), cluster.region(2)];
         await startSpokes(cluster, [left, right]);

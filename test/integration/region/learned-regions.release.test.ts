@@ -38,7 +38,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
   describe.skipIf(link === 'nats' && !hasNatsServer)(
     'regions discover each other (skipped without nats-server)',
     () => {
-      test('if a new region lists only the first region as a peer, and only the first region adds it', async () => {
+      test('if a new region lists only one existing region as a peer, and is added only in that region', async () => {
         const cluster = await plan(link, [[1], [0], [0]]);
         const [first, second, added] = [cluster.region(0), cluster.region(1), cluster.region(2)];
         for (const node of [...first.nodes, ...second.nodes]) node.start();

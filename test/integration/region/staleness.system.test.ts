@@ -36,7 +36,7 @@ test('local reads report their staleness, and maxStalenessMs rejects them on a p
   }
 });
 
-test('a region whose only peer is unreachable marks reads behind until it is declared the first', async () => {
+test('a new region that cannot reach its only peer region flags reads as "behind" until an operator runs region declare-first', async () => {
   const absent = await TestRegion.plan(['x']);
   onTestFinished(() => absent.stop());
   const regions = [{ region: 'region-2', urls: [`ws://127.0.0.1:${absent.node('x').ports[1]}`] }];

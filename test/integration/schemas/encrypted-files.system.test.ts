@@ -44,7 +44,7 @@ afterAll(async () => {
   removeTestDirectory(parent);
 });
 
-test('no command of a manifest shows or stores a file that was committed unencrypted', async () => {
+test('plan and apply of a manifest neither print nor store a file that has a SOPS name but was committed unencrypted', async () => {
   const files = { 'c/db.sops.yaml': plaintext, 'c/api.yaml': plaintext, 'c/api.sops.yaml': sopsYamlSample() };
   const file = writeRepository('prefix: leak/', files);
   const plans = ['plan --offline', 'plan --offline -o json', 'plan --show-secrets', 'plan -o json', 'plan -o markdown'];
@@ -58,7 +58,7 @@ test('no command of a manifest shows or stores a file that was committed unencry
   expect((await db.list('leak/')).entries).toEqual([]);
 });
 
-test("a manifest's schema requires only that matching files with encrypted names are encrypted", async () => {
+test("for a file with an age or SOPS name, a manifest's schema checks only that the file is encrypted", async () => {
   const file = writeRepository("prefix: shop/, schemas: { '**': port.json }", {
     'port.json': '{"required":["port"]}',
     'c/db.sops.yaml': sopsYamlSample(),
@@ -71,7 +71,7 @@ test("a manifest's schema requires only that matching files with encrypted names
   await expect(db.set('shop/db.yaml', sopsYamlSample())).rejects.toThrow('port');
 });
 
-test("an operator's schema without a format treats encrypted file names like any other name", async () => {
+test('a schema that an operator set without a format validates a file with a SOPS name like any other file', async () => {
   await run('schema set earlier - --keys earlier/**', { input: 'required: [port]' });
   await db.set('earlier/db.sops.yaml', 'port: 1');
   await expect(db.set('earlier/db.sops.yaml', sopsYamlSample())).rejects.toThrow('port');
@@ -87,7 +87,7 @@ test('if a key must be encrypted, neither schema errors nor the plan of a direct
   expect(JSON.stringify([result, out, err])).not.toContain('hunter2');
 });
 
-test('the candidate of a rollout must be encrypted', async () => {
+test('a rollout cannot be started with a plaintext value for a key that must be encrypted', async () => {
   const accessToken = await secure.token('writer', [{ prefix: 'strict/', allow: ['read', 'write'] }]);
   const writer = await connect({ endpoints: [secure.server.clientUrl], accessToken });
   onTestFinished(() => writer.close());
@@ -112,7 +112,7 @@ test('a schema that requires encryption is listed as such, and accepts no JSON S
   await expect(db.set(schemaKeys('both/').current, record)).rejects.toThrow(message);
 });
 
-test('a binary age file is applied without a flag, and an import names the flag that it needs', async () => {
+test('apply accepts a binary age file without a flag, whereas kv import asks for --bytes', async () => {
   const directory = writeFiles({ 'key.age': ageSample(), 'plain.age': 'applied as in 0.4' });
   expect(await run(`apply ${directory} --prefix applied/`)).toMatchObject({ code: 0 });
   expect((await run(`kv import ${directory} --prefix imported/`)).err).toContain('use --bytes');

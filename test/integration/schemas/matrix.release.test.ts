@@ -38,7 +38,7 @@ describe.skipIf(whyNoBuilds('0.3') !== null)(
   () => {
     const backup = join(fixturePath('format-9-schemas'), 'backup.jsonl');
 
-    test('I21: its client gets BAD_REQUEST and keeps its connection', async () => {
+    test('I21: a 0.3 client whose write violates a schema gets BAD_REQUEST and keeps its connection', async () => {
       const connectEarlier = await clientOf('0.3');
       const servers = await Skerry.start({ sizes: [2], protocols: [] });
       onTestFinished(() => servers.stop());
@@ -55,7 +55,7 @@ describe.skipIf(whyNoBuilds('0.3') !== null)(
       });
     });
 
-    test('its nodes serve history and restores for this command line, and refuse schemas', async () => {
+    test('0.3 nodes serve the history and restore commands of the current CLI, and refuse schemas', async () => {
       const region = await startRegion({ nodes: 1, bin: await binOf('0.3') });
       const run = (...words: string[]) => skerry(region.nodes[0]?.clientUrl ?? '', words);
       const db = await region.client();
@@ -71,7 +71,7 @@ describe.skipIf(whyNoBuilds('0.3') !== null)(
       });
     });
 
-    test('its command line restores the keys of a backup that has schemas', async () => {
+    test('the 0.3 CLI restores the keys of a backup that has schemas', async () => {
       const region = await startRegion({ nodes: 1 });
       expect(await runCli(await binOf('0.3'), region, ['backup', 'restore', backup, '--as', 'new'])).toBe(
         'restored 2 keys\n',

@@ -32,8 +32,10 @@ async function expectOnlyEncrypted(nodes: number, options: Omit<MatrixOptions, '
   expect(logs).not.toContain(password);
 }
 
-test('I21: no API stores, quotes or logs a plain value under the format sops', { timeout: 60_000 }, () =>
-  expectOnlyEncrypted(1, { rule: encryptionRules.sops, isHealthyOnly: true }),
+test(
+  'I21: no API stores, quotes or logs a plaintext value for a key whose schema requires the format sops',
+  { timeout: 60_000 },
+  () => expectOnlyEncrypted(1, { rule: encryptionRules.sops, isHealthyOnly: true }),
 );
 
 test.each([

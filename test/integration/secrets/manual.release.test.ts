@@ -135,12 +135,15 @@ test.skipIf(!hasSops)('the steps of the page "Secrets" work in order (skipped wi
   expect([refusal.code, refusal.stdout.includes(file), refusal.stdout.includes('hunter2')]).toEqual([2, true, false]);
 });
 
-test.skipIf(!hasSops)("the example's key decrypts its files (skipped without age and sops)", async () => {
-  const reader = await Reader.start();
-  const [startAgent] = blocksOf('The encrypted file', 'sh', 'examples/config-repo/README.md');
-  await reader.start(startAgent).prints(': healthy');
-  expect(reader.read('checkout-config/db.yaml')).toBe('user: checkout\npassword: example-password\n');
-  await reader.run('sops edit common/default/new.sops.yaml', 'new');
-  const decrypt = 'SOPS_AGE_KEY_FILE=example-only.key sops decrypt common/default/new.sops.yaml';
-  expect(await reader.run(decrypt)).toBe('password: new\n');
-});
+test.skipIf(!hasSops)(
+  'the age key of the example repository decrypts the files of that repository (skipped without age and sops)',
+  async () => {
+    const reader = await Reader.start();
+    const [startAgent] = blocksOf('The encrypted file', 'sh', 'examples/config-repo/README.md');
+    await reader.start(startAgent).prints(': healthy');
+    expect(reader.read('checkout-config/db.yaml')).toBe('user: checkout\npassword: example-password\n');
+    await reader.run('sops edit common/default/new.sops.yaml', 'new');
+    const decrypt = 'SOPS_AGE_KEY_FILE=example-only.key sops decrypt common/default/new.sops.yaml';
+    expect(await reader.run(decrypt)).toBe('password: new\n');
+  },
+);

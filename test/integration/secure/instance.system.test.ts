@@ -13,7 +13,7 @@ const schema: StandardSchema<unknown> = {
 const keys = rolloutKeys('shop/');
 const patience = { timeout: 10_000 };
 
-test('an instance with the right to report runs a candidate without caching it, and stores its failure', async () => {
+test('an instance with the permission "report" runs the values of a rollout without caching them, and records its failed health check', async () => {
   const secure = await SecureRegion.start(['a'], { partitions: 2 });
   onTestFinished(() => secure.region.stop());
   const directory = createTestDirectory('instance');

@@ -64,7 +64,7 @@ describe.each(['entra', 'google', 'okta', 'keycloak'] as const)("the manual's re
   });
 });
 
-test('a login tries again without the prompt for consent if the provider refuses it, unless the issuer insists', async () => {
+test('a login retries without the consent prompt if the provider refuses that prompt, unless the issuer has --prompt-consent always', async () => {
   const user = new User(secure);
   await trust('broker');
   expect(await user.run('login --issuer corp')).toMatchObject(signedIn('corp'));
@@ -93,7 +93,7 @@ test('setting a client secret warns that it is public, and keeps it out of the l
 });
 
 test(
-  'an issuer gets no setting that a node of 0.4 cannot read before the cluster version is 0.5',
+  'issuer settings that a node of 0.4 cannot read are refused until the cluster version is 0.5',
   { tags: 'slow' },
   async () => {
     const older = await startCluster('0.4');
@@ -169,7 +169,7 @@ test('an outage during a refresh keeps the stored login', async () => {
 
 describe.skipIf(chromiumPath === null)('the console (skipped without chromium)', () => {
   test.each(['entra', 'google', 'okta', 'keycloak', 'broker'] as const)(
-    'signs in with %s, and keeps the refresh token of a refresh without an ID token',
+    'signs in with %s, and can refresh again after a refresh that returned no ID token',
     { tags: 'slow' },
     async (vendor) => {
       const mock = vendor === 'broker' ? await trust(vendor) : (await followRecipe(vendor)).mock;

@@ -30,7 +30,7 @@ test('an agent takes over a directory of version 0.4 without switching files or 
 });
 
 test.each(layouts)(
-  'an offline agent reverts from the candidate to the stored version in a directory of version 0.5 with the layout %s',
+  'an offline agent reverts an unfinished rollout to the stored configuration in a directory of version 0.5 with the layout %s',
   async (layout) => {
     const root = temporaryDirectory();
     const dir = unpackAgent(`agent-0.5-${layout}`, root);

@@ -19,7 +19,7 @@ describe('server --downgrade', { timeout: 120_000 }, () => {
     expect(await obstaclesOf(region.node('n1'))).toEqual(['flags', 'lockRegions', 'revisions']);
   });
 
-  test('accepts a directory of cluster version 0.4 for that release only', async () => {
+  test('accepts a data directory of cluster version 0.4 unchanged, and reports that versions before 0.4 cannot open it', async () => {
     const region = cleanedUp(await Region.plan({ nodes: 1, folder: unpack('release-0.4-access') }));
     const node = region.node('n1');
     node.start({ args: ['--partitions', '1'] });

@@ -27,7 +27,7 @@ afterEach(async () => {
 const wanted = process.env['SKERRY_RECORD_FIXTURE'] ?? '';
 // The fixtures are committed, so this runs once for each of them.
 test.runIf(wanted !== '')(
-  'records a fixture (skipped without SKERRY_RECORD_FIXTURE)',
+  'records the stored data of a release or format as a test fixture (skipped without SKERRY_RECORD_FIXTURE)',
   () => {
     if (wanted.startsWith('agent-')) return recordAgentDirectories(wanted);
     return wanted.startsWith('format-') ? recordLinkedRegions(wanted, null) : recordRelease(wanted as Release);

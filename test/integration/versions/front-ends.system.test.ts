@@ -26,7 +26,7 @@ async function start(folder?: string) {
 describe('the state of the etcd and Consul APIs', { timeout: 120_000 }, () => {
   // The fixture is committed, so this runs only on request.
   test.runIf(process.env['SKERRY_RECORD_FRONT_ENDS'] !== undefined)(
-    'records its fixture (skipped without SKERRY_RECORD_FRONT_ENDS)',
+    'is recorded as a test fixture (skipped without SKERRY_RECORD_FRONT_ENDS)',
     async () => {
       const { region, db, etcd, consul } = await start();
       await until('history', async () => (await db.historyStatus()).enabled);

@@ -54,7 +54,7 @@ describe('history', { timeout: 120_000 }, () => {
 
   // The fixture is committed, so this runs only on request.
   test.runIf(process.env['SKERRY_RECORD_HISTORY'] !== undefined)(
-    'records its fixture (skipped without SKERRY_RECORD_HISTORY)',
+    'is recorded as a test fixture (skipped without SKERRY_RECORD_HISTORY)',
     async () => {
       const region = await startRegion(recorded);
       const db = await region.client();

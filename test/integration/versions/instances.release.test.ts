@@ -66,7 +66,7 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)(
       },
     );
 
-    test('follow their layers through a rolling upgrade of nodes with placed partitions, and then see whole transactions', async () => {
+    test('keep receiving changes during a rolling upgrade of nodes that each host some partitions, and afterwards see only whole transactions', async () => {
       const settings = { partitions: 4, replication: 1 };
       const region = await startRegion({ bin: await binOf(previousRelease), settings });
       const db = await region.client();

@@ -20,7 +20,7 @@ async function start() {
 
 // The fixture is committed, so this runs only on request. Its key is discarded, and its token is valid nowhere else.
 test.runIf(process.env['SKERRY_RECORD_ISSUERS'] !== undefined)(
-  'records its fixture (skipped without SKERRY_RECORD_ISSUERS)',
+  'a backup with issuers is recorded as a test fixture (skipped without SKERRY_RECORD_ISSUERS)',
   async () => {
     const [{ run, scratch }, key] = await Promise.all([start(), TestKey.create('fixture')]);
     const [url, keys] = ['https://login.example.com', `${scratch}.jwks`];
@@ -48,7 +48,7 @@ test.runIf(process.env['SKERRY_RECORD_ISSUERS'] !== undefined)(
   },
 );
 
-test('a backup restores issuers and bindings, and a JWT keeps the identity that owns its stored leases', async () => {
+test('a backup restores issuers and role bindings, and a JWT maps to the same identity as before the backup', async () => {
   const { run } = await start();
   const { token, self } = readJson<{ token: string; self: object }>(fixture, 'recorded.json');
   expect(await run(`backup restore ${backup} --as new --with-access`)).toEqual({

@@ -144,7 +144,7 @@ describe.skipIf(whyNoBuilds('0.3', '0.4') !== null)('with earlier releases (skip
     });
   });
 
-  test('the first split waits for a region of 0.4, and names it while it is silent', async () => {
+  test('the first partition split waits for a region of version 0.4, and names that region while it does not respond', async () => {
     const bin = await binOf('0.4');
     const ofRegion = (name: string) => (name === 'region-2' ? { bin } : {});
     const cluster = cleanedUp(await Cluster.start({ sizes: [1, 1], settings: { partitions: 1 }, ofRegion }));

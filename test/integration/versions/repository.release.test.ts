@@ -61,7 +61,7 @@ async function setUp(nodes: Version, settings: Record<string, unknown> = {}) {
 
 // Skipped where 0.4 cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds('0.4') !== null)('a repository (skipped without the git history)', () => {
-  test('leaves an apply record that the CLI of 0.4 can read, and its schemas also bind an apply by that CLI', async () => {
+  test('leaves an apply record that the 0.4 CLI can read, and has schemas that are also enforced on an apply by that CLI', async () => {
     const { db, run, commit } = await setUp('0.5');
     const hash = commit(withSchemas, 'old');
     await outputOf(run('0.5', 'apply'));
@@ -155,7 +155,7 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('a repository (skipped without the 
     });
   });
 
-  test('has encrypted files that a node of 0.4 stores, but cannot require', async () => {
+  test('can store encrypted files on a node of 0.4, but that node refuses a schema that requires encryption', async () => {
     const { db, run, commit, cwd } = await setUp('0.4');
     commit(plain, 'old');
     writeFileSync(join(cwd, 'config/key.age'), ageSample());

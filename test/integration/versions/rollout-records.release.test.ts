@@ -23,7 +23,7 @@ async function expectShown(service: Service, state: string): Promise<void> {
 
 // Skipped where 0.4 cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds('0.4') !== null)('the CLI of 0.4 (skipped without the git history)', () => {
-  test('reads archives, heartbeats, roll calls, stop notices, replacements and reports after a failover', async () => {
+  test('can show and abort a rollout that has the record types of 0.5, such as heartbeats, stop notices and reports after a failover', async () => {
     const cluster = cleanedUp(await Cluster.start({ sizes: [1, 1] }));
     const service = await Service.in(cluster.region(0));
     await cluster.level();
@@ -93,7 +93,7 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('the CLI of 0.4 (skipped without th
     await expectLoads([successor], ['2', '3', '2']);
   });
 
-  test('reads an empty stage, and promotes it only by force', async () => {
+  test('reads a rollout whose stage selected no instance, and promotes that rollout only with --force', async () => {
     const service = await Service.in(await startNode('0.5'));
     service.write('override/app', 'overridden');
     await outputOf(service.apply('0.5', '1'));

@@ -66,7 +66,7 @@ describe.skipIf(whyNoBuilds('0.4') !== null)(
     );
 
     test.each(pairs)(
-      'on nodes of $nodes, held by $first, ends on instances of 0.5 when one of 0.4 fails',
+      'on nodes of $nodes, left open by $first, is reverted on the instances of 0.5 when an instance of 0.4 fails',
       async (pair) => {
         const service = await Service.in(await startNode(pair.nodes));
         let isBroken = false;
@@ -94,7 +94,7 @@ describe.skipIf(whyNoBuilds('0.4') !== null)(
       },
     );
 
-    test('is never unattended after a controller of 0.4 has started or resumed it', async () => {
+    test('is not reported as lacking a controller if its last controller was of version 0.4', async () => {
       const region = await startNode('0.5');
       const abandon = async (name: string, [starter, ...resumers]: readonly ('0.4' | '0.5')[]): Promise<Service> => {
         const service = await Service.in(region, name);

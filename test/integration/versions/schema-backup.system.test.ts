@@ -38,7 +38,7 @@ function contentsOf(text: string): string[] {
 
 // The fixture is committed, so this runs only on request.
 test.runIf(process.env['SKERRY_RECORD_SCHEMAS'] !== undefined)(
-  'records its fixture (skipped without SKERRY_RECORD_SCHEMAS)',
+  'a backup with schemas is recorded as a test fixture (skipped without SKERRY_RECORD_SCHEMAS)',
   async () => {
     const { db, run } = await start();
     await run('upgrade finalize');
@@ -93,7 +93,7 @@ test.each(['--mode merge', '--mode rewind --yes', '--as new'])(
   },
 );
 
-test('a restore without finalization or the right to operate writes the keys, exits with 4, and is completed by a merge', async () => {
+test('a restore that may not write schemas, for lack of finalization or permission, writes the keys and exits with 4, and a later merge completes it', async () => {
   const { secure, run, restore } = await start({ clusterVersion: '0.3' });
   const token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write'] }]);
   const merge = '--mode merge --prefix shop/';
@@ -114,7 +114,7 @@ test('a restore without finalization or the right to operate writes the keys, ex
 
 // This fixture is committed too.
 test.runIf(process.env['SKERRY_RECORD_MANIFEST_SCHEMAS'] !== undefined)(
-  'records the fixture with the schemas of a manifest (skipped without SKERRY_RECORD_MANIFEST_SCHEMAS)',
+  'a backup with the schemas of a manifest is recorded as a test fixture (skipped without SKERRY_RECORD_MANIFEST_SCHEMAS)',
   async () => {
     const { db, run } = await start();
     await run('upgrade finalize');
