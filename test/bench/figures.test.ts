@@ -34,7 +34,7 @@ describe('figureSections', () => {
     return [title, ...cells.map((cell) => cell.trim())];
   };
 
-  test('shows the verdict, the figure with its quartiles, both targets and the figure before the warm-up', () => {
+  test('shows the verdict, the value with its quartiles, the target, the stretch target and the value before the warm-up', () => {
     const spread = { median: 26.123, q1: 25.5, q3: 27, min: 25, max: 27.5 };
     expect(rowOf({ 'get-vs-etcd': { value: 26.123, spread, cold: 2 } }, 'get throughput, relative to etcd')).toEqual([
       'Targets met',

@@ -14,11 +14,14 @@ test('only a missed target relative to the previous release is a regression', ()
   ]);
 });
 
-test.each(['set', 'weak-set', 'local-get'])('a comparison with a baseline guards the workload %s', (workload) => {
-  const series = Object.entries({ skerry: 80, baseline: 100 }).map(([system, perSecond]) => ({
-    system,
-    rounds: [{ perSecond }],
-  }));
-  const result = { workload, inFlight: 256, series } as unknown as MatrixResult;
-  expect(regressionsOf(guardedFigures([result]))).toEqual([expect.stringContaining('0.8×')]);
-});
+test.each(['set', 'weak-set', 'local-get'])(
+  'a throughput of 80 percent of the baseline is reported as a regression in the workload %s',
+  (workload) => {
+    const series = Object.entries({ skerry: 80, baseline: 100 }).map(([system, perSecond]) => ({
+      system,
+      rounds: [{ perSecond }],
+    }));
+    const result = { workload, inFlight: 256, series } as unknown as MatrixResult;
+    expect(regressionsOf(guardedFigures([result]))).toEqual([expect.stringContaining('0.8×')]);
+  },
+);

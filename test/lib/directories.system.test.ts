@@ -14,7 +14,7 @@ async function sandboxed() {
   return { sandbox, foreign, own: helper.createTestDirectory('own', sandbox), remove: helper.removeTestDirectory };
 }
 
-test('a created directory, and a path inside it, can be removed, also twice', async () => {
+test('removeTestDirectory removes a test directory or a path inside it, and can be called twice', async () => {
   const { own, remove } = await sandboxed();
   const inner = join(own, 'a', 'b');
   mkdirSync(inner, { recursive: true });
@@ -27,7 +27,7 @@ test('a created directory, and a path inside it, can be removed, also twice', as
   expect(existsSync(own)).toBe(false);
 });
 
-test('removing any other path is refused, and the path is kept', async () => {
+test('removeTestDirectory refuses a path outside the test directories, and leaves it in place', async () => {
   const { sandbox, foreign, own, remove } = await sandboxed();
   mkdirSync(`${own}-sibling`);
   symlinkSync(foreign, join(own, 'link'));
@@ -38,7 +38,7 @@ test('removing any other path is refused, and the path is kept', async () => {
   }
 });
 
-test('a link is removed without its target', async () => {
+test('removeTestDirectory removes a symbolic link but not its target', async () => {
   const { foreign, own, remove } = await sandboxed();
   symlinkSync(foreign, join(own, 'link'));
   remove(`${join(own, 'link')}/`);

@@ -4,10 +4,10 @@ import { exitCodeOf, summaryOf } from './lib/report.ts';
 import { realFailures, type Result } from './lib/result.ts';
 import { failedTests, type VitestReport } from './lib/vitest-report.ts';
 
-describe('an edit', () => {
+describe('the source edit of a mutation', () => {
   const edit: Edit = { file: 'f.ts', find: 'a + b', replace: 'a - b' };
 
-  it('replaces its text', () => {
+  it('replaces the text that it targets', () => {
     expect(plant('x = a + b;', edit)).toBe('x = a - b;');
   });
 
@@ -66,7 +66,7 @@ describe('a failure', () => {
   });
 });
 
-describe('a run', () => {
+describe('a mutation testing run', () => {
   const caught: Result = { kind: 'caught', by: 'I1', message: 'two leaders', seed: 3 };
 
   it('succeeds if every mutation was caught', () => {

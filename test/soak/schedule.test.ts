@@ -23,12 +23,12 @@ async function run(parts: Part[], timeMs: number, cancelAtMs = Infinity) {
   return { ...result, limits, nowMs };
 }
 
-test('a soak job that never ends uses only the time budget of its part', async () => {
+test('a soak job that never ends uses only the time budget of its part of the soak run', async () => {
   const result = await run([part(1, 'passed 9999', 'passed 1'), part(3, 'passed 9999')], 100);
   expect(result).toMatchObject({ limits: [25, 75], nowMs: 100, passed: 0, skipped: 3 });
 });
 
-test('unused time goes to the later parts', async () => {
+test('time that one part of a soak run does not use goes to the later parts', async () => {
   const result = await run([part(1, 'passed 10'), part(1, 'passed 80')], 100);
   expect(result).toMatchObject({ limits: [50, 90], passed: 2, skipped: 0 });
 });

@@ -86,7 +86,7 @@ describe('benchmark text', () => {
     ]);
   });
 
-  test('on the performance page shows the command', () => {
+  test('on the performance page shows the command that runs the benchmark', () => {
     expect(performanceSections(savedWith(0.1))).toContain('`npm run bench -- --quick`');
   });
 

@@ -54,7 +54,7 @@ describe('repository rules:', () => {
     expect(Object.keys(layers).toSorted()).toEqual(packages.toSorted());
   });
 
-  test('imports between packages follow the layers and use the index', () => {
+  test('imports between packages follow the layers and go through the index file of the imported package', () => {
     expect(findingsOf((file) => layerFindings(file, layers))).toBe('');
   });
 

@@ -32,7 +32,7 @@ describe('modules', () => {
   const at = (path: string, ...imports: string[]): SourceFile =>
     source(`packages/raft/src/${path}`, ...imports.map((to) => `import type { A } from '${to}';`));
 
-  test('a cycle is found, type imports included, and a diamond is allowed', () => {
+  test('an import cycle is reported, even through type imports, and two import paths to the same file are allowed', () => {
     const cycle = [at('a.ts', './b/c.ts'), at('b/c.ts', '../d.ts'), at('d.ts', './a.ts')];
     expect(cycleFindings(cycle).map(({ message }) => message)).toEqual(['import cycle: a.ts → b/c.ts → d.ts → a.ts']);
     expect(cycleFindings([at('a.ts', './b.ts', './c.ts'), at('b.ts', './c.ts'), at('c.ts')])).toEqual([]);
@@ -200,7 +200,7 @@ describe('rules', () => {
     expect(skippedTestFindings(source('a.test.ts', '// why', "test.only('a', f);"))).toHaveLength(1);
   });
 
-  test('test code creates and removes directories only through the helper', () => {
+  test('test code may not create temporary directories or remove directories recursively without the shared helper', () => {
     const lines = [
       'mkdtempSync(a);',
       'await fs.rm(a, {',

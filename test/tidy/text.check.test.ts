@@ -28,7 +28,7 @@ function expectNone(findings: readonly Finding[]): void {
 }
 
 describe('docs, messages and comments:', () => {
-  test('every selected path contains something to check', () => {
+  test('every path that is selected for the text checks contains at least one file to check', () => {
     const checked = [...pages, ...sources, ...code];
     expect(selection.filter((prefix) => !checked.some(({ path }) => isBelow(path, prefix)))).toEqual([]);
   });

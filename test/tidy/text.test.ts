@@ -85,7 +85,7 @@ describe('wording', () => {
     expect(linesOf(wordingFindings(file, commentsOf(file)))).toEqual([1, 3, 6]);
   });
 
-  test('a finding gives the line and the replacement, also for a phrase that spans lines', () => {
+  test('a finding gives the line number and the standard term, even for a phrase that spans lines', () => {
     expect(report(inPage('# Folders', '', 'A node', 'is *turned*', 'away.'))).toBe(
       'a.md:1: "Folders": use directory\na.md:4: "turned away": use reject',
     );
@@ -105,7 +105,7 @@ describe('wording', () => {
     expect(inPage(text, '[a](folder) put `x` back', '```', 'the folder', '```', '<!-- the folder -->')).toEqual([]);
   });
 
-  test('a comment exempts a line only if it gives a reason', () => {
+  test('an allow-wording comment exempts the next line only if it gives a reason', () => {
     expect(inPage('<!-- allow-wording: a product name -->', 'Grafana folder')).toEqual([]);
     expect(inPage('<!-- allow-wording: -->', 'Grafana folder')).toHaveLength(1);
   });
@@ -129,7 +129,7 @@ describe('wording', () => {
     expect(linesOf(inSource('a.yaml', ...lines))).toEqual([2, 3, 4]);
   });
 
-  test('shipped source, monitoring and the chart have messages, and tests do not', () => {
+  test('messages are checked in shipped source, monitoring files and the Helm chart, but not in tests', () => {
     const shipped = ['packages/console/src/a.tsx', 'infra/monitoring/alerts.yaml', 'infra/helm/skerry/values.yaml'];
     const others = ['packages/cli/src/a.test.ts', 'packages/cli/src/testing/a.ts', 'packages/simulator/src/a.ts'];
     expect([...shipped, ...others].filter(hasMessages)).toEqual(shipped);

@@ -35,7 +35,7 @@ async function outcomeOf({
   return outcome;
 }
 
-test('a write is timed until its last delivery', async () => {
+test('the fleet benchmark times a write until the last watcher has received it', async () => {
   expect(await outcomeOf({})).toEqual({ lastWatcherMs: [30, 30], delivered: 6, missed: 0, failed: 0 });
 });
 

@@ -9,7 +9,7 @@ function figureOf(data: FleetData, id: string): Figure<string> | undefined {
   return fleetFigures(data).find((figure) => figure.id === id);
 }
 
-test('a ratio is the median of the ratios within each round', () => {
+test('the fleet report compares two systems by the median of their per-round ratios', () => {
   const rounds = (...times: number[]): { joinCpuMs: number }[] => times.map((joinCpuMs) => ({ joinCpuMs }));
   const data = fleetDataOf({ skerry: rounds(1, 4, 9), etcd: rounds(1, 8, 3) });
   expect(figureOf(data, 'join-native')).toMatchObject({ value: 1, verdict: 'reach', note: 'rounds: 1.00, 0.50, 3.00' });

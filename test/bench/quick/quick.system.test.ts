@@ -21,7 +21,7 @@ async function findingsOf(parts: readonly Part[], deadlineMs: number): Promise<F
   return last;
 }
 
-test('a part that fails keeps its earlier figures, and later parts run', async () => {
+test('a benchmark part that fails keeps the figures that it has already measured, and later parts run', async () => {
   const measure: Part['measure'] = async (options, collected) => {
     await partFinding('heap').measure(options, collected);
     throw new Error('no leader\nlogs');
@@ -34,7 +34,7 @@ test('a part that fails keeps its earlier figures, and later parts run', async (
   });
 });
 
-test('a part that would overrun the deadline is skipped, and a shorter one still runs', async () => {
+test('a benchmark part that would overrun the deadline is skipped, and a shorter part still runs', async () => {
   const parts = [partFinding('heap', { seconds: 7_200 }), partFinding('restart')];
   expect(await findingsOf(parts, performance.now() + 3_600_000)).toEqual({
     heap: { value: null, note: 'skipped for lack of time; run --part heap' },
@@ -42,7 +42,7 @@ test('a part that would overrun the deadline is skipped, and a shorter one still
   });
 });
 
-test('a part that hangs is abandoned at the deadline', async () => {
+test('a benchmark part that hangs is abandoned at the deadline', async () => {
   const hanging = partFinding('heap', { measure: () => new Promise(() => {}) });
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());

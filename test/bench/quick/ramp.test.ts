@@ -12,7 +12,7 @@ function findingsOf(...steps: readonly { successes: number[]; p99Ms: number }[])
   return overloadFindings(rampOf('skerry', { stepMs: 1_000, rates: [100, 200, 400] }, measurements));
 }
 
-test('the worst overloaded step counts, and responses after the last step add no goodput', () => {
+test('the overload figures come from the worst overloaded load step, and responses after the last step add no goodput', () => {
   const findings = findingsOf(
     { successes: [100], p99Ms: 900 },
     { successes: [125], p99Ms: 300 },
@@ -21,7 +21,7 @@ test('the worst overloaded step counts, and responses after the last step add no
   expect(findings).toMatchObject({ 'ramp-success': { value: 0.4 }, 'ramp-p99': { value: 300 } });
 });
 
-test('a cluster that collapses at every step is compared with its saturation rate', () => {
+test('the goodput of a cluster that collapses at every load step is reported relative to its saturation throughput', () => {
   const step = { successes: [10], p99Ms: 1 };
   expect(findingsOf(step, step, step)['ramp-success']?.value).toBe(0.1);
 });

@@ -16,7 +16,7 @@ function dataOf(turnsByCount: Readonly<Record<number, readonly Turn<RegionsResul
   };
 }
 
-test('the figures compare the largest cluster of this build with its smallest, and judge the p99', () => {
+test('the regions report compares the idle CPU use of the largest and the smallest cluster, and checks each p99 against its target', () => {
   const data = dataOf({
     3: [turn('skerry', {}), turn('baseline', { idleCpuPercent: 9 })],
     12: [turn('skerry', { p99Ms: 1_200 })],

@@ -44,7 +44,7 @@ test('a blocking query returns a write of another region, with all 64 bits of it
   expect(await waiting).toContain('"Flags":18446744073709551615,');
 });
 
-test('dc can name another region only in a stale read of keys', async () => {
+test('the parameter dc can name another region only in a stale read of keys', async () => {
   expect(await outcome(2, 'GET catalog/datacenters')).toBe('200 ["region-2","region-1"]');
   await call(2, 'PUT kv/app/local?dc=region-2', 'here');
   expect(await outcome(2, 'GET kv/app/local?raw&stale&dc=region-1')).toBe('200 here');
@@ -53,7 +53,7 @@ test('dc can name another region only in a stale read of keys', async () => {
     expect(await outcome(2, `${line}dc=region-1`)).toMatch(/^500 No path to datacenter/);
 });
 
-test("only a key's lock region accepts guarded writes, and the refusal names it", async () => {
+test('only the region that grants the locks of a key accepts acquire and cas on that key, and a refusal names that region', async () => {
   const guarded = '[{"KV":{"Verb":"check-not-exists","Key":"locks/a"}},{"KV":{"Verb":"set","Key":"locks/a"}}]';
   const session = await createSession(2);
   for (const line of [
@@ -67,7 +67,7 @@ test("only a key's lock region accepts guarded writes, and the refusal names it"
   expect(await outcome(1, 'PUT txn', guarded)).toMatch(/^200 /);
 });
 
-test('a plain write of another region keeps the session of a key', async () => {
+test('a plain write from another region does not release the lock that a Consul session holds on the key', async () => {
   const session = await createSession(1);
   expect(await outcome(1, `PUT kv/locks/b?acquire=${session}`, 'held')).toBe('200 true');
   expect(await awaitValue(2, 'locks/b', 'held')).not.toContain('Session');

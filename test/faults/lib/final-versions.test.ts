@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { FinalVersions } from './final-versions.ts';
 
 describe('correcting a history with the final versions of pending writes', () => {
-  it('replaces the version of a write that was promoted with a lower timestamp, wherever its value was seen', () => {
+  it('replaces the version of a write that was committed with a lower timestamp, in every operation that saw its value', () => {
     const finals = new FinalVersions();
     finals.note({ key: 'k', value: 'fast', accepted: '9' }, { state: 'promoted', version: '5' });
     expect(versionsOf(finals.in(recorded()))).toEqual(['5', '5', '6']);

@@ -33,7 +33,7 @@ describe('the longest time without an acknowledgement', () => {
     expect(gap([])).toEqual([100, 100]);
   });
 
-  it('discounts stalls of the machine in required processes, and discounts overlapping stalls once', () => {
+  it('subtracts the stalls of the processes that a call depends on, and subtracts overlapping stalls once', () => {
     expect(gap(at(10, 90), 'n1 starved 20 50', 'n2 garbage 40 60')).toEqual([80, 40]);
     expect(gap(at(10, 90), `${generator} busy 80 95`)).toEqual([80, 70]);
   });

@@ -27,12 +27,12 @@ const violations = (journals: readonly Journal[], changes: readonly Claim[] = ra
   judgeClaims({ lines, ranges: changes, journals }).violations;
 
 describe('the checker of getLastLog', () => {
-  it('accepts a run in which each response was recorded once, or was the last claim of a killed caller', () => {
+  it('accepts a run in which each range of log records reached one caller, or was lost with a caller that was killed', () => {
     const journals = [lived('x', first, third), died('y', second), died('z', null)];
     expect(judgeClaims({ lines, ranges, journals })).toEqual({ violations: [], calls: 2, cutShort: 2, lost: 1 });
   });
 
-  it('detects a lost response that no killed caller had claimed', () => {
+  it('detects a lost range of log records that no killed caller was fetching', () => {
     expect(violations([lived('x', first, third), died('y', null)])).toHaveLength(1);
     expect(violations([lived('x', first, third), died('y', { from: 2, to: 3 })])).toHaveLength(1);
   });
@@ -41,7 +41,7 @@ describe('the checker of getLastLog', () => {
     expect(violations([lived('x', first), died('y', second)])).toHaveLength(1);
   });
 
-  it('detects a partial response, or two position changes that were merged into one', () => {
+  it('detects a response that covers only part of the range by which the stored log position advanced', () => {
     const merged = [first, { from: 2, to: 6 }];
     expect(violations([lived('x', first, third), died('y', second)], merged)).toHaveLength(1);
   });
