@@ -108,7 +108,7 @@ describe('a bounded counter', () => {
     expect(Math.min(r1.left, r2.left, r3.left)).toBeGreaterThan(10);
   });
 
-  it('refuses a take above the local share, and accepts it after other regions have transferred rights', () => {
+  it("refuses a decrement above the region's share, and accepts it after other regions have transferred part of their shares", () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
     exchangeStates(r1, r2);
@@ -119,7 +119,7 @@ describe('a bounded counter', () => {
     expect([total(r1.state), total(r2.state)]).toEqual([10, 10]);
   });
 
-  it('gathers the rights of all reachable regions while one region is unreachable', () => {
+  it('lets one region gather the shares of all reachable regions while another region is unreachable', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
     exchangeStates(r1, r2, r3);
@@ -132,7 +132,7 @@ describe('a bounded counter', () => {
     expect(r2.left).toBe(wanted);
   });
 
-  it('gives up rights that it gathered for an unsatisfiable take when another region needs them', () => {
+  it('lets a region take units that another region had gathered for a decrement that could not succeed', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
     exchangeStates(r1, r2, r3);
@@ -147,7 +147,7 @@ describe('a bounded counter', () => {
     expect(r2.write(bounded('take', 2))).toBe(true);
   });
 
-  it('is reset to zero by a delete, even while a transfer of rights is in flight', () => {
+  it('is reset to zero by a delete, even while units are being transferred between regions', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
     r2.mergeFrom(r1);
@@ -170,7 +170,7 @@ describe('a bounded counter', () => {
     expect([total(r1.state), r1.left]).toEqual([left - 1, left - 1]);
   });
 
-  it('does not count a transfer twice if the receiving account was deleted', () => {
+  it('does not count a transfer between regions twice if the receiving region deletes the counter meanwhile', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
     r2.mergeFrom(r1);

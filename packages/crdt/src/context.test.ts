@@ -96,7 +96,7 @@ describe('interval set', () => {
     );
   });
 
-  it('a long run with one hole costs two ranges', () => {
+  it('stores 10,000 consecutive numbers with one missing as two ranges', () => {
     const set = new IntervalSet();
     for (let n = 0; n < 10_000; n++) if (n !== 5_000) set.add(n);
     expect(set.ranges()).toEqual([
@@ -144,7 +144,7 @@ describe('causal context', () => {
     );
   });
 
-  it('separates the contiguous prefix from the dots beyond it', () => {
+  it("separates a replica's contiguous sequence numbers from those after the first gap", () => {
     const context = CausalContext.of([1, 2, 4, 5, 9].map((sequence) => ({ replica: replicaId(10), sequence })));
     expect(context.prefixEndOf(replicaId(10))).toBe(2);
     expect(context.exceptionsOf(replicaId(10))).toEqual([

@@ -103,7 +103,7 @@ describe('counter', () => {
     },
   );
 
-  it('merge is associative, commutative and idempotent on all states of a run that collects tombstones', () => {
+  it('merge is associative, commutative and idempotent, even on states from before and after tombstone collection', () => {
     const merge = (a: Value, b: Value): Value => mergeValues(a, b).state;
     fc.assert(
       fc.property(recounted, fc.tuple(fc.nat(), fc.nat(), fc.nat()), (run, picks) => {
@@ -119,7 +119,7 @@ describe('counter', () => {
     );
   });
 
-  it('keeps a pending increment that is promoted after a later increment was deleted and its tombstone collected', () => {
+  it('keeps a pending increment that is committed after a later increment was deleted and its tombstone collected', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add(5), { held: true });
     cluster.write(0, add(7), { held: true });
@@ -135,7 +135,7 @@ describe('counter', () => {
     expectTotal(cluster, 6n);
   });
 
-  it('keeps later increments when a pending delete is promoted after the increments that it saw were collected', () => {
+  it('keeps later increments when a pending delete is committed after the increments that it saw were garbage-collected', () => {
     const cluster = new Cluster(3);
     cluster.write(0, add(5), { held: true });
     promote(cluster, 0);
@@ -191,7 +191,7 @@ describe('counter', () => {
     expect(counterTotal(mergeValues(compacted, state).state)).toBe(12n);
   });
 
-  it('an increment that is promoted after a later one of its replica is not lost', () => {
+  it('an increment is not lost if it is applied after a later increment from the same replica', () => {
     const cluster = new Cluster(1);
     const early = cluster.write(0, add(5), { skipDots: 16 })!;
     const late = cluster.write(0, add(7), { skipDots: 16 })!;
@@ -264,7 +264,7 @@ describe('counter', () => {
     expect(counterTotal(cluster.member(0).state)).toBe(2n * BigInt(Number.MAX_SAFE_INTEGER));
   });
 
-  it('refuses an amount that is not a safe integer, and increments beyond the limit on uncompacted increments', () => {
+  it('refuses an amount that is not a safe integer, and refuses an increment when too many increments are uncompacted', () => {
     const cluster = new Cluster(1);
     expect(() => cluster.write(0, add(0.5))).toThrow(RangeError);
     // The first increment starts a prefix.

@@ -70,7 +70,7 @@ describe.each(types)('the digest of a %s', (_, requests) => {
   });
 });
 
-it('depends on the key', () => {
+it('the digest of a value depends on its key', () => {
   const value: Value = {
     parts: [
       {

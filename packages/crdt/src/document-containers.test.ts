@@ -53,7 +53,7 @@ describe('maps, lists and texts that several editors create concurrently at one 
     expect(made.lines.toSorted()).toEqual([1, 2, 3]);
   });
 
-  it('keep the edits that are made through the result of the assignment', () => {
+  it('keep edits that are chained to the creating assignment, as in `(draft.list ??= []).push(1)`', () => {
     const made = editConcurrently(
       [],
       (draft) => (draft.lines ??= []).push(1),
@@ -78,7 +78,7 @@ describe('maps, lists and texts that several editors create concurrently at one 
     expect(value).toMatchObject({ given: ['before', 'after'], old: { now: 2 } });
   });
 
-  it('merge into one when nested in an existing document, also in place of null', () => {
+  it('merge into one when they are nested in an existing document, even if they replace a null', () => {
     const old = chain((draft) => void (draft.db = { hosts: { a: null } }));
     const add = (item: number) => (draft: Draft) => {
       draft.db.hosts.a ??= [];
@@ -102,7 +102,7 @@ describe('maps, lists and texts that several editors create concurrently at one 
     expect(editConcurrently(before, pushing(2), pushing(3)).lines.toSorted()).toEqual([2, 3]);
   });
 
-  it('merge into one text that has both insertions', () => {
+  it('merge into one, so that a text has the insertions of both editors', () => {
     const type = (word: string) =>
       engine.change([], word, (draft, text) => {
         draft['title'] ??= '';

@@ -112,7 +112,7 @@ describe('a value that a document cannot store', () => {
     expect(stored((draft) => void (draft['n'] = 1))).toEqual({ n: 1 });
   });
 
-  it('is refused in text edits too, so that no edit splits a surrogate pair', () => {
+  it('is refused in text edits too: an edit cannot leave half of a surrogate pair', () => {
     const base = [engine.edit([], 'aa', (draft) => void (draft['t'] = 'a😀b'))!];
     const splice = (at: number, deleted: number, insert: string) => () =>
       engine.change(base, 'bb', (_, text) => text.splice(['t'], at, deleted, insert)).value;

@@ -126,7 +126,7 @@ describe('document engine', () => {
     });
   });
 
-  it('an edit that changes nothing is no change', () => {
+  it('edit() returns null for an edit that changes nothing', () => {
     expect(engine.edit([], actor(0), () => undefined)).toBeNull();
   });
 });

@@ -49,10 +49,10 @@ function model(history: readonly HistoryEntry[]): (string | null)[] {
 const change = (text: string, operations = 1) =>
   ({ type: 'document', action: 'change', bytes: utf8Encode(text), operations }) as const;
 
-describe('document as a set of chunks', () => {
+describe('a document, stored as a set of chunks of changes', () => {
   testLaws({ requests: documentRequests, view, model });
 
-  it('a change that is concurrent with a delete is discarded and reported, because its base is deleted', () => {
+  it("a change that is concurrent with the document's delete is discarded and reported as a conflict", () => {
     const cluster = new Cluster(2);
     cluster.write(0, change('base'));
     cluster.settle();
@@ -64,7 +64,7 @@ describe('document as a set of chunks', () => {
     expect(reported).toEqual(['documentDeleted late', 'documentDeleted late']);
   });
 
-  it('a document that was created elsewhere at the same time survives the delete, and so does a new one', () => {
+  it('a delete removes neither a document that another replica created concurrently at the same key, nor one created afterwards', () => {
     const cluster = new Cluster(2);
     cluster.write(0, change('mine'));
     cluster.write(1, change('theirs'));
@@ -87,7 +87,7 @@ describe('document as a set of chunks', () => {
     expect(view(cluster.member(0).state)).toEqual(['ab', 'c']);
   });
 
-  it('automerge #705: history, chunks and bytes are refused before anything is loaded', () => {
+  it('automerge #705: a change that exceeds the limit on operations, chunks or bytes is refused without loading the document', () => {
     const cluster = new Cluster(1);
     cluster.write(0, change('a', 6));
     const { state, replica, clock } = cluster.member(0);

@@ -38,7 +38,7 @@ function applied(state: Value | null, ...ops: readonly Operation[]): Value | nul
 describe('dot aliases, which map the dot of a retried write to that of the original', () => {
   // The duplicate at replica 8 is folded into a prefix in one case, and not in the other.
   it.each([{ sequence: 1 }, { sequence: 5 }])(
-    'a reset that saw the duplicate with sequence $sequence removes the original increment and no other',
+    'a counter reset that saw the retry (sequence $sequence) removes the original increment and no other',
     ({ sequence }) => {
       for (const amount of [5, -5]) {
         const copy = made(null, add(amount), { replica: 8, sequence });
@@ -71,7 +71,7 @@ describe('dot aliases, which map the dot of a retried write to that of the origi
     },
   );
 
-  it('a write that saw both the duplicate and the original refers to the original once', () => {
+  it('a write that saw both the retry and the original refers to the original once', () => {
     const aliases = new DotAliases();
     const second: Dot = { replica: replicaId(8), sequence: 1 };
     aliases.add({ from: second, to: first, amount: 0n, generations: { from: 0, to: null } });
@@ -83,7 +83,7 @@ describe('dot aliases, which map the dot of a retried write to that of the origi
     expect(aliases.rename(op).body).toEqual({ type: 'set', action: 'remove', observed: [first] });
   });
 
-  it('a causal context gains the original dot only if it contains the duplicate', () => {
+  it("a causal context gains the original's dot only if it contains the retry's dot", () => {
     const aliases = new DotAliases();
     const second: Dot = { replica: replicaId(8), sequence: 1 };
     aliases.add({ from: second, to: first, amount: 0n, generations: { from: 0, to: null } });
@@ -92,7 +92,7 @@ describe('dot aliases, which map the dot of a retried write to that of the origi
   });
 });
 
-describe('a document chunk that was removed before it was known to be a duplicate', () => {
+describe('a document change that was retried, and whose retry was removed before it was recognized as a duplicate', () => {
   const change = { type: 'document', action: 'change', bytes: Uint8Array.of(1), operations: 1 } as const;
   const original = made(null, change, first);
   const duplicate = made(null, change, { replica: 8, sequence: 1 });
@@ -101,14 +101,14 @@ describe('a document chunk that was removed before it was known to be a duplicat
     return deleteOfOriginal(applied(null, original, removal) as Value, duplicate, first);
   };
 
-  it("ends the original's generation if a delete removed it", () => {
+  it('is deleted too, with the document that it created, if a delete removed the retry', () => {
     expect(repairAfter({ type: 'delete' })).toEqual({
       type: 'delete',
       parts: [{ type: 'document', observed: [first], generations: [first] }],
     });
   });
 
-  it('leaves the original if a compaction removed it', () => {
+  it('is kept if a compaction removed the retry', () => {
     expect(repairAfter({ ...change, action: 'compact', context: CausalContext.of([duplicate.dot]) })).toBeNull();
   });
 });

@@ -28,8 +28,8 @@ function contentsOf(entries: DotEntries<number>): Record<string, number> {
   return Object.fromEntries(entries.values().map(({ dot, payload }) => [dotToText(dot), payload] as const));
 }
 
-describe('entries by dot', () => {
-  it('every version is immutable, in whatever order versions are derived and read', () => {
+describe('DotEntries, an immutable map keyed by dot', () => {
+  it('every version of the map keeps its contents, in whatever order versions are derived and read', () => {
     const step = fc.record({ of: fc.nat(), sequence: fc.integer({ min: 1, max: 9 }), payload: fc.option(fc.nat(99)) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.array(fc.nat(), { maxLength: 30 }), (steps, asked) => {

@@ -33,7 +33,7 @@ function firstRefusal(limits: Partial<ValueLimits>, request: (i: number) => Writ
 }
 
 describe('limits', () => {
-  it('each type refuses the write that would exceed one, and names it', () => {
+  it('each CRDT type refuses a write that would exceed a limit, and the error names the limit', () => {
     const bytes = { valueBytesMax: 100 };
     expect(firstRefusal(bytes, (i) => ({ type: 'register', value: text(98 + i) }))).toEqual(['valueBytesMax', 3]);
     expect(firstRefusal(bytes, () => ({ type: 'multiRegister', value: text(30), context: null }))).toEqual([

@@ -61,7 +61,7 @@ describe('multi-value register', () => {
     expect(view(cluster.member(0).state)).toEqual(['a', 'b']);
   });
 
-  it('riak_kv #1648: blind writes in a loop do not explode into siblings, and the ledger gets each one over the limit', () => {
+  it('riak_kv #1648: repeated blind writes keep at most siblingsMax siblings, and each dropped sibling is reported as a conflict', () => {
     const cluster = new Cluster(2);
     for (let i = 0; i < 100; i++) cluster.write(0, set(`v${i}`, null));
     const kept = view(cluster.member(0).state);

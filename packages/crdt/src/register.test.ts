@@ -101,7 +101,7 @@ describe('the flags of a register', () => {
     );
   });
 
-  it('leave the encoding as version 0.2 reads it if they are 0', () => {
+  it('add nothing to the encoding if they are 0, so version 0.2 can read the register', () => {
     expect(encoded(0n)).toEqual(encoded(undefined));
   });
 

@@ -58,7 +58,7 @@ describe('add-wins set', () => {
     expect(valueType(cluster.member(0).state)).toBeNull();
   });
 
-  it('removes leave nothing behind but a context that compaction makes constant', () => {
+  it('removed elements leave only a causal context, which compaction shrinks to one range', () => {
     const cluster = new Cluster(1);
     for (let i = 0; i < 200; i++) {
       cluster.write(0, add(`e${i}`), { skipDots: 3 });

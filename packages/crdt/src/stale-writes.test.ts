@@ -25,7 +25,7 @@ function joinWithStale(other: Value | null, seen: CausalContext): Value | null {
     .state;
 }
 
-it('an element that was restored after a stale write survives a second join with that stale write', () => {
+it('a set element that was restored by undoing a never-committed write survives a second merge with that write', () => {
   const repaired = joinWithStale(added(old), afterSkip);
   const again = joinWithStale(repaired, beforeSkip);
   expect([repaired, again].map((value) => value && valueDots(value))).toEqual([[old], [old]]);

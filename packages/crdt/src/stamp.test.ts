@@ -52,7 +52,7 @@ describe('timestamp', () => {
       expect(stampFromText(text)).toBeNull();
   });
 
-  it('stampAfter() returns a timestamp above the floor and not below the clock', () => {
+  it('stampAfter() returns a timestamp that is later than the given one and not earlier than the clock', () => {
     fc.assert(
       fc.property(admitted, fc.integer({ min: 0, max: stampWallMsMax }), replicas, (floor, nowMs, replica) => {
         const next = stampAfter(floor, nowMs, replica);

@@ -63,7 +63,7 @@ describe('value of a key written as any type', () => {
     ]);
   });
 
-  it('I12: every value that is hidden by another type was reported as discarded', () => {
+  it('I12: every value that loses to a value of another type is reported as discarded', () => {
     fc.assert(
       fc.property(steps(anyRequests), (run) => {
         const cluster = new Cluster(replicaCount).run(run);
@@ -81,7 +81,7 @@ describe('value of a key written as any type', () => {
     );
   });
 
-  it('a later increment makes a hidden counter visible again with its earlier increments, so merge stays associative', () => {
+  it('a counter that lost to another type wins again after a later increment, and keeps its earlier increments, so merge stays associative', () => {
     const cluster = new Cluster(3);
     cluster.write(0, add(5));
     cluster.write(1, text('between'), { skewMs: 10 });
@@ -90,7 +90,7 @@ describe('value of a key written as any type', () => {
     expect(cluster.members.map(({ state }) => counterTotal(state))).toEqual([9n, 9n, 9n]);
   });
 
-  it('a call of another type is refused, until the key is deleted', () => {
+  it('a write of a different type than the stored value is refused until the key is deleted', () => {
     const cluster = new Cluster(1);
     cluster.write(0, add(5));
     const { state, replica, clock } = cluster.member(0);
@@ -101,7 +101,7 @@ describe('value of a key written as any type', () => {
     expect(valueType(cluster.member(0).state)).toBe('register');
   });
 
-  it('a delete also removes the hidden value of the other type', () => {
+  it('a delete removes both the winning value and the value of another type that lost to it', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add(5));
     cluster.write(1, text('later'), { skewMs: 10 });

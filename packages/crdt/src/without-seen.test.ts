@@ -38,14 +38,14 @@ function total(value: Value): bigint | null {
   return part?.type === 'counter' ? counterSum(part) : null;
 }
 
-it('withoutSeen() drops elements that were seen and removed locally, and merging its result removes them too', () => {
+it('withoutSeen() drops from a remote set the elements that this replica has removed, and merging the result removes them remotely too', () => {
   const theirs = valueOf(add(1), add(2), add(3));
   const left = withoutSeen(theirs, { mine: valueOf(add(2)), seen: seen(1, 2), collected: stampZero });
   expect(elements(left)).toEqual([2, 3]);
   expect(elements(mergeValues(theirs, left).state)).toEqual([2, 3]);
 });
 
-it('withoutSeen() returns the value unchanged if no part of it was removed locally', () => {
+it('withoutSeen() returns a remote value unchanged if this replica has removed none of its writes', () => {
   const theirs = valueOf(add(1), count(2, 2));
   expect(withoutSeen(theirs, { mine: null, seen: seen(3), collected: stamp(9) })).toBe(theirs);
   expect(withoutSeen(theirs, { mine: theirs, seen: seen(1, 2), collected: stamp(9) })).toBe(theirs);
@@ -60,7 +60,7 @@ it.each([
   expect(elements(left)).toEqual([]);
 });
 
-it('withoutSeen() resets the increments that were already seen, even compacted ones, and keeps the others', () => {
+it('withoutSeen() drops from a remote counter the increments that this replica has seen and removed, even compacted ones, and keeps the others', () => {
   const theirs = valueOf(count(1, 1), count(2, 1), count(4, 4), count(6, 6));
   expect(total(theirs)).toBe(13n);
   const left = withoutSeen(theirs, { mine: null, seen: seen(1, 2, 4), collected: stampZero });
@@ -68,7 +68,7 @@ it('withoutSeen() resets the increments that were already seen, even compacted o
   expect(total(mergeValues(theirs, left).state)).toBe(6n);
 });
 
-it('a document generation counts as deleted if its first chunk was seen and none of its chunks remain', () => {
+it("a late change to a document is discarded if the replica has seen the document's creation but stores none of its chunks", () => {
   const chunk = (sequence: number, generation: number): readonly [number, OperationBody] => [
     sequence,
     {
@@ -90,7 +90,7 @@ it('a document generation counts as deleted if its first chunk was seen and none
   expect(visiblePart(given)).toBeNull();
 });
 
-it('a document generation survives if its chunk was compacted together with a deleted generation', () => {
+it('a document still accepts changes after the delete of a concurrently created document with which it was compacted', () => {
   const at = (sequence: number, body: OperationBody): Operation => ({
     dot: dot(sequence),
     stamp: stamp(sequence),

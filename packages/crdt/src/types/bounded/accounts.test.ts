@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { dotToText } from '../../dot.ts';
 import { receiveTransfers, openAccount, take } from './accounts.ts';
 
-describe('a share that has spent 40 of a transfer of 50 that was never committed', () => {
+describe("a region's share of a bounded counter, after it spent 40 of 50 units from a transfer that was never committed", () => {
   const giver = openAccount({ replica: replicaId(1), sequence: 1 }, 'r1');
   const receiver = openAccount({ replica: replicaId(2), sequence: 1 }, 'r2');
   const third = openAccount({ replica: replicaId(3), sequence: 1 }, 'r3');
@@ -18,7 +18,7 @@ describe('a share that has spent 40 of a transfer of 50 that was never committed
     expect(receiveTransfers(spent, [giver, giving(third, 5n)], 34n).left).toBe(15n);
   });
 
-  it('repays it from another transfer or an addition, as 0.3 does', () => {
+  it('is charged for the missing units at its next transfer or addition, as in version 0.3', () => {
     expect(receiveTransfers(spent, [giver, giving(third, 45n)]).left).toBe(5n);
     expect(receiveTransfers(spent, [giver], 40n).left).toBe(-40n);
   });
