@@ -6,7 +6,7 @@ import { Inflights } from './inflights.ts';
 import { logIndex } from './types.ts';
 import { entryOf } from './testing/group.ts';
 
-it('the deque behaves like an array that is pushed, shifted and truncated', () => {
+it('EntryDeque behaves like an array of log entries that is pushed, shifted and truncated', () => {
   const random = new SeededRandom(7);
   const deque = new EntryDeque(logIndex(1));
   let model: ReturnType<typeof entryOf>[] = [];
@@ -32,7 +32,7 @@ it('the deque behaves like an array that is pushed, shifted and truncated', () =
   }
 });
 
-it('inflights behave like a list of appends, and are full at either limit', () => {
+it('Inflights behaves like a list of unacknowledged appends, and is full at its count limit or its byte limit', () => {
   const random = new SeededRandom(8);
   const inflights = new Inflights(20, 1000);
   let model: { last: number; bytes: number }[] = [];

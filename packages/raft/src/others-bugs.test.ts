@@ -336,7 +336,7 @@ describe('bugs reported in other Raft implementations', () => {
     expect(logOf(node)).toBe('1/1 2/2');
   });
 
-  it('a completed disk write does not mark entries as durable that replaced the ones it wrote', () => {
+  it('when a disk write completes, entries that have since replaced the written ones are not marked as durable', () => {
     const node = new Group().node('a');
     const append = (from: string, atTerm: number, text: string): Message => ({
       kind: 'append',

@@ -129,7 +129,7 @@ describe('joint consensus (§6)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'a', term: 1 });
   });
 
-  it('if only the removed leader knows that its removal is committed, the remaining voter learns it during the election', () => {
+  it('if only the removed leader knows that its removal is committed, the remaining voter learns of the commit during the election', () => {
     const group = new Group({ voters: ['a', 'b'] });
     const leader = group.elect('a');
     leader.raft.proposeConfig(changes('-a'));

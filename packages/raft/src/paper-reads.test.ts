@@ -5,7 +5,7 @@ import { Group } from './testing/group.ts';
 import { testTicks } from './testing/test-node.ts';
 
 describe('read index (thesis 6.4)', () => {
-  it('all reads before the next output share one heartbeat round', () => {
+  it('all reads that are requested between two takeOutput() calls share one heartbeat round', () => {
     const group = new Group();
     const leader = group.elect('a');
     for (let context = 0; context < 50; context++) leader.raft.readIndex(context);
@@ -15,7 +15,7 @@ describe('read index (thesis 6.4)', () => {
     expect(leader.readStates).toEqual(Array.from({ length: 50 }, (_, context) => ({ context, index: 1 })));
   });
 
-  it('a follower forwards all reads before the next output in one request', () => {
+  it('a follower forwards all reads that are requested between two takeOutput() calls in one message', () => {
     const group = new Group();
     group.elect('a');
     const follower = group.node('b');

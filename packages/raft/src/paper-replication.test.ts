@@ -70,7 +70,7 @@ describe('log replication (§5.3)', () => {
     expect(group.node('a').appliedEntries.map((entry) => entry.term)).toEqual([1, 2, 3]);
   });
 
-  it('proposals before the next output are batched into one append per follower', () => {
+  it('proposals between two takeOutput() calls are batched into one append per follower', () => {
     const group = new Group();
     const leader = group.elect('a');
     for (let i = 0; i < 20; i++) group.propose('a', `${i}`);
@@ -154,7 +154,7 @@ describe('log replication (§5.3)', () => {
     expect(old.raft.status()).toMatchObject({ role: 'follower', term: group.node('c').raft.status().term });
   });
 
-  it('a follower skips a whole term when its log conflicts', () => {
+  it('a follower with 100 conflicting entries of one term catches up after at most two rejected appends', () => {
     const group = new Group({
       voters: ['a', 'b', 'c'],
       logs: {
@@ -291,7 +291,7 @@ describe('flow control (thesis 10.2.1)', () => {
     },
   );
 
-  it('reads old entries from the log reader when they are no longer cached', () => {
+  it('the leader reads old entries from storage when they are no longer cached', () => {
     const group = new Group({ raft: { entriesCachedBytesMax: 0 } });
     group.elect('a');
     group.isolate('c');
@@ -334,7 +334,7 @@ describe('flow control (thesis 10.2.1)', () => {
 });
 
 describe('idle', () => {
-  it('there is no output when there is nothing to do', () => {
+  it('takeOutput() returns nothing when a node has no work', () => {
     const group = new Group();
     const leader = group.elect('a');
     expect(leader.raft.takeOutput()).toBeNull();

@@ -40,7 +40,7 @@ describe('snapshots (§7)', () => {
     expect(group.delivered.filter((message) => message.to === 'c')).toEqual([]);
   });
 
-  it('a failed transfer is tried again', () => {
+  it('the leader retries a failed snapshot transfer', () => {
     const group = behind();
     group.drop = (message) => message.kind === 'snapshot';
     group.tick(6);
@@ -50,7 +50,7 @@ describe('snapshots (§7)', () => {
     expect(group.node('c').raft.status().commit).toBe(7);
   });
 
-  it('while no snapshot can be made, the follower waits for one', () => {
+  it("a lagging follower catches up once the leader's storage is able to provide a snapshot", () => {
     const group = behind();
     const { storage } = group.node('a');
     storage.snapshotReady = false;
@@ -101,7 +101,7 @@ describe('snapshots (§7)', () => {
     expect(node.storage).toMatchObject({ applied: 2, log: [], config });
   });
 
-  it('committed entries after a snapshot wait until it is durable', () => {
+  it('a follower applies the entries after a snapshot only once the snapshot is durable', () => {
     const group = behind();
     group.heal();
     const c = group.node('c');
@@ -131,7 +131,7 @@ describe('snapshots (§7)', () => {
     expect(c.applied).toBe(7);
   });
 
-  it('compaction keeps the term of the last entry removed, so that the next one still matches', () => {
+  it('compaction keeps the term of the last removed entry, so that the next append still passes the log-matching check', () => {
     const group = new Group();
     group.elect('a');
     group.propose('a', 'x');
