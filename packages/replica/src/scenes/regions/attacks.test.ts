@@ -94,7 +94,7 @@ it.each(casesInCi([1], [1, 2]))(
   },
 );
 
-it('I11: state exchange values that arrive after a newer report of their region are requested again', () => {
+it('I11: values that arrive by anti-entropy after a newer heartbeat from the same region are requested again', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing, limits: { ...defaultLimits, regionLogBytesMax: 400 } });
   world.awaitLeaders();
   world.run(1_000);

@@ -62,7 +62,7 @@ describe('the cost of many regions', () => {
     },
   );
 
-  it('a hub sends the idle beats of all spokes to each spoke together', () => {
+  it('in a hub-and-spoke topology, the hub batches the idle heartbeats that it relays to each spoke', () => {
     const count = 8;
     const world = formed(count, (one) => {
       for (const a of one.regions.slice(1)) for (const b of one.regions.slice(1)) if (a < b) one.cut(a, b);

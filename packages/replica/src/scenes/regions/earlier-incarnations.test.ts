@@ -28,7 +28,7 @@ function markPosition(world: RegionsWorld): () => { reset: string | undefined; e
   };
 }
 
-it('a region that only read resets its watches after each rebuild, and not after a restart', () => {
+it('a region that never wrote resets its watches after each rebuild from an empty disk, but not after a restart', () => {
   const world = started(2, { history: true });
   const r1 = world.world('r1');
   for (const life of [1, 2]) {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 
-it('an eviction takes effect in all partitions and regions if nothing was written since the region came back', () => {
+it('a second eviction of a region takes effect in all partitions and regions, even if nothing was written since the region rejoined', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], partitionCount: 2 });
   world.awaitLeaders();
   world.run(1_000);

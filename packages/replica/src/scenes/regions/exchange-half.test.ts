@@ -50,7 +50,7 @@ function half(writeInR1 = (world: RegionsWorld) => world.ask('r1', del('k'))): R
   return world;
 }
 
-it('I11: a tombstone from a half-merged state is kept until the delete itself has been replicated', () => {
+it('I11: a tombstone that arrived by an interrupted anti-entropy run is kept until the delete itself has been replicated', () => {
   const world = half();
   world.passes = () => true;
   connectOnly(world, 'r2r3');
@@ -65,7 +65,7 @@ it('I11: a tombstone from a half-merged state is kept until the delete itself ha
   expect([hasRecord(world, 'r3', 'k'), elements(world, 'r3')]).toEqual([true, null]);
 });
 
-it('I11: a value from a half merged state that lost to a concurrent delete stays deleted when its evicted region returns', () => {
+it('I11: a value that arrived by an interrupted anti-entropy run and lost to a concurrent delete stays deleted when its evicted region returns', () => {
   const world = half((one) => {
     one.ask('r1', set('j', 'old'));
     return one.ask('r1', del('k'));
@@ -95,23 +95,27 @@ function sessionAt(world: RegionsWorld, region: string): (at: string) => Answer 
     world.settle(world.world(at).callAfter('n1', read, { after: { positions, dots: [] }, timeoutMs: 300 }));
 }
 
-it('I13: a session that read a half-merged state gets `behind` when it reads an older state', { tags: 'slow' }, () => {
-  const world = half();
-  world.stopRegion('r2');
-  world.startRegion('r2');
-  const readAt = sessionAt(world, 'r2');
-  expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
-  for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
-  healed(world);
-  for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
-});
+it(
+  'I13: a session that read data from an interrupted anti-entropy run gets `behind` in a region that lacks that data',
+  { tags: 'slow' },
+  () => {
+    const world = half();
+    world.stopRegion('r2');
+    world.startRegion('r2');
+    const readAt = sessionAt(world, 'r2');
+    expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
+    for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
+    healed(world);
+    for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
+  },
+);
 
-it('I13: a session that read a complete state is behind in a region that has merged half of it', () => {
+it("I13: a session that read a region's complete state gets `behind` in a region that has merged only part of that state", () => {
   const world = half();
   expect(sessionAt(world, 'r1')('r2')).toMatchObject({ behind: true });
 });
 
-it('I13: a region that merges a half-merged state makes its own sessions report `behind` in older regions', () => {
+it('I13: a session gets `behind` in a lagging region even if its data came from an interrupted anti-entropy run by way of a third region', () => {
   const world = half();
   world.passes = () => true;
   connectOnly(world, 'r2r3');
@@ -122,7 +126,7 @@ it('I13: a region that merges a half-merged state makes its own sessions report 
 });
 
 it(
-  'I13: new sessions are not behind for good if the region whose state was half merged is lost',
+  'I13: new sessions do not get `behind` forever if the source region of an interrupted anti-entropy run is lost',
   { tags: 'slow' },
   () => {
     const world = half();

@@ -58,7 +58,7 @@ describe('faults of a region', () => {
     expect(['old', 'new']).toContain(valueOf(world.settle(read)));
   });
 
-  it('sends a snapshot to a node that lags behind the log, sessions included', () => {
+  it('a node that lags behind the compacted log receives a snapshot, which includes the client sessions', () => {
     const world = new World({ limits: { logKeepEntries: 20, snapshotChunkBytes: 512 } });
     world.awaitLeader();
     world.crash('n3');
@@ -88,7 +88,7 @@ describe('faults of a region', () => {
     expect(valueOf(world.settle(world.call('n3', get('k49'))))).toBe('v199');
   });
 
-  it('replaces a wiped node under a new incarnation, and grows and shrinks the region', () => {
+  it('a wiped node is replaced under a new incarnation, and the region grows and shrinks', () => {
     const world = new World({ nodeCount: 5, votersAtStart: 3 });
     world.awaitLeader();
     world.settle(world.call('n1', set('k', 'v')));
@@ -124,7 +124,7 @@ describe('faults of a region', () => {
     expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('w');
   });
 
-  it('replaces a node that lost its disk before it ever announced its incarnation', () => {
+  it('a node can be replaced if it lost its disk before it ever announced its incarnation', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const lost = world.names.find((name) => name !== leader) as string;
@@ -143,7 +143,7 @@ describe('faults of a region', () => {
     expect(valueOf(world.settle(world.call(lost, get('k'))))).toBe('v');
   });
 
-  it('hands leadership over without failing a call', () => {
+  it('a leadership transfer fails no call', () => {
     const world = new World();
     const leader = world.awaitLeader();
     world.run(200);
@@ -255,7 +255,7 @@ describe('faults of a region', () => {
   });
 
   it(
-    'serves consistent reads while the disks of all nodes are full, whichever filled up first',
+    'consistent reads succeed while the disks of all nodes are full, whichever filled up first',
     { tags: 'slow' },
     () => {
       for (let gapMs = 0; gapMs < 40; gapMs++) {
@@ -277,7 +277,7 @@ describe('faults of a region', () => {
     },
   );
 
-  it('runs several partitions side by side', () => {
+  it('a region with four partitions accepts writes at every node, and lists all keys', () => {
     const world = new World({ partitionCount: 4 });
     for (let partition = 0; partition < 4; partition++) world.awaitLeader(partition);
     for (let i = 0; i < 40; i++)
@@ -309,22 +309,26 @@ describe('large values', () => {
   const large = (key: string, consistent: boolean): ReturnType<typeof set> =>
     ({ kind: 'set', key, value: new Uint8Array(512 * 1_024).fill(7), consistent }) as never;
 
-  it('promotes 200 pending writes of 512 KiB without losing its leader, each once in the log', { tags: 'slow' }, () => {
-    const world = new World();
-    world.awaitLeader();
-    world.crash('n2');
-    world.crash('n3');
-    for (let i = 0; i < 200; i++) world.settle(world.call('n1', large(`k${i}`, false)));
-    world.start('n2');
-    world.start('n3');
-    world.until(() => world.replica('n1').status().partitions[0]?.pending === 0, 20_000, 'promotion of all');
-    const { term, lastIndex } = world.replica('n1').status().partitions[0] as { term: number; lastIndex: number };
-    expect(term).toBeLessThan(6);
-    expect(lastIndex).toBeLessThan(260);
-    expect(world.replica('n1').metrics()['receipts_settled_total']).toBe(200);
-  });
+  it(
+    'a region commits 200 pending writes of 512 KiB without losing its leader, and logs each once',
+    { tags: 'slow' },
+    () => {
+      const world = new World();
+      world.awaitLeader();
+      world.crash('n2');
+      world.crash('n3');
+      for (let i = 0; i < 200; i++) world.settle(world.call('n1', large(`k${i}`, false)));
+      world.start('n2');
+      world.start('n3');
+      world.until(() => world.replica('n1').status().partitions[0]?.pending === 0, 20_000, 'promotion of all');
+      const { term, lastIndex } = world.replica('n1').status().partitions[0] as { term: number; lastIndex: number };
+      expect(term).toBeLessThan(6);
+      expect(lastIndex).toBeLessThan(260);
+      expect(world.replica('n1').metrics()['receipts_settled_total']).toBe(200);
+    },
+  );
 
-  it('takes 100 consistent writes of 512 KiB at once through a follower', { tags: 'slow' }, () => {
+  it('a follower accepts 100 concurrent consistent writes of 512 KiB', { tags: 'slow' }, () => {
     const world = new World();
     const leader = world.awaitLeader();
     const follower = world.names.find((name) => name !== leader) as string;
@@ -334,7 +338,7 @@ describe('large values', () => {
     expect(world.replica(leader).metrics()['raft_log_bytes']).toBeLessThan(60 * 1_024 * 1_024);
   });
 
-  it('refuses with PENDING_FULL when the pending writes take too many bytes', () => {
+  it('a node refuses a write with PENDING_FULL when its pending writes take too many bytes', () => {
     const world = new World({ limits: { pendingBytesMax: 2 * 1_024 * 1_024 } });
     world.awaitLeader();
     world.isolate('n1');

@@ -13,7 +13,7 @@ function startFrontEnd(world: RegionsWorld, region: string): void {
   world.run(2_000);
 }
 
-it('the first split names a silent region and the remedy, and succeeds once that region is evicted', () => {
+it("a cluster's first partition split fails with the name of an unresponsive region and the remedy, and succeeds once that region is evicted", () => {
   const world = started(3, { history: true });
   world.stopRegion('r3');
   expect(world.ask('r1', split)).toMatchObject(refused('because region r3 has not responded.+skerry region evict'));
@@ -24,14 +24,14 @@ it('the first split names a silent region and the remedy, and succeeds once that
   expect(world.ask('r1', { ...split, count: 4 })).toEqual({ kind: 'done' });
 });
 
-it('the first split waits for a region that only the settings name', () => {
+it("a cluster's first partition split waits for a configured region that has never connected", () => {
   const world = new RegionsWorld({ nodes: [1, 1] });
   world.cut('r1', 'r2');
   world.awaitLeaders();
   expect(world.ask('r1', split)).toMatchObject(refused('region r2 has not responded'));
 });
 
-it('the first split learns of a front end that started while the regions were disconnected', () => {
+it("a cluster's first partition split is refused if another region started an etcd or Consul front end while it was disconnected", () => {
   const world = started(2, { history: true });
   world.cut('r1', 'r2');
   startFrontEnd(world, 'r2');
@@ -42,14 +42,14 @@ it('the first split learns of a front end that started while the regions were di
   expect(wantedCounts(world)).toEqual([0, 0]);
 });
 
-it("the first split ignores a region's report until that region's writes have arrived", () => {
+it("a cluster's first partition split is refused if another region has responded but its latest writes have not arrived", () => {
   const world = started(2, { history: true });
   world.passes = (from, _, { kind }) => from !== 'r2' || ['positions', 'announcement', 'voters'].includes(kind);
   startFrontEnd(world, 'r2');
   expect(world.ask('r1', split)).toMatchObject(refused('the latest writes of region r2 have not arrived'));
 });
 
-it('the first split ignores a report that responds to an earlier request', () => {
+it("a cluster's first partition split ignores a region's response to an earlier split request", () => {
   const world = started(2, { history: true, frameDelayMs: 300 });
   let firstRound: number | null = null;
   world.passes = (from, _, message) =>
@@ -61,7 +61,7 @@ it('the first split ignores a report that responds to an earlier request', () =>
   expect(firstRound).not.toBeNull();
 });
 
-it('an automatic first split waits for every region too', () => {
+it("a cluster's first partition split waits for every region even if the split is automatic", () => {
   const world = started(2, { limits: { splitAboveBytes: 2_000 } });
   world.cut('r1', 'r2');
   world.ask('r1', set('large', 'x'.repeat(3_000)));

@@ -25,7 +25,7 @@ function lock(world: RegionsWorld, region: string): void {
 }
 
 it.each(['heartbeat', 'beat'])(
-  "late %ss from a region's earlier, empty log do not end the leases of its current log",
+  'delayed %ss that a region sent before it was rebuilt do not end the leases that it granted afterwards',
   (kind) => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
@@ -97,7 +97,7 @@ it("tombstone collection does not wait for an evicted region's log of which no e
   expect(hasRecord(world, 'r1', 'k')).toBe(false);
 });
 
-it('a leader that was replaced while paused does not end the log of a healthy region', () => {
+it('a deposed leader that resumes from a pause does not make its healthy region start a new region log', () => {
   const world = started(2, { nodes: [3, 1] });
   const r1 = world.world('r1');
   const { origin } = header(world, 'r1');

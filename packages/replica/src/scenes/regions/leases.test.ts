@@ -193,7 +193,7 @@ describe('a region that is unreachable but still running', () => {
   });
 });
 
-describe('the end of a lease in a partitioned region', () => {
+describe('a lease in a cluster of two regions', () => {
   const revoke: Operation = { kind: 'leaseRevoke', lease: 'l', key: 'lock' };
 
   it.each([
@@ -219,7 +219,7 @@ describe('the end of a lease in a partitioned region', () => {
     for (const region of world.regions) for (const key of retaken) expect(see(world, region, key)).toBe('r2');
   });
 
-  it('is not caused by a revocation that was fenced', () => {
+  it('keeps its keys if its revocation was fenced (cancelled) before it committed', () => {
     const world = started({ nodes: [1, 1] });
     grant(world);
     world.ask('r1', onLease(set('lock', 'r1')));
@@ -243,7 +243,7 @@ it('the keys that an eviction would delete can be listed beforehand', () => {
 });
 
 it.each([[[]], [['r1', 'r2']]])(
-  'a backup marks a key that is leased in another region, with %j upgraded',
+  'a backup marks a key that is leased in another region (regions upgraded from an earlier version: %j)',
   (upgraded) => {
     const world = started({ nodes: [1, 1], upgraded });
     grant(world);

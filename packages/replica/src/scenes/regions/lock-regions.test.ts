@@ -62,7 +62,7 @@ function hold(world: RegionsWorld, region: string, key: string): () => void {
 }
 
 describe('a write that requires a lock region', () => {
-  it('needs no rule in a cluster of one region, and is refused without one in a larger cluster', () => {
+  it('is accepted without a lock-region rule in a single-region cluster, and refused without one in a larger cluster', () => {
     expect(accepting(cluster(1), 'k')).toEqual(['r1']);
     const world = cluster(2);
     expect(accepting(world, 'k')).toEqual([]);
@@ -75,7 +75,7 @@ describe('a write that requires a lock region', () => {
     });
   });
 
-  it('follows the longest prefix, also while regions are disconnected, and other writes work everywhere', () => {
+  it('is accepted only in the lock region of the longest matching prefix, even while regions are disconnected, whereas other writes work everywhere', () => {
     const world = withRule(['', 'r1']);
     assign(world, 'r3', ['a/', 'r2']);
     assign(world, 'r3', ['a/any/', 'any']);
@@ -103,7 +103,7 @@ describe('a write that requires a lock region', () => {
 });
 
 describe('the first lock-region rule for a prefix', () => {
-  it('takes effect only when all regions have it, and the shorter rule applies until then', () => {
+  it('takes effect only when all regions have it, and the rule for a shorter prefix applies until then', () => {
     const world = withRule(['', 'r1']);
     connectOnly(world, 'r1r2');
     assign(world, 'r2', ['a/', 'r2']);
@@ -124,7 +124,7 @@ describe('the first lock-region rule for a prefix', () => {
     expect(rules(world, 'r2')).toEqual(rules(world, 'r1'));
   });
 
-  it('for a longer prefix is refused under a known lease, and waits for a lease that was granted at the same time', () => {
+  it('is refused if a key under the prefix is known to be leased, and waits for a lease that was granted concurrently', () => {
     const world = withRule(['', 'r1'], 2);
     connectOnly(world);
     const release = hold(world, 'r1', 'a/lock');
@@ -145,7 +145,7 @@ describe('the first lock-region rule for a prefix', () => {
     expect(acceptingLater(world, 'k2')).toEqual(['r1']);
   });
 
-  it('waits for the locks that a region granted while it was the only one', () => {
+  it("waits for the locks that a region granted while it was the cluster's only region", () => {
     const world = startedApart();
     const release = hold(world, 'r1', 'lock');
     join(world);
@@ -156,7 +156,7 @@ describe('the first lock-region rule for a prefix', () => {
     expect(acceptingLater(world, 'k')).toEqual(['r2']);
   });
 
-  it('of a single region stays in effect when a region is added', () => {
+  it('stays in effect when a second region is added to a single-region cluster', () => {
     const world = startedApart();
     hold(world, 'r1', 'lock');
     expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
@@ -168,7 +168,7 @@ describe('the first lock-region rule for a prefix', () => {
     expect(rules(world, 'r2')).toMatchObject([{ region: 'r1', pending: null }]);
   });
 
-  it('is refused for an unknown region, with several partitions, and beyond the limit', () => {
+  it('is refused for an unknown region, in a cluster with several partitions, and beyond the limit on rules', () => {
     const world = cluster(1);
     expect(assign(world, 'r1', ['', 'r9'])).toMatchObject({ code: 'REGION_UNKNOWN' });
     expect(assign(world, 'r1', ['x'.repeat(1_025), 'r1'])).toMatchObject({ code: 'KEY_TOO_LONG' });
@@ -191,7 +191,7 @@ function join(world: RegionsWorld): void {
 }
 
 describe('a change of a lock-region rule', () => {
-  it('needs the lock region and no lease under the prefix, but no third region', () => {
+  it('must be made in the current lock region while no key under the prefix is leased, and needs no third region', () => {
     const world = withRule(['a/', 'r1']);
     connectOnly(world, 'r1r2');
     expect(assign(world, 'r2', ['a/', 'r2'])).toMatchObject({ code: 'WRONG_LOCK_REGION' });
@@ -206,7 +206,7 @@ describe('a change of a lock-region rule', () => {
     expect(assign(world, 'r1', ['a/', 'r2'])).toEqual(done);
   });
 
-  it('ignores leases under a longer rule', () => {
+  it('ignores leases on keys that a rule for a longer prefix covers', () => {
     const world = withRule(['', 'r1'], 2);
     assign(world, 'r1', ['a/', 'r1']);
     hold(world, 'r1', 'a/lock');
@@ -214,7 +214,7 @@ describe('a change of a lock-region rule', () => {
     expect([acceptingLater(world, 'k'), accepting(world, 'a/k')]).toEqual([['r2'], ['r1']]);
   });
 
-  it('finds a lease among more leased keys than one command reads', () => {
+  it('is refused for a lease under the prefix, even if there are more leased keys than one command scans', () => {
     const world = withRule(['z/', 'r1'], 1);
     world.ask('r1', { kind: 'leaseGrant', lease: 'etcd.0', ttlMs: 600_000, key: '' });
     const put = (at: number): ProgramStep => ({ kind: 'put', key: `a/${at}`, value, lease: 'etcd.0' });
@@ -226,7 +226,7 @@ describe('a change of a lock-region rule', () => {
     expect(assign(world, 'r1', ['z/', 'any'])).toEqual(done);
   });
 
-  it('from `any` waits for the leases of every region', () => {
+  it('from `any` to one region waits for the leases of every region', () => {
     const world = withRule(['', 'any'], 2);
     connectOnly(world);
     const release = hold(world, 'r2', 'lock');
@@ -261,7 +261,7 @@ describe('a change of a lock-region rule', () => {
     },
   );
 
-  it('can remove it, so that the shorter rule applies again', () => {
+  it('can remove the rule, so that the rule for a shorter prefix applies again', () => {
     const world = withRule(['', 'r1'], 2);
     assign(world, 'r2', ['a/', 'r2']);
     expect(acceptingLater(world, 'a/k')).toEqual(['r2']);
@@ -275,7 +275,7 @@ describe('a change of a lock-region rule', () => {
 });
 
 describe('a lost lock region', () => {
-  it('keeps its prefixes until it is evicted and an operator reassigns them, and then to one region only', () => {
+  it('keeps its prefixes until it is evicted and an operator reassigns them, and only one of two concurrent reassignments wins', () => {
     const world = withRule(['', 'r1']);
     world.stopRegion('r1');
     expect(assign(world, 'r2', ['', 'r2'])).toMatchObject({ code: 'WRONG_LOCK_REGION' });

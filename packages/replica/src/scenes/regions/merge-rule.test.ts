@@ -21,7 +21,7 @@ function rules(world: World): ('causal' | 'legacy')[] {
 const distinctRules = (world: World): string[] => [...new Set(rules(world))];
 
 describe('a new cluster', () => {
-  it('applies no write under the legacy rule, in any partition, although a node is down', () => {
+  it('applies no write under the legacy merge rule, in any partition, although a node is down', () => {
     const world = new World({ partitionCount: 4 });
     world.crash('n3');
     const calls = Array.from({ length: 20 }, (_, i) => world.call('n1', set(`k${i}`, 'v'), { client: `c${i}` }));
@@ -34,7 +34,7 @@ describe('a new cluster', () => {
     expect(rules(world)).toEqual(Array.from({ length: 8 }, () => 'causal'));
   });
 
-  it('passes the causal-context rule on to both halves of a split', () => {
+  it('uses causal-context merge in both halves of a split partition', () => {
     const world = filled();
     split(world, 2);
     world.until(() => isSplit(world, 2), 30_000);
@@ -58,7 +58,7 @@ describe('a new cluster', () => {
   });
 });
 
-describe('a cluster with state of the legacy rule', () => {
+describe('a cluster whose data was written under the legacy merge rule', () => {
   function legacyRegion(): { world: World; upgrade: (name: string) => void } {
     const upgraded = new Set<string>();
     const world = new World({
@@ -76,7 +76,7 @@ describe('a cluster with state of the legacy rule', () => {
     return { world, upgrade };
   }
 
-  it('switches without an eviction once its last node is upgraded', () => {
+  it('switches to causal-context merge without an eviction once its last node is upgraded', () => {
     const { world, upgrade } = legacyRegion();
     upgrade('n1');
     expect(distinctRules(world)).toEqual(['legacy']);
@@ -84,7 +84,7 @@ describe('a cluster with state of the legacy rule', () => {
     expect([distinctRules(world), valueOf(world.settle(world.call('n1', get(stays))))]).toEqual([['causal'], 'x']);
   });
 
-  it('does not wait for another region, and still converges with it', () => {
+  it('switches in one region without waiting for another region, and the two still converge', () => {
     const world = started(2, {
       nodes: [2, 2],
       featuresOf: (region) => (region === regionId('r2') ? withoutCausalMerge : handshakeFeatures),

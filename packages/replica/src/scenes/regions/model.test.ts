@@ -148,7 +148,7 @@ function run(seed: number, { linkHasLog, partitionCount }: { linkHasLog: boolean
   }
 }
 
-describe('three regions hold what a plain model computes', { timeout: 60_000 }, () => {
+describe('three regions converge on the values that a naive model computes', { timeout: 60_000 }, () => {
   for (const seed of [1, 2, 3, 4, 5, 6])
     it(`seed ${seed}, frames only`, { tags: seed === 1 ? [] : 'slow' }, () =>
       run(seed, { linkHasLog: false, partitionCount: 1 }),

@@ -56,7 +56,7 @@ function cutSpokes(world: RegionsWorld, spokes: readonly string[]): void {
   for (const spoke of spokes) for (const other of world.regions.slice(1)) if (other !== spoke) world.cut(spoke, other);
 }
 
-describe('calls in a cluster with non-voters', () => {
+describe('calls in a cluster with non-voting regions', () => {
   it.each(links)(
     'count only voters if `regions` is at most the number of voters, and all regions otherwise, with %s',
     (_, linkHasLog) => {
@@ -88,7 +88,7 @@ describe('calls in a cluster with non-voters', () => {
     expect(write(world, 'r3', 'reachable')).toMatchObject({ valid: true, replicatedTo: ['r1', 'r3', 'r4', 'r5'] });
   });
 
-  it('send no request to a non-voter for a majority, and wait for its writes in a read of all regions', () => {
+  it("contact no non-voter with `regions: majority`, and wait for a non-voter's writes in a read with `regions: all`", () => {
     const world = started(3, { nonVoters: ['r3'] });
     untilVoters(world, 'r1 r2');
     const asked = new Set<string>();
@@ -106,8 +106,8 @@ describe('calls in a cluster with non-voters', () => {
   });
 });
 
-describe('the role of a region', () => {
-  it('follows a command, which outlasts restarts and a rebuild with the opposite setting', () => {
+describe("a region's role as voter or non-voter", () => {
+  it('can be set by a command, and then survives restarts and a rebuild with the opposite setting', () => {
     const world = started(3, { nonVoters: ['r3'] });
     untilVoters(world, 'r1 r2');
     expect(setVoting(world, 'r1', ['r3', true])).toEqual(done);
@@ -122,7 +122,7 @@ describe('the role of a region', () => {
     expect(world.ask('r1', { kind: 'regions' })).toMatchObject({ regions: [{ nonVoting: true }, {}, {}] });
   });
 
-  it('starts fresh when the name is removed and used again', () => {
+  it('is forgotten when the region is removed and its name is used again', () => {
     const world = started(3, { nonVoters: ['r2'] });
     untilVoters(world, 'r1 r3');
     setVoting(world, 'r1', ['r3', false]);
@@ -135,7 +135,7 @@ describe('the role of a region', () => {
     untilVoters(world, 'r1 r3');
   });
 
-  it('follows a changed setting', () => {
+  it('changes when the region restarts with a different setting', () => {
     const nonVoters = ['r2'];
     const world = started(2, { nonVoters });
     untilVoters(world, 'r1');
@@ -160,7 +160,7 @@ describe('the role of a region', () => {
     for (const region of world.regions) expect(votersOf(world, region)).toMatchObject({ version: 1, pending: null });
   });
 
-  it('cannot be changed for the last voter, and a cluster without voters reports that', () => {
+  it('cannot be changed for the last voter, and a cluster without voters says so in its errors', () => {
     const world = started(2, { nonVoters: ['r1', 'r2'] });
     world.run(2_000);
     const detail = 'no region votes; run skerry region set-voting NAME true';
@@ -181,7 +181,7 @@ describe('the role of a region', () => {
     untilVoters(world, 'r1 r2');
   });
 
-  it('is kept by a non-voter that forces a change, and lets it take over from lost voters', () => {
+  it('is unchanged when a non-voter forces lost voters out, and the non-voter takes over once no voter is left', () => {
     const world = started(3, { nonVoters: ['r3'] });
     untilVoters(world, 'r1 r2');
     const force = (region: string, voting: boolean): Answer =>
@@ -200,7 +200,7 @@ describe('the role of a region', () => {
 });
 
 describe.each(links)('regions that reach only r1, with %s,', (_, linkHasLog) => {
-  it('agree on the first voters', () => {
+  it('agree on the first set of voting regions', () => {
     const world = started(3, { linkHasLog });
     cutSpokes(world, ['r2', 'r3']);
     untilVoters(world, 'r1 r2 r3');
@@ -228,7 +228,7 @@ describe.each(links)('regions that reach only r1, with %s,', (_, linkHasLog) => 
   });
 });
 
-it('an idle leader compares the voter records about once a second', () => {
+it('an idle leader checks about once a second whether the set of voting regions must change', () => {
   const world = started(2);
   untilVoters(world, 'r1 r2');
   world.run(2_000);

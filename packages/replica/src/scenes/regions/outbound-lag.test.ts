@@ -57,7 +57,7 @@ describe('the writes that another region has not confirmed', () => {
     expect(Math.abs(seenBy(world).unconfirmed!.oldestMs! - (world.nowMs - firstMs))).toBeLessThan(1_000);
   });
 
-  it('are unknown at a node without a leader, and for an evicted region', () => {
+  it('are reported as unknown by a node without a leader, and for an evicted region', () => {
     const world = started({ nodes: [3, 1] });
     world.cut('r1', 'r2');
     world.world('r1').isolate('n3');
@@ -69,7 +69,7 @@ describe('the writes that another region has not confirmed', () => {
 });
 
 describe("another region's clock offset", () => {
-  it('includes neither the delay of the link nor a pause, and follows a clock that is set', () => {
+  it("is not distorted by link delay or by a pause, and is updated when that region's clock is changed", () => {
     const world = started({ nodes: [2, 1], frameDelayMs: 200 });
     const errors = (offsetMs: number): number[] =>
       ['n1', 'n2'].map((node) => Math.abs((seenBy(world, node).clockOffsetMs ?? Number.NaN) - offsetMs));

@@ -168,7 +168,7 @@ describe('I19: a removal with `regions: majority` in a lagging region', () => {
     expect(textOf(world.ask('r1', { kind: 'read', key: 'k', type: 'counter', consistent: true }, majority))).toBe('4');
   });
 
-  it("is not confirmed until a majority has the third region's delete that already removed the key", () => {
+  it("is not confirmed for an already deleted key until a majority has the third region's delete of that key", () => {
     const world = withoutR3();
     world.heal();
     world.ask('r1', set('k', 'v'), { regions: 'all' });
@@ -180,7 +180,7 @@ describe('I19: a removal with `regions: majority` in a lagging region', () => {
     expect(world.ask('r3', del('k'), { ...majority, timeoutMs: 500 })).toMatchObject({ valid: false });
   });
 
-  it('purges the versions that the region lacked', () => {
+  it('purges even the versions that the lagging region had not received', () => {
     const world = withoutR3({ history: true });
     world.heal();
     world.ask('r1', set('k', 'secret'), { regions: 'all' });
@@ -195,7 +195,7 @@ describe('I19: a removal with `regions: majority` in a lagging region', () => {
     ]);
   });
 
-  it('is applied as in 0.3 before the upgrade is finalized', () => {
+  it('misses writes that the region had not received, as in 0.3, until the upgrade is finalized', () => {
     const world = withoutR3({ upgraded: ['r1', 'r2', 'r3'] });
     world.ask('r1', set('k', 'v'), majority);
     const call = world.call('r3', del('k'), majority);
@@ -205,7 +205,7 @@ describe('I19: a removal with `regions: majority` in a lagging region', () => {
     expect(valueOf(world.ask('r3', get('k'), majority))).toBe('v');
   });
 
-  it('completes in a retry with its idempotency key, and then is not repeated', () => {
+  it('completes when it is retried with its idempotency key, and a further retry deletes nothing', () => {
     const world = withoutR3();
     const idempotency = { name: 'n', fingerprint: 'f', keepMs: 60_000, mode: 'write' } as const;
     const attempt = (): Answer => world.ask('r3', del('k'), { ...majority, timeoutMs: 2_000, idempotency });

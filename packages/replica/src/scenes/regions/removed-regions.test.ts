@@ -73,25 +73,28 @@ describe('removing a region', () => {
     for (const at of remaining) expect(listedIn(world, at)).toEqual(remaining);
   });
 
-  it.each([false, true])('refuses the old region, directly and through relays (link with a log: %s)', (linkHasLog) => {
-    const world = startedWithQuickVoters(3, { linkHasLog });
-    isolate(world, 'r3');
-    evictAndRemove(world, 'r1', 'r3');
-    world.run(1_000);
-    world.ask('r3', set('late', 'x'));
-    world.heal();
-    world.cut('r1', 'r3');
-    for (const at of ['r1', 'r2'])
-      world.world(at).linkEvent('n1', (replica, now) => replica.rememberedBy(regionId('r3'), now));
-    world.run(4_000);
-    for (const at of ['r1', 'r2']) {
-      expect(listedIn(world, at)).toEqual(['r1', 'r2']);
-      expect(votersIn(world, at)).toEqual(['r1', 'r2']);
-      expect(read(world, at, 'late')).toBeNull();
-    }
-  });
+  it.each([false, true])(
+    "makes the cluster reject the removed region's writes, sent directly or through relays (link with a log: %s)",
+    (linkHasLog) => {
+      const world = startedWithQuickVoters(3, { linkHasLog });
+      isolate(world, 'r3');
+      evictAndRemove(world, 'r1', 'r3');
+      world.run(1_000);
+      world.ask('r3', set('late', 'x'));
+      world.heal();
+      world.cut('r1', 'r3');
+      for (const at of ['r1', 'r2'])
+        world.world(at).linkEvent('n1', (replica, now) => replica.rememberedBy(regionId('r3'), now));
+      world.run(4_000);
+      for (const at of ['r1', 'r2']) {
+        expect(listedIn(world, at)).toEqual(['r1', 'r2']);
+        expect(votersIn(world, at)).toEqual(['r1', 'r2']);
+        expect(read(world, at, 'late')).toBeNull();
+      }
+    },
+  );
 
-  it('I9: entries that only one region has applied still reach the others', () => {
+  it('I9: does not keep its last entries from reaching all regions, even if only one region had applied them', () => {
     const world = startedWithQuickVoters(3);
     world.passes = (_, to, { kind }) => to !== 'r1' || kind !== 'entries';
     world.ask('r3', set('last', 'x'));
@@ -106,7 +109,7 @@ describe('removing a region', () => {
     expect(read(world, 'r1', 'last')).toBe('x');
   });
 
-  it.each(['empty', 'old'])('lets region add use the name again, for a region with %s disks', (disks) => {
+  it.each(['empty', 'old'])('frees its name for `region add`, for a region with %s disks', (disks) => {
     const world = startedWithQuickVoters(3);
     const oldLog = header(world, 'r3').origin;
     world.stopRegion('r3');

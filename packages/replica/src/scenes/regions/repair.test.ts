@@ -68,7 +68,7 @@ describe('a region that lags beyond the retention of the region logs', () => {
     expect(valueOf(world.ask('r3', get('new0')))).toBe('x'.repeat(50));
   });
 
-  it('that joins later gets the state by exchange, and the others learn of it', () => {
+  it('gets the state by anti-entropy when it joins late, and the other regions learn of the new region', () => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], joined: 2 });
     world.awaitLeaders();
     for (let i = 0; i < 50; i++) world.call('r1', set(`k${i}`, 'v'));
@@ -89,7 +89,7 @@ describe('a region that lags beyond the retention of the region logs', () => {
 });
 
 describe('digests', () => {
-  it('show that states differ at equal positions, and the exchange repairs them', () => {
+  it('reveal that two regions differ although they have applied the same log entries, and anti-entropy repairs the difference', () => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
     world.ask('r1', set('a', '1'));

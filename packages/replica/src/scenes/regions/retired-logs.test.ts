@@ -79,7 +79,7 @@ describe('the log of a removed or rebuilt region', () => {
     },
   );
 
-  it('satisfies old session tokens after a restart, and immediately reports `behind` for a token beyond its end', () => {
+  it("still satisfies old session tokens after a restart, and a token that points beyond the log's end gets `behind` immediately", () => {
     const world = startedWithQuickVoters(3);
     isolate(world, 'r3');
     const token = tokenOf(world, 'r3');
@@ -98,7 +98,7 @@ describe('the log of a removed or rebuilt region', () => {
     expect(world.nowMs - startMs).toBeLessThan(50);
   });
 
-  it("I13: is still required by a new session token that omits it, even if a region has read all current logs from the link's log", () => {
+  it('I13: must be applied before a region serves a newer session token, even though the token no longer lists that log', () => {
     const world = startedWithLateRegion({ linkHasLog: true });
     const log = header(world, 'r3').origin;
     world.stopRegion('r3');
@@ -113,7 +113,7 @@ describe('the log of a removed or rebuilt region', () => {
     expect(readAfter(world, 'r4', { key: 'by-r3', token })).toMatchObject({ value: null, behind: true });
   });
 
-  it('is reactivated when an evicted region returns with more of its entries, and is then retired again', () => {
+  it("is tracked again when an evicted region returns with more of the log's entries, and is then retired again", () => {
     const world = startedWithQuickVoters(4);
     const log = header(world, 'r4').origin;
     world.ask('r4', addElement('doomed', 'a'));
@@ -182,7 +182,7 @@ describe('the log of a removed or rebuilt region', () => {
   );
 });
 
-it("a node that does not host a partition forgets a log only when a later state's report omits it", () => {
+it('a node that does not host a partition forgets a retired region log only when a replica reports newer positions that omit the log', () => {
   const [live, retired] = [replicaId(1), replicaId(2)];
   const known = new Map([
     [live, 5],

@@ -102,7 +102,7 @@ describe.each([
     expect([shown(world), versionIn(world.ask('r1', get('k')))]).toEqual([['y', 'y'], written]);
   });
 
-  it('I11, I12: delivers the element that it added to a deleted set, and no other', () => {
+  it('I11, I12: delivers the element that it added to a set that was deleted meanwhile, and no other element', () => {
     const world = started(2, options);
     world.ask('r2', addElement('k', 'x'));
     deleteWhileEvicted(world, [addElement('k', 'y')]);
@@ -136,7 +136,7 @@ describe('a counter that is deleted and collected while an evicted region keeps 
     expect([views(world, 'counter'), losers(world)]).toMatchObject([[{ total: '30' }, { total: '30' }], []]);
   });
 
-  it('I11, I12: goes to the conflict ledger as a whole without that log, because a sum does not show which part was deleted', () => {
+  it("I11, I12: goes to the conflict ledger as a whole if that region's log is gone, because a sum does not show which increments were deleted", () => {
     const world = counted(noLogs);
     expect(views(world, 'counter')).toEqual([null, null]);
     expect(losers(world)).toEqual([{ type: 'counter', total: '35' }]);
@@ -273,7 +273,7 @@ describe('a region that is permanently lost and evicted', () => {
 describe('regions on the legacy merge rule', () => {
   const earlier = handshakeFeatures.filter((feature) => feature !== causalMergeFeature);
 
-  it('converge by state exchange while they cannot switch', () => {
+  it('converge by anti-entropy while nodes of an earlier version keep them from switching to causal-context merge', () => {
     const world = started(2, { ...noLogs, nodes: [2, 2], featuresOf: () => earlier });
     connectOnly(world);
     for (const region of world.regions) world.ask(region, set(`apart-${region}`, '1'));
@@ -306,7 +306,7 @@ describe('regions on the legacy merge rule', () => {
   });
 
   it.each(['waits', 'replaces'] as const)(
-    'a region that was stopped in the stage "%s" of a re-seeding joins after its upgrade',
+    'a region that was stopped in stage "%s" of a version 0.1 re-seeding rejoins after its upgrade',
     (stage) => {
       let isUpgraded = false;
       const world = started(3, { nodes: [1, 2, 1], featuresOf: () => (isUpgraded ? handshakeFeatures : earlier) });

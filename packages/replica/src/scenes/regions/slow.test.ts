@@ -52,7 +52,7 @@ describe('a slow response from a region', () => {
     expect(bytes / (keys * valueBytes)).toBeLessThan(1.1);
   });
 
-  it('is not assumed forever: a lost frame is sent again', () => {
+  it('does not stop the sender from resending a frame that was really lost', () => {
     let entries = 0;
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();

@@ -72,7 +72,7 @@ it.each([
   },
 );
 
-it('a leader that survives keeps a write that it acknowledged just before the crash', () => {
+it("a leader that is restarted as its region's sole survivor keeps a write that it acknowledged just before the crash", () => {
   const world = started(2, { nodes: [3, 1] });
   world.ask('r1', { kind: 'transferLeadership', partition: 0, to: nodeId('n1') }, { client: 'operator' });
   connectOnly(world);
@@ -90,7 +90,7 @@ const hold = (lease: string): Operation => ({ ...set(lease, 'held'), lease }) as
 const seen = (world: RegionsWorld, key: string): unknown[] =>
   world.regions.map((region) => valueOf(world.ask(region, get(key))));
 
-it('a sole survivor keeps the leases that it knows, and frees the keys of the others', () => {
+it("a region's sole surviving node keeps the leases that it knows of, and deletes the keys of leases that it missed", () => {
   const world = started(2, { nodes: [3, 1] });
   for (const operation of [grant('known', 20_000), hold('known')]) world.ask('r1', operation);
   world.run(1_000);
@@ -106,7 +106,7 @@ it('a sole survivor keeps the leases that it knows, and frees the keys of the ot
   expect(seen(world, 'known')).toEqual([null, null]);
 });
 
-it('a sole survivor that is not finalized ends its leases only after their TTL, also across a restart', () => {
+it("before the upgrade is finalized, a region's sole surviving node ends its leases only after their TTL, even across a restart", () => {
   const world = started(2, { nodes: [3, 1], upgraded: ['r1', 'r2'] });
   for (const operation of [grant('lock', 8_000), hold('lock'), grant('long', 3_600_000)]) world.ask('r1', operation);
   world.run(1_000);

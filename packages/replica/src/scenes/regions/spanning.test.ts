@@ -53,7 +53,7 @@ function isSettled(world: RegionsWorld): boolean {
 }
 
 describe('in a cluster of several regions, a cross-partition transaction', () => {
-  it('becomes visible in another region once all its parts have arrived, in any order', () => {
+  it('becomes visible in another region once its writes to all partitions have arrived, in any order', () => {
     for (const late of [0, 1, 2]) {
       const world = regions();
       const keys = [k0, k1, k2];
@@ -119,7 +119,7 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
     world.until(() => isSettled(world) && world.isConverged());
   });
 
-  it('becomes visible in another region although all its nodes crashed after one part had arrived', () => {
+  it("becomes visible in another region although all nodes there crashed after only one partition's writes had arrived", () => {
     const world = regions({ nodes: [1, 3] });
     hold(world, 1);
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x')]));
@@ -134,7 +134,7 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
     expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('x', 'x'));
   });
 
-  it('completes in another region although one part arrives by the log and the other by anti-entropy', () => {
+  it("completes in another region although one partition's writes arrive by the log and the other's by anti-entropy", () => {
     const world = regions({ limits: { regionLogBytesMax: 8_000 } });
     hold(world, 0, 1);
     for (let i = 0; i < 15; i++) world.ask('r1', txn([put(k0, 'y'.repeat(1_000)), put(k1, `${i}`)]));
@@ -157,7 +157,7 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
     });
   });
 
-  it('completes in a region that had one part when either region evicted the other', () => {
+  it("completes in a region that had received only one partition's writes when the sender evicted it, or it evicted the sender", () => {
     for (const [by, out] of [
       ['r1', 'r2'],
       ['r2', 'r1'],
@@ -177,7 +177,7 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
   });
 });
 
-describe('a transaction of which a lost region sent only one part', () => {
+describe("a cross-partition transaction whose region was lost after replicating only one partition's writes", () => {
   /** r1 wrote `old` and then `new` to both keys. Each other region got the second write of one partition only. */
   function lost(nodes: readonly number[], missing: Readonly<Record<string, number>>): RegionsWorld {
     const world = regions({ nodes });
@@ -193,7 +193,7 @@ describe('a transaction of which a lost region sent only one part', () => {
     return world;
   }
 
-  it('stays hidden after the eviction, and appears whole when the region returns', () => {
+  it("stays invisible after that region's eviction, and becomes visible as a whole when the region returns", () => {
     const world = lost([1, 1], { r2: 1 });
     expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('old', 'old'));
     world.heal();
@@ -201,20 +201,20 @@ describe('a transaction of which a lost region sent only one part', () => {
     expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('new', 'new'));
   });
 
-  it('stays hidden when the key of the missing part is written', () => {
+  it('stays invisible when a key of the missing partition is overwritten', () => {
     const world = lost([1, 1], { r2: 1 });
     world.ask('r2', txn([put(k1, 'mine'), put(k2, 'mine')]));
     world.run(1_000);
     expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('old', 'mine'));
   });
 
-  it('appears whole if the other regions have all parts between them', () => {
+  it('becomes visible as a whole if the remaining regions together have the writes of all partitions', () => {
     const world = lost([1, 1, 1], { r2: 1, r3: 0 });
     world.run(5_000);
     for (const region of ['r2', 'r3']) expect(shownIn(world, region, [k0, k1])).toEqual(all('new', 'new'));
   });
 
-  it('appears whole if another region has applied it, and the missing part comes by anti-entropy', () => {
+  it('becomes visible as a whole if another region has applied it, and the missing writes arrive by anti-entropy', () => {
     const world = regions({ nodes: [1, 1, 1], limits: { regionLogBytesMax: 4_000 } });
     world.passes = (_, to, { kind }, partition) =>
       to !== 'r3' || partition !== 1 || (kind !== 'entries' && kind !== 'trimmed');
@@ -230,7 +230,7 @@ describe('a transaction of which a lost region sent only one part', () => {
     expect(shownIn(world, 'r3', [k0, k1])).toEqual(all('new', 'last'));
   });
 
-  it('goes to the conflict ledger without becoming visible once the region is removed, and session tokens then drop its log', () => {
+  it("goes to the conflict ledger without becoming visible once the lost region is removed, and session tokens then omit that region's log", () => {
     const world = lost([1, 1], { r2: 1 });
     world.stopRegion('r1');
     world.ask('r2', { kind: 'forceVoters', region: regionId('r1'), voting: false });
@@ -242,7 +242,7 @@ describe('a transaction of which a lost region sent only one part', () => {
     expect(ledger).toMatchObject({ entries: [{ key: k0, reason: 'rejected' }] });
   });
 
-  it('goes to the conflict ledger without becoming visible once the region is rebuilt', () => {
+  it('goes to the conflict ledger without becoming visible once the lost region is rebuilt', () => {
     const world = lost([1, 1], { r2: 1 });
     world.stopRegion('r1');
     world.world('r1').wipe('n1');

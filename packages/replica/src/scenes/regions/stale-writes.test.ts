@@ -161,24 +161,28 @@ it.each(
   });
 });
 
-it('discarding uncommitted writes restores the values that they had replaced', () => {
+it("when never-committed writes that a region's sole survivor applied are discarded, the values that they replaced are restored", () => {
   const world = prepared('n1');
   fork(world, { stale: [...overwrites(world), reset, add(1)], real: [add(100), ...others(9)] });
   healed(world);
   expectEverywhere(world, { ...untouched, counter: 10_100 });
 });
 
-it('a region that has only the uncommitted writes does not spread their effect', { tags: 'slow' }, () => {
-  const world = prepared('n1', [1, 1]);
-  connectOnly(world, 'r1r2');
-  fork(world, { stale: [add(1), ...overwrites(world)], real: [add(100), ...others(9)] });
-  connectOnly(world, 'r1r3');
-  world.run(3_000);
-  healed(world);
-  expectEverywhere(world, { ...untouched, counter: 10_100 });
-});
+it(
+  "a region that has received only a sole survivor's never-committed writes does not spread their effect",
+  { tags: 'slow' },
+  () => {
+    const world = prepared('n1', [1, 1]);
+    connectOnly(world, 'r1r2');
+    fork(world, { stale: [add(1), ...overwrites(world)], real: [add(100), ...others(9)] });
+    connectOnly(world, 'r1r3');
+    world.run(3_000);
+    healed(world);
+    expectEverywhere(world, { ...untouched, counter: 10_100 });
+  },
+);
 
-it('the ledger keeps a document whose later changes may depend on an uncommitted one', () => {
+it('the conflict ledger keeps a document whose later changes may depend on a never-committed change', () => {
   const world = prepared('n1');
   fork(world, { stale: [edit('stale')], real: [add(100)] });
   commit(world, [edit('new')]);

@@ -41,7 +41,7 @@ describe('a region that starts empty', () => {
     },
   );
 
-  it('stays unsynchronized across a restart, and synchronized once an operator has declared it the first', () => {
+  it("stays unsynchronized across a restart, and stays synchronized once an operator has declared it the cluster's first region", () => {
     const world = rebuilt();
     const restart = (): void => {
       world.stopRegion('r2');
@@ -56,7 +56,7 @@ describe('a region that starts empty', () => {
     expect(synchronized(world, 'r2')).toEqual([true, true, true]);
   });
 
-  it('marks its reads and watch states behind until then', () => {
+  it('reports `behind` on reads and watches until it is synchronized', () => {
     const world = rebuilt();
     const list = { kind: 'list', prefix: '', after: '', limit: 10, consistent: true, keysOnly: false } as const;
     const marks = (): boolean[] => [get('k'), get('k', false), list].map((read) => 'behind' in world.ask('r2', read));

@@ -62,7 +62,7 @@ it('I19: rebuilt regions cannot bootstrap a second voter set with a region that 
   untilVoters(world, 'r1', 'r1 r2 r3');
 });
 
-describe('calls with the option `regions`', () => {
+describe('a call with the option `regions`', () => {
   it.each([
     ['direct links', {}],
     ['a link with a log', { linkHasLog: true }],
@@ -81,14 +81,14 @@ describe('calls with the option `regions`', () => {
     for (const key of keys) expect(valueOf(world.ask('r2', get(key), majority))).toBe('kept');
   });
 
-  it('does not wait for a link whose log delivers nothing', () => {
+  it("does not wait for a link's log (such as a NATS stream) that has stalled", () => {
     const world = founded({ linkHasLog: true });
     world.run(1_000);
     world.logsStall = true;
     expect(world.ask('r1', set('k', 'v'), { ...majority, timeoutMs: 700 })).toMatchObject({ valid: true });
   });
 
-  it('keeps a write whose deadline passes, and names the regions that have it', () => {
+  it('keeps its write if the deadline passes, and names the regions that have the write', () => {
     const world = founded();
     isolate(world, 'r3');
     expect(world.ask('r1', set('k', 'v'), { regions: 'all', timeoutMs: 300 })).toMatchObject({
@@ -100,7 +100,7 @@ describe('calls with the option `regions`', () => {
     expect(valueOf(world.ask('r1', get('k')))).toBe('v');
   });
 
-  it('compares a swap with the majority, and does not apply it without one', () => {
+  it('compares a swap with the value in a majority of regions, and does not apply the swap without a majority', () => {
     const world = founded();
     isolate(world, 'r2');
     world.ask('r1', set('k', '1'), majority);
@@ -110,7 +110,7 @@ describe('calls with the option `regions`', () => {
     expect(world.ask('r2', swap('k', '2', null), majority)).toMatchObject({ outcome: 'refused' });
   });
 
-  it('acknowledges a transaction only when one region has the parts of all partitions', () => {
+  it('acknowledges a cross-partition transaction only when another region has its writes to all partitions', () => {
     const world = founded({ partitionCount: 2 });
     world.run(1_000);
     const then = ['a', 'b', 'c', 'd'].map((key) => ({ kind: 'set' as const, key, value: utf8Encode('v') }));
@@ -123,7 +123,7 @@ describe('calls with the option `regions`', () => {
     expect(world.settle(call)).toMatchObject({ outcome: 'applied', timeout: false });
   });
 
-  it('completes a call across a split', () => {
+  it('completes although its partition splits meanwhile', () => {
     const world = founded();
     // Only the first split needs the other regions.
     world.ask('r1', { kind: 'splitPartitions', count: 2 });
@@ -136,7 +136,7 @@ describe('calls with the option `regions`', () => {
     expect(valueOf(world.ask('r2', get('k'), majority))).toBe('v');
   });
 
-  it('completes a read although a region is lost with entries that it has just reported', () => {
+  it('completes a read although a region is lost between reporting new entries and sending them', () => {
     const world = founded();
     world.passes = (from, _to, { kind }) => (from === 'r1' ? kind !== 'entries' : kind !== 'positions');
     world.ask('r1', set('k', 'lost'));
@@ -165,14 +165,14 @@ describe('calls with the option `regions`', () => {
     expect(requests()).toBe(4);
   });
 
-  it('rejects more regions than exist, and a quorum-less call, before it writes', () => {
+  it('is rejected before it writes if it asks for more regions than exist, or is quorum-less', () => {
     const world = founded();
     expect(world.ask('r1', set('k', 'v'), { regions: 4 })).toMatchObject({ code: 'BAD_REQUEST' });
     expect(world.ask('r1', set('k', 'v', false), majority)).toMatchObject({ code: 'BAD_REQUEST' });
     expect(valueOf(world.ask('r1', get('k')))).toBeNull();
   });
 
-  it('waits for pending writes in a barrier', () => {
+  it("waits for the node's pending writes too, if it is a `replicated` barrier", () => {
     const world = founded({ partitionCount: 2 });
     world.ask('r1', set('k', 'v', false));
     expect(world.ask('r1', { kind: 'replicated' }, { regions: 'all' })).toMatchObject({ timeout: false });
@@ -190,7 +190,7 @@ describe('the voting regions', () => {
     expect(votersOf(world, 'r1')).toMatchObject({ version: 0, pending: expect.stringContaining('r3') as string });
   });
 
-  it('follow the eviction by a majority, not by a minority, and readmit a region that returns', () => {
+  it('lose a region that a majority evicts, ignore evictions by a minority, and readmit a region that returns', () => {
     const world = founded();
     isolate(world, 'r3');
     world.ask('r3', evict('r1'));
@@ -238,7 +238,7 @@ describe('the voting regions', () => {
     expect(votersOf(world, 'r3').mayVote).toBe(true);
   });
 
-  it('readmit the rebuilt one of two regions', () => {
+  it('readmit a rebuilt region in a cluster of two regions', () => {
     const world = founded({ nodes: [1, 1] });
     world.ask('r1', set('k', 'kept'), majority);
     rebuild(world, 'r2');
@@ -255,7 +255,7 @@ describe('the voting regions', () => {
     expect(valueOf(world.ask('r3', get('k')))).toBe('kept');
   });
 
-  it('are reset by a rebuilt region that ran alone, when any of its nodes learns that another region knows it', () => {
+  it('are forgotten by a rebuilt region that had started as a cluster of its own, once any of its nodes learns that another region knows it', () => {
     const world = new RegionsWorld({ nodes: [3, 1, 1], timing, joined: 1 });
     const add = (by: string, region: string): unknown =>
       world.ask(by, { kind: 'addRegion', region: regionId(region), urls: [`ws://${region}:1`] });
