@@ -30,7 +30,7 @@ test.each([
   expect(worstMs).toBeLessThanOrEqual(limitMs);
 });
 
-test('the fact with the higher version wins, in whatever order the versions are spread', () => {
+test('of two versions of a gossiped fact (a named, versioned value), the higher one wins in any order of delivery', () => {
   const network = new Network({ size: 10, seed: 1 });
   network.repeats = 0.5;
   network.process(network.node(0)).swim.spread(fact(3, 2));
@@ -41,14 +41,14 @@ test('the fact with the higher version wins, in whatever order the versions are 
   for (const { facts } of network.running.slice(1)) expect(facts.get(3)).toEqual(fact(3, 2));
 });
 
-test('a restarted node has all 1,024 facts within 2 s', () => {
+test('a restarted node receives all 1,024 gossiped facts within 2 s', () => {
   const network = knowingAll();
   const node = network.node(3);
   network.start(node);
   expect(network.msUntilAll((one) => one.node !== node || one.facts.size === factNamesMax)).toBeLessThanOrEqual(2000);
 });
 
-test('a node that was partitioned gets the few facts of 1,024 that it missed within 35 s', () => {
+test('a node that missed updates to 4 of 1,024 gossiped facts during a network partition receives them within 35 s', () => {
   const network = knowingAll();
   const away = network.node(3);
   const names = [0, 300, 600, 1023];
@@ -62,7 +62,7 @@ test('a node that was partitioned gets the few facts of 1,024 that it missed wit
   expect(ms).toBeLessThanOrEqual(35_000);
 });
 
-test('messages keep within the limits of the codec while many nodes die and large facts spread', () => {
+test("gossip messages stay within the codec's limits while many nodes die and large facts are gossiped", () => {
   const network = new Network({ size: 50, seed: 1 });
   const source = network.node(0);
   network.onSend = ({ message }) => {
@@ -78,7 +78,7 @@ test('messages keep within the limits of the codec while many nodes die and larg
   expect(network.msUntilAll(({ node, facts }) => node === source || facts.size === 100)).toBeLessThan(Infinity);
 });
 
-test('a fact that no message could carry is refused', () => {
+test('spread() throws for a fact with an invalid name or version, or one that is too large for a gossip message', () => {
   const network = new Network({ size: 1, seed: 1 });
   const { swim } = network.process(network.node(0));
   for (const bad of [fact(factNamesMax, 1), fact(-1, 1), fact(0, 0.5), fact(0, 1, factBytesMax + 1)]) {

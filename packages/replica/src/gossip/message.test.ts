@@ -62,7 +62,7 @@ const largest: GossipMessage = {
   rotation: Array.from({ length: factsMax }, () => fact),
 };
 
-test('a message round-trips, and every truncation of it is rejected', () => {
+test('a gossip message round-trips, and every truncation of it is rejected', () => {
   const property = fc.property(messages, fc.nat(), (message, cut) => {
     const bytes = encode(message);
     expect(decode(bytes)).toEqual(message);
@@ -89,7 +89,7 @@ test('arbitrary bytes either decode to a message that round-trips, or throw Deco
   fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
-test('the largest message has less than 5 KiB', () => {
+test('the largest gossip message is smaller than 5 KiB', () => {
   expect(decode(encode(largest))).toEqual(largest);
   expect(encode(largest).length).toBeLessThan(5 * 1024);
 });

@@ -71,7 +71,7 @@ class Node {
   }
 }
 
-it('I5: the pending writes of one turn are stored as one record, and all survive a crash', () => {
+it('I5: the pending writes of one event-loop iteration are stored as one record, and all survive a crash', () => {
   const node = new Node();
   for (const sequence of [1, 2, 3]) node.hold(sequence);
   node.sync();
@@ -98,7 +98,7 @@ it('a pending write is acknowledged only once it is durable', () => {
   expect(node.durable).toEqual([{ kind: 'packWritten', writes: [held], acknowledgements: [push] }, push]);
 });
 
-it('I5, I7: a record of pending writes is deleted only with the saved state that settled its last write', () => {
+it('I5, I7: a stored batch of pending writes is deleted only when the state that includes the outcome of all of them is saved', () => {
   const node = new Node();
   for (const sequence of [1, 2]) node.hold(sequence);
   node.sync();
@@ -127,7 +127,7 @@ it('record numbers continue after a restart, so no pending write is overwritten'
   expect(node.pending.count).toBe(2);
 });
 
-it('a write that is settled in the turn in which it arrived is never stored', () => {
+it('a pending write is never stored if its outcome is decided in the event-loop iteration in which it arrived', () => {
   const node = new Node();
   node.hold(1);
   node.pending.release(node.dot(1));

@@ -33,7 +33,7 @@ describe('quorum-less writes', () => {
     expect(valueOf(world.settle(world.call('n1', get('k', false))))).toBeNull();
   });
 
-  it("are each promoted once, in the node's order, when quorum returns (2,000 writes)", () => {
+  it("are each promoted (committed through Raft) once, in the accepting node's order, when quorum returns (2,000 writes)", () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');

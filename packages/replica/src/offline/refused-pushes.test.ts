@@ -12,7 +12,7 @@ function waiting(refused: RefusedPushes, here: readonly number[], nowMs = 0): nu
   );
 }
 
-it('writes that follow refused pushes wait, in order, until the refused writes have arrived', () => {
+it('after a node has refused replicated pending writes for lack of room, later writes of the same writer wait until the refused ones arrive', () => {
   const refused = new RefusedPushes();
   expect(waiting(refused, [])).toEqual([]);
   for (const sequence of [2, 4]) refused.refuse(dot(sequence), 0);
@@ -22,13 +22,13 @@ it('writes that follow refused pushes wait, in order, until the refused writes h
   expect(waiting(refused, [1, 2, 3, 4])).toEqual([]);
 });
 
-it('a write that another node accepted does not wait for a refused push', () => {
+it('a pending write does not wait for a refused write of a different writer', () => {
   const refused = new RefusedPushes();
   refused.refuse(dot(2), 0);
   expect(refused.followsRefusedWrite(dot(3, 2), () => false, 0)).toBe(false);
 });
 
-it('later writes stop waiting for a refused push that is not repeated for a long time', () => {
+it('later pending writes stop waiting for a refused write that is not sent again for a long time', () => {
   const refused = new RefusedPushes();
   refused.refuse(dot(2), 0);
   refused.refuse(dot(2), 9_000);

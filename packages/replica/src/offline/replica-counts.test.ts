@@ -66,7 +66,7 @@ describe('the write quorum `w`', () => {
     expect(world.settle(retry)).toMatchObject({ valid: true });
   });
 
-  it('counts a replica that got the write from the log only once a restart would show it', () => {
+  it('counts a replica that got the write through the Raft log only once the write would be readable there after a restart', () => {
     const world = divided();
     const call = world.call('n1', write('new', 5));
     world.run(3_000);
@@ -79,7 +79,7 @@ describe('the write quorum `w`', () => {
     expect(world.names.map((name) => valueAt(world, name))).toEqual(['new', 'new', 'new', 'new', 'new']);
   });
 
-  it('means all replicas if it is above their number, and so does r', () => {
+  it('means all replicas if it exceeds the number of replicas, and so does the read quorum `r`', () => {
     const world = divided();
     const calls = [world.call('n1', write('new', 9)), world.call('n4', read(9))];
     world.run(3_000);
@@ -111,13 +111,13 @@ describe('the read quorum `r`', () => {
     expect(calls.map((call) => valueOf(world.settle(call)))).toEqual(['new', 'new']);
   });
 
-  it('shows a delete whose tombstone was collected, and repairs with it', () => {
+  it('returns a key as deleted and repairs the stale replicas, even if the tombstone was collected', () => {
     const world = stale(del('k'), { timing: { tombstoneKeepMs: 100 } });
     expect(world.replica('n1').partitionsForTests[0]?.state.read('k')).toBeNull();
     expect([valueAt(world, 'n4', 3), valueAt(world, 'n4'), valueAt(world, 'n5')]).toEqual([null, null, null]);
   });
 
-  it('I6: a write at a repaired replica replaces the repaired value, although its clock is slow', () => {
+  it('I6: a write at a replica with a slow clock still replaces a value that the replica got by read repair', () => {
     const world = divided();
     for (const name of ['n1', 'n2', 'n3']) world.setClock(name, 60_000);
     world.run(3_000);
@@ -135,7 +135,7 @@ describe('the read quorum `r`', () => {
     expect(valueOf(world.settle(world.call('n1', read(3)), 500))).toBe('new');
   });
 
-  it('I13: a session that read a repaired value is behind at a stale replica, and only there', () => {
+  it('I13: a session that read a repaired value gets `behind` from a stale replica, and from no other', () => {
     const world = stale();
     divide(world, ['n1', 'n4']);
     valueAt(world, 'n4', 2);

@@ -45,7 +45,7 @@ function setUp() {
   return { run, spread, received, versions };
 }
 
-test('a report still spreads after 65,536 changes in one term, and so does that of the next leader', () => {
+test("gossip still spreads a partition's membership after 65,536 changes in one term, and also under the next leader", () => {
   const { run, spread, received } = setUp();
   for (let change = 1; change < 65_535; change++) spread(a, report(7, `n${change}`));
   for (const learner of ['w', 'x', 'y', 'z']) {
@@ -61,7 +61,7 @@ test('a report still spreads after 65,536 changes in one term, and so does that 
   expect(received.get(c)).toEqual(report(8, 'next'));
 });
 
-test('a deposed leader does not replace the report of a later term', () => {
+test('the membership that a deposed leader gossips does not replace that of a later term', () => {
   const { run, spread, received } = setUp();
   spread(b, report(8, 'new'));
   run();
@@ -70,7 +70,7 @@ test('a deposed leader does not replace the report of a later term', () => {
   expect(received.get(c)).toEqual(report(8, 'new'));
 });
 
-test('a repeated report keeps its version, which is the one that nodes of 0.4 expect for its term', () => {
+test('an unchanged membership is gossiped again under the same version number, which nodes of 0.4 expect for its term', () => {
   const { run, spread, versions } = setUp();
   for (let repeat = 0; repeat < 3; repeat++) {
     spread(a, report(7, 'x'));

@@ -71,7 +71,7 @@ describe('pages of the conflict ledger', () => {
     }
   });
 
-  it('continue below the positions in the cursor, and only in the partitions that it names', () => {
+  it('continue with the records older than the cursor, and only in the partitions that the cursor names', () => {
     const { entries, next } = page({ limit: 10, before: '2:1' });
     expect(entries.map(({ id }) => id)).toEqual(['2:0']);
     expect(next).toBeNull();
@@ -86,7 +86,7 @@ describe('pages of the conflict ledger', () => {
     expect(next).toBeNull();
   });
 
-  it('name the regions of both sides where one key was written as two types', () => {
+  it("name the winner's and the loser's region for a key that was written concurrently as two types", () => {
     world.cut('r1', 'r2');
     world.ask('r1', set('typed', 'text'));
     world.run(5);

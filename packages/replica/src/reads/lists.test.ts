@@ -16,7 +16,7 @@ function number(i: number): string {
 
 describe('a listing of a prefix in which many keys were deleted', () => {
   it.each([true, false])(
-    'is spread over several turns, and still finds every live key (consistent: %s)',
+    'is spread over several event-loop iterations, and still finds every live key (consistent: %s)',
     (consistent) => {
       const world = new World({ nodeCount: 1, partitionCount: 2 });
       const node = world.awaitLeader();

@@ -24,21 +24,24 @@ const cases: readonly (readonly [string, readonly Operation[], string])[] = [
   ['deleted again', [count, remove, count, remove], 'nothing'],
 ];
 
-it.each(cases)('a watch reports the final state of a counter that is deleted and %s in one turn', (_, writes, last) => {
-  const world = new World({ nodeCount: 1 });
-  world.awaitLeader();
-  const watch = (cursor: string | null) =>
-    world.call('n1', { kind: 'watch', key: 'k', prefix: false, cursor }).answers as WatchAnswer[];
-  const live = watch(null);
-  world.run(20);
-  const cursor = live[0]!.cursor;
-  const calls = writes.map((write) => world.call('n1', write));
-  world.until(() => calls.every(({ answer }) => answer !== undefined));
-  const resumed = watch(cursor);
-  world.run(20);
-  expect(lastTold(live)).toBe(last);
-  expect(lastTold(resumed)).toBe(last);
-});
+it.each(cases)(
+  'a watch reports the final state of a counter that is deleted and %s in one event-loop iteration',
+  (_, writes, last) => {
+    const world = new World({ nodeCount: 1 });
+    world.awaitLeader();
+    const watch = (cursor: string | null) =>
+      world.call('n1', { kind: 'watch', key: 'k', prefix: false, cursor }).answers as WatchAnswer[];
+    const live = watch(null);
+    world.run(20);
+    const cursor = live[0]!.cursor;
+    const calls = writes.map((write) => world.call('n1', write));
+    world.until(() => calls.every(({ answer }) => answer !== undefined));
+    const resumed = watch(cursor);
+    world.run(20);
+    expect(lastTold(live)).toBe(last);
+    expect(lastTold(resumed)).toBe(last);
+  },
+);
 
 describe('many watchers of the same key', () => {
   const watchAll: Operation = { kind: 'watch', key: '', prefix: true, cursor: null } as unknown as Operation;
@@ -60,7 +63,7 @@ describe('many watchers of the same key', () => {
     }
   });
 
-  it('receive every event, even if each turn serves only one watcher and the backlog exceeds the buffer', () => {
+  it('receive every event, even if each event-loop iteration serves only one watcher and the backlog exceeds the buffer', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     const all = watching(world, 30);

@@ -43,7 +43,7 @@ const step = fc.oneof(
 );
 
 describe('beats (incremental heartbeats between regions)', () => {
-  it('give the receiver exactly a report that the sender made, whatever is lost, repeated or reordered', () => {
+  it('let the receiver rebuild exactly a full heartbeat of the sender, whichever beats are lost, repeated or reordered', () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 20, maxLength: 60 }), (steps) => {
         const applied = [0, 0, 0];
@@ -80,14 +80,14 @@ describe('beats (incremental heartbeats between regions)', () => {
     );
   });
 
-  it('carry nothing once the receiver has acknowledged the report', () => {
+  it("carry no changes once the receiver has acknowledged the sender's latest heartbeat", () => {
     const series = seriesAt(reportOf([1, 2, 3], 2));
     const { positions, items } = reportOf([1, 2, 3], 2);
     series.update(positions, items);
     expect(series.changesAfter(1)).toEqual({ positions: [], items: {} });
   });
 
-  it("do not refresh the receiver's copy of the report when they are duplicated", () => {
+  it("do not make the receiver's copy of the heartbeat look newer when they are duplicated", () => {
     const beat = beatOf(seriesAt(reportOf([1, 2, 3])), 1, 0);
     const copies = new BeatCopies();
     copies.apply(sender, beat, 100);
@@ -95,7 +95,7 @@ describe('beats (incremental heartbeats between regions)', () => {
     expect(copies.of(sender)?.atMs).toBe(100);
   });
 
-  it('can be expanded to a full report for a replica that has no copy of it', () => {
+  it('can be expanded to a full heartbeat for a replica that missed the earlier beats', () => {
     const series = seriesAt(reportOf([1, 2, 3]));
     const [leader, follower] = [new BeatCopies(), new BeatCopies()];
     leader.apply(sender, beatOf(series, 1, 0), 0);
@@ -105,14 +105,14 @@ describe('beats (incremental heartbeats between regions)', () => {
     expect(follower.apply(sender, completeBeat(copy), 0)).toMatchObject({ heartbeat: copy.heartbeat });
   });
 
-  it("count progress in a log as news only for that log's region", () => {
+  it("treat progress in a region's log as news for that region only", () => {
     const series = seriesAt(reportOf([1, 2, 3]));
     const { positions, items } = reportOf([1, 5, 3]);
     series.update(positions, items);
     expect([series.hasNewsFor(second, 1), series.hasNewsFor(third, 1)]).toEqual([true, false]);
   });
 
-  it('need a new series when a position disappears', () => {
+  it('must restart from a full heartbeat when the sender stops reporting a log position', () => {
     const { positions, items } = reportOf([1, 2]);
     expect(seriesAt(reportOf([1, 2, 3])).canContinue(positions, items)).toBe(false);
     expect(seriesAt(reportOf([1])).canContinue(positions, items)).toBe(true);

@@ -45,7 +45,7 @@ const frames: readonly { message: LinkMessage; blank: string; filled: string }[]
   },
 ];
 
-describe.each(frames)('a $message.kind frame', ({ message, blank, filled }) => {
+describe.each(frames)('an inter-region frame of kind $message.kind', ({ message, blank, filled }) => {
   it('has the bytes that 0.2 expects', () => {
     expect(toHex(encodeLinkFrame(partitionId(0), message))).toBe(blank);
   });

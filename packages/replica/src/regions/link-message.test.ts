@@ -146,9 +146,12 @@ describe('a link frame', () => {
     },
   );
 
-  it.each([4, 11, 12, 13])('is refused if it has the code %i of a re-seeding message of 0.1', (code) => {
-    const frame = encodeLinkFrame(partitionId(0), messages.entries);
-    frame[3] = code;
-    expect(() => decodeLinkFrame(frame)).toThrow(/kind of link message/);
-  });
+  it.each([4, 11, 12, 13])(
+    'is refused if it has type code %i, which version 0.1 used for re-seeding a region',
+    (code) => {
+      const frame = encodeLinkFrame(partitionId(0), messages.entries);
+      frame[3] = code;
+      expect(() => decodeLinkFrame(frame)).toThrow(/kind of link message/);
+    },
+  );
 });

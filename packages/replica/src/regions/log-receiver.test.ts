@@ -7,7 +7,7 @@ import { RegionsWorld } from '../testing/regions-world.ts';
 const perTurnMax = 2_048;
 
 test.each(casesInCi([1], [false, true]))(
-  'a long log of another region is applied in steps that end well before an election timeout; link with a log: %s',
+  'a node applies a backlog from another region in bounded steps, so that no election timeout passes (link with a log: %s)',
   (linkHasLog) => {
     const world = new RegionsWorld({ linkHasLog, nodes: [1, 3] });
     world.awaitLeaders();

@@ -264,7 +264,7 @@ describe('regressions found by adversarial testing', () => {
     expect(valueOf(world.settle(world.call('n3', get('k'))))).toBe('second');
   });
 
-  it('I7: a session whose ID is ahead of the cluster time is kept, before cluster version 0.5', () => {
+  it('I7: a session whose client ID has a future timestamp is kept (before cluster version 0.5)', () => {
     const world = new World({ timing: { sessionIdleMs: 20_000 }, initialRelease: 4 });
     world.awaitLeader();
     world.settle(world.call('n1', set('x', 'y'), { client: 'z' }));

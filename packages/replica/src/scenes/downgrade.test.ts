@@ -72,7 +72,7 @@ const provocations: Readonly<Record<string, () => readonly StorageRecord[]>> = {
   },
 };
 
-test('a downgrade is possible until the node has the finalization in its log, committed or not', () => {
+test('a node can be downgraded until the command that finalizes the upgrade is in its log, committed or not', () => {
   const world = oneRegion({ history: true });
   const leader = world.awaitLeader();
   expect(storedClusterVersion(storageOf(savedAfter(world, set('k', 'v'))))).toBe(3);
@@ -85,13 +85,16 @@ test('a downgrade is possible until the node has the finalization in its log, co
 });
 
 describe('a downgrade to 0.2', () => {
-  test.each(Object.keys(provocations))('is prevented by %s, which both the state and the log reveal', (name) => {
-    const records = provocations[name]?.() ?? [];
-    expect(namedIn(only('s/', records))).toContain(name);
-    expect(namedIn(records.filter(({ key }) => key.startsWith('l/')))).toContain(name);
-  });
+  test.each(Object.keys(provocations))(
+    'is prevented by %s, which is detected both in the state and in the log',
+    (name) => {
+      const records = provocations[name]?.() ?? [];
+      expect(namedIn(only('s/', records))).toContain(name);
+      expect(namedIn(records.filter(({ key }) => key.startsWith('l/')))).toContain(name);
+    },
+  );
 
-  test('is not prevented by voters, messages without history, or the features of 0.2', () => {
+  test('is not prevented by voting regions, by write authors while history is off, or by features that 0.2 has', () => {
     const world = twoRegions({ partitionCount: 3 });
     for (const operation of [addStock, txn([put(k0, 'a'), put(k1, 'b')]), set('k', 'v', false)])
       expect(world.ask('r1', operation).kind).not.toBe('error');
@@ -157,7 +160,7 @@ describe('a downgrade to 0.2', () => {
     expect([...found].toSorted()).toEqual(['s/i', 's/l', 's/u']);
   });
 
-  test('is prevented by flags of another region that lost a conflict', () => {
+  test('is prevented by a value with flags from another region, even if that value lost a conflict', () => {
     const world = twoRegions({ nodes: [1, 1, 1] });
     world.stopRegion('r3');
     world.cut('r1', 'r2');

@@ -60,7 +60,7 @@ describe('a consistent write with an idempotency key', () => {
 
   const failure = { code: 'PATCH_CONFLICT', detail: 'the test failed' } as const;
 
-  test('returns the same failed server-side condition to a retry, also without a quorum and after a restart', () => {
+  test('gives a retry the same recorded failure of a server-side condition, even without a quorum and after a restart', () => {
     const world = started();
     world.run(2_000);
     const failed = { kind: 'error', ...failure };
@@ -204,7 +204,7 @@ describe('the stored results of writes with idempotency keys', () => {
     );
   });
 
-  test('keep the form of 0.3 until the cluster is finalized, and stay readable afterwards', () => {
+  test('keep the storage format of 0.3 until the upgrade is finalized, and stay readable afterwards', () => {
     const world = withValue(large, { initialRelease: 3 });
     const refuse = (name: string): object => shown(attempt(world, 'n1', swap(goes, 'new', 'other'), { name }));
     const [first] = ['a', 'b'].map(refuse);
@@ -256,7 +256,7 @@ describe('a quorum-less write with an idempotency key', () => {
     expect(total(world, 'n3', 'c')).toBe('1');
   });
 
-  test('is dropped at promotion after a consistent attempt, and a reset that saw it still counts', () => {
+  test('is dropped as a duplicate if a consistent attempt committed first, and a counter reset that saw the dropped copy removes the committed increment', () => {
     const world = started();
     world.isolate('n1');
     attempt(world, 'n2', add('c'));
@@ -273,7 +273,7 @@ describe('a quorum-less write with an idempotency key', () => {
     expect(total(world, 'n3', 'c')).toBe('0');
   });
 
-  test('goes to the conflict ledger if a different write with its key is promoted first', () => {
+  test('goes to the conflict ledger if a different write with the same idempotency key is committed first', () => {
     const world = started();
     world.isolate('n1');
     attempt(world, 'n2', add('c'));
@@ -288,7 +288,7 @@ describe('a quorum-less write with an idempotency key', () => {
 });
 
 test.each(casesInCi([0, 1], [1, 2, 3, 4, 5, 6]))(
-  'retried increments count once under crashes, cuts, snapshots and a split (seed %i)',
+  'increments that are retried with an idempotency key count once under crashes, network partitions, snapshots and a split (seed %i)',
   (seed) => {
     const random = new SeededRandom(seed);
     const world = filled({ seed, limits: { logKeepEntries: 10 } });

@@ -43,7 +43,7 @@ test('the leader of an idle partition is heard every 50 ms', () => {
   }
 });
 
-test('the components of an idle partition are polled four times a second, however many turns the node takes', () => {
+test("the components of an idle partition are polled four times a second, however often the node's event loop runs", () => {
   const world = idleWorld();
   expect(countVisits(world, () => world.run(1_000))).toEqual(Array.from({ length: partitionCount }, () => 4));
 });
@@ -91,7 +91,7 @@ test('a missed wake-up for a write is detected, and the next periodic upkeep com
   expect(world.settle(call, 260)).toMatchObject({ valid: true });
 });
 
-test('a node stays idle while the timer of a finished call is pending, and wakes when it is due', () => {
+test('the leftover timeout of a finished call does not wake an idle node until that timeout is due', () => {
   const restsWith = (timeoutMs: number | null): number[] => {
     const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 19 } });
     const node = world.awaitLeader();

@@ -87,7 +87,7 @@ it('invalid addresses that version 0.2 committed are never dialed or published, 
   );
 });
 
-it('a request is validated also by a node that lacks its partition', () => {
+it("a node validates a request even if it does not host the request's partition", () => {
   const world = new World({ partitionCount: 2, replication: 1 });
   const lacking = (): string | undefined =>
     world.names.find((name) => world.replica(name).status().partitions[1]?.role === 'elsewhere');

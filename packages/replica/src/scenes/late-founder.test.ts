@@ -5,7 +5,7 @@ import { get, set, valueOf, World } from '../testing/world.ts';
  * All disks of a region are lost. Its nodes wait to join, find no node with data, and are then instructed to bootstrap
  * a new region.
  */
-it('nodes that were started to join a region can bootstrap one after a restart', () => {
+it('nodes that were first started to join a region can bootstrap a new region after a restart', () => {
   const world = new World();
   const names = ['n1', 'n2', 'n3'];
   for (const name of names) {

@@ -33,13 +33,13 @@ describe.each([
   ['one partition', { nodeCount: 1 }],
   ['partitions on other nodes', { nodeCount: 4, replication: 2, partitionCount: 4 }],
 ])('with %s', (_, options) => {
-  it('the history has one page for each allowed change', () => {
+  it('a history query that is restricted to some prefixes returns no page for changes outside them', () => {
     const { ask } = withHistory(options);
     for (const key of mixed) ask(set(key, 'v'));
     expect(pagesOf(ask, historyQuery('', { prefix: true }))).toEqual([['c/1'], ['a/2'], ['a/1']]);
   });
 
-  it('a watch gets no page and no event for other keys', () => {
+  it('a watch that is restricted to some prefixes gets no page and no event for other keys', () => {
     const { world, ask } = withHistory(options);
     // A partition that moves restarts its watches, which then send an empty page.
     world.run(5_000);
@@ -53,14 +53,14 @@ describe.each([
   });
 });
 
-it('large values of other keys do not divide the pages of a watch', () => {
+it('large values outside the allowed prefixes do not affect how a restricted watch is paged', () => {
   const { world, ask } = withHistory({ nodeCount: 1 });
   const { cursor } = answerOf(ask({ kind: 'watch', key: '', prefix: true, cursor: null }), 'watch');
   for (const key of mixed) ask(set(key, own.includes(key) ? 'v' : 'x'.repeat(300_000)));
   for (const from of [cursor, '']) expect(watch(world, from)()).toEqual([own]);
 });
 
-it('the conflict ledger has one page for each allowed conflict', () => {
+it('a conflict query that is restricted to some prefixes returns no page for conflicts outside them', () => {
   const world = new RegionsWorld({ nodes: [1, 1] });
   world.awaitLeaders();
   world.cut('r1', 'r2');

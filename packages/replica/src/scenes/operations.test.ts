@@ -51,7 +51,7 @@ describe('operations', () => {
     expect(versionOf(world.settle(world.call('n1', get('none'))))).toBeNull();
   });
 
-  it('a transaction compares and writes as one', () => {
+  it('a transaction evaluates its comparisons and runs the matching branch atomically', () => {
     const put = (key: string, value: string): { kind: 'set'; key: string; value: Uint8Array } => ({
       kind: 'set',
       key,
@@ -84,7 +84,7 @@ describe('operations', () => {
     expect(world.settle(world.call('n1', guarded))).toMatchObject({ succeeded: false });
   });
 
-  it('swap creates, deletes and refuses', () => {
+  it('swap creates a key, deletes a key, and is refused if the expected value differs', () => {
     expect(world.settle(world.call('n1', swap('s', 'a', null)))).toMatchObject({ outcome: 'applied' });
     expect(world.settle(world.call('n1', swap('s', 'a', null)))).toMatchObject({ outcome: 'refused' });
     expect(world.settle(world.call('n1', swap('s', null, 'a')))).toMatchObject({ outcome: 'applied' });
@@ -256,7 +256,7 @@ describe('watch', () => {
     );
   });
 
-  it('sends the current state with a marker when the cursor is older than the feed', () => {
+  it('resets the client to the current state when its cursor is older than the retained changes', () => {
     const world = new World({ limits: { logKeepEntries: 10 } });
     world.awaitLeader();
     const first = world.call('n1', watch('', true));

@@ -28,7 +28,7 @@ describe('outcomes', () => {
     expect(world.settle(reused)).toMatchObject({ code: 'SEQUENCE_ANSWERED' });
   });
 
-  it('a retry of a write that another node may have logged is never called notApplied without a fence', () => {
+  it('an isolated node reports a retried write as undecided, not notApplied, because another node may have logged it', () => {
     const world = new World();
     world.awaitLeader();
     world.isolate('n1');
@@ -38,7 +38,7 @@ describe('outcomes', () => {
     expect(ticketOf(answer)).not.toBe('');
   });
 
-  it('a write is undecided if quorum is lost while it is in flight, and its ticket later gives the real outcome', () => {
+  it('a write is undecided if quorum is lost while it is in flight, and a later query with its ticket returns the real outcome', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const others = world.names.filter((name) => name !== leader);
@@ -57,7 +57,7 @@ describe('outcomes', () => {
     );
   });
 
-  it('a request that commits before its fence is applied', () => {
+  it('a timed-out request is applied if it commits before its fence (the command that cancels it)', () => {
     const world = new World({ timing: { fenceGraceMs: 5_000 } });
     const leader = world.awaitLeader();
     for (const name of world.names) if (name !== leader) world.hangDisk(name, true);
@@ -68,7 +68,7 @@ describe('outcomes', () => {
     expect(world.settle(call)).toMatchObject({ valid: true, outcome: 'applied' });
   });
 
-  it('a request that arrives after its fence has no effect', () => {
+  it('a request has no effect if it arrives after its fence (the command that cancels it)', () => {
     const world = new World();
     world.awaitLeader();
     const ticket = `r:0:${world.clientOf('a')}:7`;

@@ -73,7 +73,7 @@ function valuesAfter(scenario: Scenario): readonly (number | null)[] {
   return world.regions.map((region) => valueAt(world, region, scenario.type));
 }
 
-describe('I7, I9, I11: a removal that saw only a retry, and committed before it', () => {
+describe('I7, I9, I11: when a write is sent to two nodes, a delete or reset that saw only the retry and committed before the retry', () => {
   it('resets the first attempt of an increment', () => {
     expect(valuesAfter({ type: 'counter', write: add(5), later: [reset] })).toEqual([0, 0]);
   });
@@ -115,7 +115,7 @@ describe('I7, I9, I11: a removal that saw only a retry, and committed before it'
     expect(JSON.stringify(world.ask('r2', { kind: 'conflicts', prefix: '', limit: 10 }))).toContain('documentDeleted');
   });
 
-  it('leaves the first attempt, as 0.3 does, until the cluster is finalized', () => {
+  it('does not remove the first attempt until the upgrade is finalized, as in 0.3', () => {
     const options = { upgraded: ['r1', 'r2'] };
     expect(valuesAfter({ type: 'counter', write: add(5), later: [reset], options })).toEqual([5, 5]);
     expect(valuesAfter({ type: 'document', write: edit('x'), later: [remove], options })).toEqual([1, 1]);

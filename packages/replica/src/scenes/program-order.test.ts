@@ -99,7 +99,7 @@ describe("an isolated node's uncontended writes read the same everywhere after t
   }
 
   it(
-    "for a set that follows the node's own delete of a missing key, after a later tombstone was collected",
+    'when it deletes a missing key and then sets it, even if a later tombstone was collected meanwhile',
     { tags: 'slow' },
     () => {
       const world = new World({ timing: { tombstoneKeepMs: 0 } });

@@ -222,7 +222,7 @@ describe('across regions', () => {
     expect(world.ask('r2', replace)).toMatchObject({ outcome: 'applied' });
   });
 
-  it('the eviction of a region deletes exactly the keys that its leases would have deleted', () => {
+  it('evicting a region deletes exactly the keys that the expiry of its leases would have deleted', () => {
     const world = started();
     lockInFirst(world);
     const ask = (...steps: ProgramStep[]): Answer => world.ask('r1', program(...steps));

@@ -10,7 +10,7 @@ function specOf(name: string, replica: number): MemberSpec {
   return { node: nodeId(name), replica: replicaId(replica), learner: false, ...urls };
 }
 
-it('a node accepts a replacement once it is admitted, and neither an empty disk nor the replaced one', () => {
+it("a node accepts a member's replacement only once the region has admitted it, and rejects the replaced incarnation", () => {
   const world = new World({ nodeCount: 5, partitionCount: 2 });
   world.run(2_000);
   const wordsOfN3 = (): Set<string> => new Set(world.replica('n3').admissionTokens());

@@ -99,7 +99,7 @@ it("I7: a write whose causal context has a retry's dot replaces the sibling that
   expect(after.kind === 'key' && after.view?.type === 'multiRegister' ? after.view.values.length : 0).toBe(1);
 });
 
-it("I7: a write whose causal context has a retry's dot replaces the original, even before the retry is known to be a duplicate", () => {
+it('I7: a write that saw only the retry of an earlier write replaces the original too, even before the retry is recognized as a duplicate', () => {
   const world = new World();
   const leader = world.awaitLeader();
   const [a = '', b = ''] = world.names.filter((name) => name !== leader);

@@ -52,7 +52,7 @@ describe.each<[string, Operation | ControlOperation, WorldOptions]>([
   ["a watch's state", watch(''), {}],
   ["a watch's state of several partitions", watch(''), { partitionCount: 3 }],
 ])('%s', (_, operation, options) => {
-  it('is scanned once for many callers, together or in turn, while other keys change', () => {
+  it('is computed by one scan for many concurrent or successive callers, while other keys change', () => {
     const { world, ask } = withKeys(300, options);
     world.piecesPerTurn = 2;
     const visits = countVisits();
@@ -67,7 +67,7 @@ describe.each<[string, Operation | ControlOperation, WorldOptions]>([
     expect(visits()).toBeLessThan(310);
   });
 
-  it('shows every write that was acknowledged before it began, also while an identical one is under way', () => {
+  it('shows every write that was acknowledged before the read began, even while an identical read is in progress', () => {
     const { world, ask } = withKeys(300, options);
     ask(operation);
     world.piecesPerTurn = 1;
@@ -85,7 +85,7 @@ describe.each<[string, Operation | ControlOperation, WorldOptions]>([
   });
 });
 
-it('a result is not served after a snapshot has replaced the state', () => {
+it("a cached read result is not served after a snapshot has replaced the node's state", () => {
   const { world, ask } = withKeys(1, { nodeCount: 3, limits: { logKeepEntries: 5 } });
   const follower = world.names.find((name) => name !== 'n1' && name !== world.leader()) as string;
   const local = (): string[] => lines(world.settle(world.call(follower, list(false))));
@@ -100,7 +100,7 @@ it('a result is not served after a snapshot has replaced the state', () => {
   expect(local()).toEqual([`${keyAt(0)}=new`]);
 });
 
-it("a local list shows the node's pending writes, and no other read gets them", () => {
+it("a local list shows the node's pending writes, and does not leak them to other reads through the cache", () => {
   const { world, ask } = withKeys(1, { nodeCount: 3 });
   expect(lines(ask(list(false)))).toEqual([`${keyAt(0)}=old`]);
   world.isolate('n1');
@@ -109,7 +109,7 @@ it("a local list shows the node's pending writes, and no other read gets them", 
   expect(lines(ask(watch('')))).toEqual([`${keyAt(0)}=old`]);
 });
 
-it('reads that are narrowed to different prefixes share nothing', () => {
+it('reads that are restricted to different prefixes do not share cached results', () => {
   const { ask } = withKeys(20);
   const [first, second] = [['app/0000'], ['app/0001']];
   for (const narrow of [
@@ -134,14 +134,14 @@ it('cached read results stay within their size limit, and are dropped when unuse
   expect(held()).toBe(0);
 });
 
-describe('the count of a range', () => {
+describe('counting the keys in a range', () => {
   const keyCount = 3_000;
   const page = (ask: Ask, read: IntervalRead) => {
     const { entries, summary } = answerOf(ask(select(read)), 'range');
     return { keys: entries.map(({ key }) => key), ...(summary as NonNullable<typeof summary>) };
   };
 
-  it('needs no first scan on a node with a front end, also after a restart and further writes', () => {
+  it('needs no full scan even the first time on a node with an etcd or Consul front end, also after a restart and further writes', () => {
     const { world, ask } = withKeys(keyCount);
     world.crash('n1');
     world.start('n1', { hasFrontEnd: true });
@@ -159,7 +159,7 @@ describe('the count of a range', () => {
     expect(visits()).toBeLessThan(1_200);
   });
 
-  it('needs no second scan, although keys are created and deleted', () => {
+  it('needs no full scan the second time, although keys were created and deleted in between', () => {
     const { ask } = withKeys(keyCount);
     expect(page(ask, { ...app, limit: 1 })).toMatchObject({ keys: [keyAt(0)], count: keyCount, more: true });
     const visits = countVisits();
@@ -199,7 +199,7 @@ describe.each([
   ['native watches', () => watch(null)],
   ['watches of revisions', () => changes(app)],
 ])('%s of one prefix', (_, operation) => {
-  it('get the same events, over several turns', () => {
+  it('share the same event objects, which are delivered over several event-loop iterations', () => {
     const { world, ask } = withKeys(1);
     const calls = Array.from({ length: 1_000 }, () => world.call('n1', operation()));
     world.run(10);
@@ -211,7 +211,7 @@ describe.each([
   });
 });
 
-it('watches that resume from before the same unrelated writes read those once', () => {
+it('watches that resume from old cursors share one scan of the writes to other keys that they must skip', () => {
   const { world, ask } = withKeys(1);
   const starts: { cursor: string; fromRevision: number }[] = [];
   for (let round = 0; round < 300; round++) {
@@ -234,7 +234,7 @@ it('watches that resume from before the same unrelated writes read those once', 
   expect(visited).toBeLessThan(2 * (300 + 30 * all.length));
 });
 
-it('watches of different keys that resume after the same writes read those about once', () => {
+it('watches of different keys that resume from the same cursor share about one scan of the change feed', () => {
   const { world, ask } = withKeys(1, { partitionCount: 1 });
   const { cursor } = answerOf(ask(watch(null)), 'watch');
   const [writeCount, watchCount] = [500, 100];

@@ -108,7 +108,7 @@ describe('while a cross-partition transaction has locked a key', () => {
 });
 
 describe('the ticket of a transaction over several partitions', () => {
-  it('resolves only once the resolving node shows all writes of the transaction', () => {
+  it('yields an outcome only once the queried node shows all writes of the transaction', () => {
     const world = led();
     for (const key of [k0, k1]) world.settle(world.call('n1', set(key, 'old')));
     world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });

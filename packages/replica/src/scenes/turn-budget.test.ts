@@ -92,7 +92,7 @@ const add = (key: string, element: string): Operation => ({
 
 /** A node must decode a set before it can change it, which takes about 1 ms per 8 KiB. */
 describe('work on many large values', () => {
-  it('is spread over several log entries, unless the sets are already decoded', () => {
+  it('is spread over several log entries, unless the values (CRDT sets) are already decoded in memory', () => {
     const world = new World({ nodeCount: 1 });
     const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
     /** Adds `element` to every set, and returns how many log entries that took. */
@@ -147,7 +147,7 @@ describe('work on many large values', () => {
     ['in transactions', (key) => ({ kind: 'txn', compares: [], then: [{ kind: 'delete', key }], otherwise: [] })],
   ];
   it.each(deletes)(
-    'is spread over several turns for a listing, and over several entries for deletes: %s',
+    'is spread over several event-loop iterations for a listing, and over several log entries for deletes: %s',
     (_, remove) => {
       const world = new World({ nodeCount: 1 });
       const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
@@ -175,7 +175,7 @@ describe('work on many large values', () => {
     },
   );
 
-  it('is spread over several turns for many concurrent reads', () => {
+  it('is spread over several event-loop iterations for many concurrent reads', () => {
     const world = new World();
     world.awaitLeader();
     world.settle(world.call('n1', set('k', 'large'.repeat(10_000))));

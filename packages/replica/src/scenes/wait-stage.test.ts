@@ -22,7 +22,7 @@ function lagging(): { world: World; leader: string; node: string; written: Answe
   return { world, leader, node, written: world.settle(world.call(leader, set('k', 'new'))) };
 }
 
-describe('a write that waits for its session', () => {
+describe("a write that waits until its node has caught up with the client's session", () => {
   it('gets a later timestamp than a write that the session has seen', () => {
     const { world, leader, node, written } = lagging();
     const write = world.call(node, set('k', 'later', false), { after: afterOf(world, leader, 1_000) });
@@ -59,7 +59,7 @@ describe('a write that waits for its session', () => {
   });
 });
 
-it('a node waits only once for the same missing write, if the request asks for that', () => {
+it('with `once`, a node waits for a write that a session has seen only in the first request, and then reports `behind` immediately', () => {
   const { world, leader, node } = lagging();
   const after = { ...afterOf(world, leader, 500), once: true } as const;
   const waitedMs = (given: After): number => {
@@ -72,7 +72,7 @@ it('a node waits only once for the same missing write, if the request asks for t
   expect(waitedMs(afterOf(world, leader, 500))).toBeGreaterThanOrEqual(500);
 });
 
-it("positions do not cover another session's pending write, as docs/limits.md warns", () => {
+it('a session token does not cover a pending write that the session read from another client, as docs/limits.md warns', () => {
   const { world, leader, node } = lagging();
   world.settle(world.call(node, set('pending', 'v', false), { client: 'b' }));
   expect(valueOf(world.settle(world.call(node, get('pending', false))))).toBe('v');
@@ -81,7 +81,7 @@ it("positions do not cover another session's pending write, as docs/limits.md wa
   expect(moved).not.toHaveProperty('behind');
 });
 
-describe('a watch that starts behind its session', () => {
+describe("a watch at a node that lags behind the client's session", () => {
   const pagesOf = (cursor: string | null): Answer[] => {
     const { world, leader, node } = lagging();
     const watch = world.call(
@@ -96,19 +96,19 @@ describe('a watch that starts behind its session', () => {
     return watch.answers;
   };
 
-  it('sends its state again when the node has caught up', () => {
+  it('sends the initial state again when the node has caught up', () => {
     const states = pagesOf('').filter((page) => page.kind === 'watch' && page.reset === 'last');
     expect(states.map((page) => 'behind' in page)).toEqual([true, false]);
   });
 
-  it('sends each change once, and no state, if it started from now', () => {
+  it('sends each change once, and no initial state, if it asked only for new changes', () => {
     const pages = pagesOf(null).filter((page) => page.kind === 'watch');
     expect(pages.flatMap(({ events }) => events)).toHaveLength(1);
     expect(pages.filter(({ reset }) => reset !== undefined)).toEqual([]);
   });
 });
 
-describe('a node that forwards', () => {
+describe('a node that forwards requests for a partition that it does not host', () => {
   /** Returns a node that has no replica of `k1`, and has written "old" to it. */
   function forwarding(): { world: World; node: string } {
     const world = region({ nodeCount: 4, replication: 3 });
@@ -133,7 +133,7 @@ describe('a node that forwards', () => {
     expect(watch.answers.filter((page) => 'behind' in page)).toEqual([]);
   });
 
-  it('has every operation wait at the replicas', () => {
+  it('makes every kind of operation wait at the replicas for the writes that its session has seen', () => {
     const { world, node } = forwarding();
     const [seen] = afterOf(world, node, null).partitions.filter(({ partition }) => partition === 1);
     const positions = seen!.positions.map(({ origin, sequence }) => ({ origin, sequence: sequence + 1 }));

@@ -60,7 +60,7 @@ describe("a watch's initial state that takes several pages", () => {
     expect(received(resumed, 'changes')).toEqual(changes);
   });
 
-  it('has a key that was deleted meanwhile and whose tombstone was collected', () => {
+  it('includes a key that is deleted between two pages, even if the tombstone is collected', () => {
     const { world, watch, readOn } = betweenPages({ timing: { tombstoneKeepMs: 10 } });
     write(world, remove('y'));
     world.until(() => world.replica('n1').partitionsForTests[0]!.state.read('y') === null, 60_000);
@@ -76,7 +76,7 @@ describe("a watch's initial state that takes several pages", () => {
   });
 });
 
-it('a resumed watch does not deliver a counter ahead of its deletion', () => {
+it('a resumed watch delivers the deletion of a counter before the value of the recreated counter', () => {
   const world = new World({ nodeCount: 1 });
   world.awaitLeader();
   const { cursor } = world.settle(world.call('n1', watchAll(null))) as WatchAnswer;
@@ -239,8 +239,8 @@ it("a watch's initial state does not rescan the tombstones that an earlier one h
   expect(scans.mock.calls.flatMap(([range]) => [...state.store.scan(range)])).toEqual([]);
 });
 
-describe('a split', () => {
-  it('with a replication factor neither resets a watch, nor skips or repeats a change', () => {
+describe('a partition split', () => {
+  it('neither resets a watch nor skips or repeats a change, when each node hosts only some partitions', () => {
     const world = filled({ nodeCount: 5, partitionCount: 2, replication: 3 });
     const holders = (): string[] => world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState);
     world.until(() => holders().length === 3, 60_000);
@@ -270,7 +270,7 @@ describe('a split', () => {
     }
   });
 
-  it('that a node has not applied yet does not make a watch repeat changes that its cursor covers in one half', () => {
+  it('does not make a watch repeat changes that its cursor covers in one half, at a node that has not applied the split yet', () => {
     const world = filled();
     const leader = world.awaitLeader();
     const lagging = world.names.find((name) => name !== leader)!;
@@ -303,7 +303,7 @@ describe('a watch over partitions on several nodes', () => {
   }
   const key = manyKeys.find((one) => partitionOf(one, 3) === 1)!;
 
-  it('does not repeat changes that waited for the rest of the state when their node is lost', () => {
+  it('does not repeat changes that were queued behind its initial state when the connection to their node is lost', () => {
     const { world, asked, holderOf } = spread();
     world.passes = (_, to, { kind }) => kind !== 'ask' || to !== holderOf(2);
     const watch = world.call(asked, watchAll(''));

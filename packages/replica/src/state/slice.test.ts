@@ -54,7 +54,7 @@ it('a hash range can be recovered from its number, and from the dots that client
   );
 });
 
-it('more regions allow fewer splits', () => {
+it('the maximum partition count falls as the number of regions grows', () => {
   expect([1, 2, 3, 4, 5, 9, 10, 22].map((regions) => partitionCountMax(8, regions))).toEqual([
     256, 128, 64, 64, 32, 32, 16, 8,
   ]);

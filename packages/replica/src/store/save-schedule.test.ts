@@ -15,7 +15,7 @@ function writesUntilDue(keyOf: (count: number) => string, valueBytes: number): n
   return count;
 }
 
-it('the save schedule bounds the records and bytes of a save, and the bytes to replay', () => {
+it('a save of the applied state becomes due at a limit on unsaved records, on unsaved bytes, or on the bytes to replay after a crash', () => {
   expect(writesUntilDue(String, 1)).toBe(16_384);
   expect(writesUntilDue(String, 2 ** 20)).toBe(4);
   expect(writesUntilDue(() => 'k', 2 ** 20)).toBe(16);

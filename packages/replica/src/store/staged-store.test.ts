@@ -61,7 +61,7 @@ it.each([1, 2, 3])(
   },
 );
 
-it('the overlay holds no write once all writes are durable', () => {
+it('the staged store keeps no write in memory once all writes are durable', () => {
   const memory = new MemoryStorage();
   const store = new StagedStore(memory);
   store.put('s/a', utf8Encode('1'));
@@ -100,7 +100,7 @@ it.each([
   expect([...store.scan(range)]).toHaveLength(count);
 });
 
-it('deferEarly() triggers no batch, and its write joins the next batch that contains no earlier save', () => {
+it('a write made with deferEarly() triggers no disk batch, and joins the next batch that contains no earlier save', () => {
   const store = new StagedStore(new MemoryStorage());
   const nextBatch = (): string[] | undefined => store.takeBatch()?.writes.map(({ key }) => key);
   store.defer('s/state', utf8Encode('x'));

@@ -20,7 +20,7 @@ test('a batch that has reached its count or byte limit does not wait', () => {
   expect(batcher.shouldWait(100, { count: 9, bytes: 1_000 })).toBe(false);
 });
 
-test('a batch does not wait with few open calls, and with many it waits for three quarters of them', () => {
+test('a batch is sent immediately if few calls are in progress, and otherwise waits until it holds three quarters of them', () => {
   const batcher = afterBatch({ waitMsMax: 5, openMin: 8 });
   expect(batcher.shouldWait(100, { count: 1, openCount: 7 })).toBe(false);
   expect(batcher.shouldWait(100, { count: 5, openCount: 8 })).toBe(true);

@@ -2,7 +2,7 @@ import type { ClientId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import { ClientSequenceMap } from './client-sequence-map.ts';
 
-it('the map counts each pair of client and sequence number once, through sets, deletes and a clear', () => {
+it('ClientSequenceMap counts each pair of client and sequence number once, through sets, deletes and a clear', () => {
   const [a, b] = ['a', 'b'] as ClientId[] as [ClientId, ClientId];
   const map = new ClientSequenceMap<{ readonly name: string }>();
   map.set({ client: a, sequence: 2 }, { name: 'a2' });

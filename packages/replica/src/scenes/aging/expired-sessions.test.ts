@@ -44,7 +44,7 @@ test('every acknowledged quorum-less write of a session that stays busy beyond i
   expect(acknowledged.filter((key) => state.read(key) === null)).toEqual([]);
 });
 
-test('a lock region is set by a request that waited for longer than the idle time of sessions', () => {
+test('a request to set a lock region succeeds although it waited for longer than the session expiry time', () => {
   const world = new World({ timing });
   const leader = world.awaitLeader();
   const follower = world.names.find((name) => name !== leader)!;
@@ -58,7 +58,7 @@ test('a lock region is set by a request that waited for longer than the idle tim
   expect(world.settle(request)).toEqual({ kind: 'done' });
 });
 
-test('a write that a snapshot contains is undecided, not refused, once its session has expired', () => {
+test("a write is reported as undecided, not refused, if its node catches up by snapshot after the write's session has expired", () => {
   const world = new World({ timing, limits: { logKeepEntries: 2 } });
   const leader = world.awaitLeader();
   const follower = world.names.find((name) => name !== leader)!;
@@ -78,7 +78,7 @@ test('a write that a snapshot contains is undecided, not refused, once its sessi
   expect(world.settle(write)).toMatchObject({ outcome: 'undecided' });
 });
 
-test('a cross-partition transaction is reported by a node that catches up after its sessions have expired', () => {
+test("a lagging node reports a cross-partition transaction as applied, although the transaction's sessions expired before the node caught up", () => {
   const world = region({ timing });
   world.run(3_000);
   const asked = 'n3';
@@ -103,7 +103,7 @@ test('a cross-partition transaction is reported by a node that catches up after 
   expect(valueOf(world.settle(world.call(asked, get(k1, false))))).toBe('b');
 });
 
-test('the key of a grant is recorded although that command waited for longer than the idle time of sessions', () => {
+test('the key named in a lease grant is recorded, even if the command that records it is delayed beyond the session expiry time', () => {
   const world = new World({ timing });
   const leader = world.awaitLeader();
   const follower = world.names.find((name) => name !== leader)!;

@@ -99,7 +99,7 @@ describe('a TTL of 20 hours ends on time in an idle region', () => {
     });
   });
 
-  it('and does not count the time for which all nodes were off', () => {
+  it('whose nodes were all off for a day, which does not count toward the TTL', () => {
     const world = new World();
     expectExpiryAcross(world, () => restartAll(world, () => world.skip(dayMs)));
   });
@@ -128,7 +128,7 @@ it('a lease does not expire early if the monotonic clock of a follower jumps, ev
   expect(read(world, 'k')).toBe('of-k');
 });
 
-it('a lease does not expire early under a leader that has counted more idle time than the one that granted it', () => {
+it("a lease does not expire early if the new leader's cluster time is hours ahead of the leader that granted the lease", () => {
   const world = new World();
   expect(world.awaitLeader()).toBe('n1');
   idle(world, 12 * hourMs);
@@ -208,8 +208,8 @@ describe.each<[string, WorldOptions]>([
   });
 });
 
-describe('after a partition has lost idle time', () => {
-  it('its leases keep their remaining time, and its sessions are collected after one day', () => {
+describe("after a restart has set a partition's cluster time back by the time that it was idle", () => {
+  it("the partition's leases keep their remaining time, and its sessions are collected after one day", () => {
     const world = filled({ nodeCount: 1 });
     split(world, 2);
     world.until(() => isSplit(world, 2));
@@ -232,7 +232,7 @@ describe('after a partition has lost idle time', () => {
     expect(stateOf(world).leases.find(`of-${stays}`)).not.toBeNull();
   });
 
-  it('it accepts an ID that is old only in the region time, because its own sessions have not aged', () => {
+  it('the partition accepts a client ID that counts as expired only by the time of another partition', () => {
     const world = filled({ nodeCount: 1 });
     split(world, 2);
     world.until(() => isSplit(world, 2));
@@ -247,7 +247,7 @@ describe('after a partition has lost idle time', () => {
     expect(world.settle(world.call('n1', set(stays, 'late'), { clientId }))).toMatchObject({ outcome: 'applied' });
   });
 
-  it('a node that does not host the partition with the latest time gives its clients usable IDs', () => {
+  it('every node still issues usable client IDs, even a node that does not host the partition with the latest time', () => {
     const world = new World({ nodeCount: 4, partitionCount: 2, replication: 1 });
     const hostsOf = () => world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState);
     world.until(() => hostsOf().length === 1, 30_000);
@@ -263,7 +263,7 @@ describe('after a partition has lost idle time', () => {
   });
 });
 
-it('a session whose ID is ahead of the region time is kept until that time has passed, from cluster version 0.5', () => {
+it('a session whose client ID has a future timestamp is kept until that time has passed (cluster version 0.5 and later)', () => {
   const world = new World({ nodeCount: 1 });
   world.awaitLeader();
   const clientId = ((3 * dayMs).toString(16).padStart(12, '0') + 'a'.repeat(20)) as never;

@@ -41,7 +41,7 @@ describe.each<[string, RegionsOptions]>([
   ['a finalized cluster', {}],
   ['a cluster of version 0.4', { upgraded: ['r1', 'r2', 'r3'], upgradedFrom: 4 }],
 ])('under one leader of %s', (_, options) => {
-  it('a lease expires after an idle day, and the cluster then commits nothing', () => {
+  it('a lease still expires after the cluster was idle for a day, and an idle cluster then commits no more entries', () => {
     const world = started(options);
     expectExpiry(world, 'first');
     idle(world, 25 * hourMs);
@@ -68,7 +68,7 @@ describe.each<[string, RegionsOptions]>([
     expectExpiry(world, 'later');
   });
 
-  it('the locks of an evicted region are freed, 31 days after those of another one', () => {
+  it('evicting a region frees its locks, even 31 days after the previous eviction', () => {
     const world = started({ ...options, nodes: [1, 1, 1] });
     for (const region of ['r2', 'r3']) {
       hold(world, region, { region, ttlMs: 60_000 });
@@ -116,10 +116,10 @@ it('a batch of renewals succeeds after a pause that exceeds a short session rete
   }
 });
 
-describe('the writers in the state header', () => {
+describe("the list of writer IDs in a partition's state header", () => {
   const writers = (world: RegionsWorld, region: string) => stateOf(world.world(region)).header.replicaRegions.size;
 
-  it('do not grow with the terms in which leased keys end, from cluster version 0.5', () => {
+  it('does not grow with each Raft term in which leased keys expire (cluster version 0.5 and later)', () => {
     const world = started();
     const sizes = Array.from({ length: 6 }, (_, term) => {
       expectExpiry(world, `k${term}`);
@@ -136,7 +136,7 @@ describe('the writers in the state header', () => {
     expect(sizes.at(-1)!.bytes - sizes[1]!.bytes).toBeLessThan(8);
   });
 
-  it('do not grow when an internal client is renewed, before that version', () => {
+  it('does not grow when lease expiry switches to a new internal client ID (before cluster version 0.5)', () => {
     const world = started({ upgraded: ['r1', 'r2'] });
     expectExpiry(world, 'first');
     const before = writers(world, 'r2');

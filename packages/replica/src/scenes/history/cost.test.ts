@@ -88,7 +88,7 @@ class Counted {
   }
 }
 
-it("reading a key's history takes as many records among a million other changes as among a thousand", () => {
+it("a query for one key's history reads as many storage records among a million other changes as among a thousand", () => {
   const [few, many] = [1_000, 1_000_000].map((others) => {
     const partition = new Counted(true);
     for (let i = 0; i < 10; i++) {
@@ -110,7 +110,7 @@ it('reading an old revision of a key does not walk through all of its later chan
   expect(records).toBeLessThan(140);
 });
 
-it('a batch of sets adds a record per 16 KiB, which holds each replaced value once', () => {
+it('the history stores a batch of writes in one record per 16 KiB, and stores each replaced value once', () => {
   const keys = Array.from({ length: 256 }, (_, i) => `key-${i}`);
   const [off, on] = [false, true].map((isEnabled) => {
     const partition = new Counted(isEnabled);

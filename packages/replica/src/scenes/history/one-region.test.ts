@@ -86,7 +86,7 @@ describe('revisions', () => {
     );
   });
 
-  it('skip 2^30 after a restore, and refuse the ones that the backup lacks', () => {
+  it('jump by 2^30 after a restore, and a read at a revision that the backup lacks is refused', () => {
     const { world, ask } = withHistory({ nodeCount: 1 });
     ask(set('a', 'kept'));
     world.run(500);
@@ -105,8 +105,8 @@ describe('revisions', () => {
   });
 });
 
-describe('switching history', () => {
-  it('enables it on existing data in every partition, and disabling drops it', () => {
+describe('the history setting', () => {
+  it('can be enabled on existing data in every partition, and disabling it drops the history', () => {
     const { world, ask } = withHistory({ history: false, partitionCount: 4, nodeCount: 4, replication: 2 });
     ask(set('a', 'old'));
     expect(ask(historyQuery('a'))).toMatchObject({ code: 'HISTORY_DISABLED' });
@@ -128,7 +128,7 @@ describe('switching history', () => {
   });
 });
 
-describe('trimming', () => {
+describe('trimming the history', () => {
   it('keeps the history within its size limit after every entry of a sustained load', () => {
     const historyBytesMax = 64 * 1_024;
     const { world, ask } = withHistory({ nodeCount: 1, limits: { historyBytesMax } });
@@ -169,8 +169,8 @@ describe('trimming', () => {
   });
 });
 
-describe('a purge', () => {
-  it('hides past values immediately, erases them from both halves of a split, and keeps the current one', () => {
+describe("purging a key's history", () => {
+  it('makes past values unreadable immediately, erases them from both halves of a split, and keeps the current value', () => {
     const { world, ask } = withHistory();
     for (const value of ['secret', 'current']) for (const key of [goes, stays]) ask(set(key, `${value}-${key}.`));
     split(world, 2);

@@ -36,15 +36,15 @@ function withSecret(options: WorldOptions = {}): ReturnType<typeof withHistory> 
   return { world, ask, cursor };
 }
 
-describe('a watch gets the state instead of a purged value', () => {
-  it.each(['', goes])('from an earlier cursor, watching %j at any node', (key) => {
+describe('a watch that would replay a purged value is reset to the current state instead', () => {
+  it.each(['', goes])('when it resumes from an earlier cursor, watching %j at any node', (key) => {
     const { world, ask, cursor } = withSecret({ nodeCount: 4, replication: 3, partitionCount: 2 });
     ask(purge(goes));
     world.run(100);
     for (const at of world.names) expect(received(watch(world, cursor, { key, at }))).toEqual(['public', 'reset']);
   });
 
-  it('of a deleted key', () => {
+  it('when the purged key was deleted', () => {
     const { world, ask, cursor } = withSecret();
     ask({ kind: 'delete', key: goes, consistent: true });
     ask(purge(goes));
@@ -84,7 +84,7 @@ describe('a watch gets the state instead of a purged value', () => {
     expect(received(watch(world, cursor))).toEqual(['public', 'reset']);
   });
 
-  it('if it is open while the purge and the value arrive together', () => {
+  it('when the watch is already open, and the value and its purge are committed together', () => {
     const { world } = withHistory({ nodeCount: 1 });
     const open = watch(world, null);
     writeAll(world, [set('k', 'secret'), set('k', 'public'), purge('k')]);
@@ -115,7 +115,7 @@ describe('a watch gets the state instead of a purged value', () => {
   });
 });
 
-it('a watch ends if the rest of its state has a value that was purged since', () => {
+it('a watch ends with an error if an unsent page of its initial state contains a value that has since been purged', () => {
   const { world, ask } = withHistory({ nodeCount: 1 });
   writeAll(world, [...Array.from({ length: 600 }, (_, i) => set(`k${i}`, 'v')), set('z', 'secret')]);
   world.watchersRead = false;
@@ -129,7 +129,7 @@ it('a watch ends if the rest of its state has a value that was purged since', ()
   expect(slow.answer).toMatchObject({ kind: 'error', code: 'NO_LEADER' });
 });
 
-it('a purge does not reset the watches that would not get its values', () => {
+it('a purge does not reset watches that would not replay the purged values', () => {
   const { world, ask, cursor } = withSecret();
   const later = cursorNow(world);
   ask(set('other', 'v'));
@@ -139,7 +139,7 @@ it('a purge does not reset the watches that would not get its values', () => {
   expect(received(watch(world, later))).toEqual(['v', 'next']);
 });
 
-it('a node keeps a purge for its watches no longer than the feed', () => {
+it('a node drops its record of a purge once the change feed for watches is trimmed past that purge', () => {
   const { world, ask } = withSecret({ limits: { logKeepEntries: 2 } });
   ask(purge(goes));
   const { store, keys } = world.replica('n1').partitionsForTests[0]!.state;

@@ -31,7 +31,7 @@ function started(options: RegionsOptions = {}): {
 const linesOf = (ask: Ask): string[] => changesOf(ask, 'k').map((one) => `${textOf(one)} ${one.region} ${one.author}`);
 
 describe.each([false, true])('with a link that has a log: %s', (linkHasLog) => {
-  it('each region lists the values that it committed, with their origin and author, and points to the ledger', () => {
+  it("each region's history lists the values that it committed, with their origin and author, and indicates that the key has conflicts", () => {
     const { world, at, converge } = started({ linkHasLog });
     at('r1')(set('k', 'a'), { author: 'ann' });
     converge();
@@ -52,7 +52,7 @@ describe.each([false, true])('with a link that has a log: %s', (linkHasLog) => {
   });
 });
 
-it('authors and purges pass through a region without history', () => {
+it('a region with history disabled still relays authors and purges to other regions', () => {
   const { world, at, converge } = started({ nodes: [1, 2, 1] });
   at('r2')({ kind: 'setHistory', enabled: false });
   world.cut('r1', 'r3');
@@ -63,7 +63,7 @@ it('authors and purges pass through a region without history', () => {
   expect(linesOf(at('r3'))).toEqual(['public r1 ann', 'null r1 ann']);
 });
 
-it('a purge that overtakes the write which replaces the secret still erases it', () => {
+it('a purge erases a secret even in a region that receives the purge before the write that replaced the secret', () => {
   const { world, at, converge } = started();
   at('r1')(set('k', 'secret'));
   converge();
@@ -105,7 +105,7 @@ it.each([
   expect(isInStoredHistory(world.world('r2'), 'n1', 'secret')).toBe(false);
 });
 
-it('a state exchange is recorded with the origin and author of each value', () => {
+it('the history records the origin and author of values that arrive by anti-entropy', () => {
   const { world, at, converge } = started({ nodes: [1, 1], limits: { regionLogBytesMax: 256 } });
   at('r1')(set('k', 'first'));
   converge();
@@ -117,7 +117,7 @@ it('a state exchange is recorded with the origin and author of each value', () =
   expect(linesOf(at('r2'))).toEqual(['29 r1 ann', 'first r1 null']);
 });
 
-it('a region that was added later names the origin of old values, and does not claim that they were missing before', () => {
+it('the history of a newly added region gives the origin of older values, and marks them as having arrived late', () => {
   const { world, at, converge } = started({ nodes: [1, 1], joined: 1 });
   at('r1')(set('k', 'old'));
   const timeMs = 1_700_000_000_000 + world.nowMs;

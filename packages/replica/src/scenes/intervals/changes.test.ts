@@ -33,7 +33,7 @@ function scansOf(world: World, letter: string): () => number {
   return () => scan.mock.calls.filter(([range]) => range.from.startsWith(from)).length;
 }
 
-describe('a watch of changes', () => {
+describe('a watch by revision (the `changes` operation)', () => {
   it('begins with a page without events, and then reports each revision', () => {
     const { world, ask } = withRevisions();
     ask(set('a', '1'));
@@ -111,7 +111,7 @@ describe('a watch of changes', () => {
     expect(busy.answer).not.toHaveProperty('behind');
   });
 
-  it('outlasts a compaction of revisions in which it had no events', () => {
+  it('stays open when revisions in which it had no events are compacted', () => {
     const { world, ask } = withRevisions();
     const idle = world.call('n1', changes({ key: 'a' }));
     // The purge makes every watch continue from the history.
@@ -172,7 +172,7 @@ describe('a watch of changes', () => {
     expect(new Set(eventsOf(live).map(({ modRevision }) => modRevision)).size).toBe(pagesOf(live).at(-1)!.revision - 1);
   });
 
-  it('replays a frequently written key without walking its chain for every event', () => {
+  it("replays a frequently written key without scanning the key's past versions for every event", () => {
     const { world, ask } = withRevisions({ nodeCount: 1, limits: { snapshotChunkBytes: 1_000 } });
     for (let i = 0; i < 400; i++) ask(set(`k${i % 20}`, String(i)));
     const scans = scansOf(world, 'K');
@@ -183,8 +183,8 @@ describe('a watch of changes', () => {
   });
 });
 
-describe('a watch of changes ends', () => {
-  it('with the compacted revision if it starts below it', () => {
+describe('a watch by revision (the `changes` operation) ends', () => {
+  it('with the compaction revision if it starts at an earlier revision', () => {
     const { world, ask } = withRevisions();
     for (const value of ['2', '3', '4']) ask(set('a', value));
     ask(compact(3));
@@ -197,7 +197,7 @@ describe('a watch of changes ends', () => {
     expect(world.replica('n1').metrics()['watches_open']).toBe(1);
   });
 
-  it('when trimming overtakes a stalled client, and a new watch can start at the revision that it reports', () => {
+  it('when the history is trimmed past a stalled client, and a new watch can start at the reported revision', () => {
     const { world, ask } = withRevisions({ nodeCount: 1, limits: { historyBytesMax: 20_000 } });
     world.watchersRead = false;
     const call = world.call('n1', changes(allKeys));
@@ -213,7 +213,7 @@ describe('a watch of changes ends', () => {
     );
   });
 
-  it('before a purged value, even one that was queued for it', () => {
+  it('before it would deliver a purged value, even if that value was already queued', () => {
     const { world, ask } = withRevisions();
     world.watchersRead = false;
     const queued = world.call('n1', changes(allKeys));
@@ -230,7 +230,7 @@ describe('a watch of changes ends', () => {
   });
 
   it(
-    'at a revision that is too large for it, which depends on whether it wants previous values',
+    'with LIMIT_EXCEEDED at a revision whose events are too large, counting previous values only if it requested them',
     { tags: 'slow' },
     () => {
       const { world, ask } = withRevisions({ nodeCount: 1 });
@@ -273,7 +273,7 @@ describe('a watch of changes ends', () => {
 });
 
 describe('the cost of watches', () => {
-  it('does not include idle ones in a write', () => {
+  it('a write does no work for watches of other keys', () => {
     const { world, ask } = withRevisions({ nodeCount: 1 });
     for (let i = 0; i < 1_000; i++)
       for (const end of [{}, { end: `k${i}0` }, { end: `k${i}/x` }])
@@ -285,7 +285,7 @@ describe('the cost of watches', () => {
     for (const spy of touched) spy.mockRestore();
   });
 
-  it('includes no replay for new ones, however long their first page waits', () => {
+  it('a new watch causes no replay from storage, however long its first page is delayed', () => {
     const { world, ask } = withRevisions({ nodeCount: 1 });
     world.piecesPerTurn = 2;
     const [feedScans, historyScans] = [scansOf(world, 'feed'), scansOf(world, 'H')];

@@ -83,7 +83,7 @@ describe('with 4,000 keys under a prefix', () => {
     });
   });
 
-  it('a transaction that reads a page of a past revision does not scan them', () => {
+  it('a transaction that reads one page at a past revision does not scan all the keys', () => {
     const { ask } = region();
     const { revision } = answerOf(ask(program(put('other', 'x'))), 'program');
     write(ask, [0], null);
@@ -97,14 +97,14 @@ describe('with 4,000 keys under a prefix', () => {
   });
 });
 
-it('a transaction that writes scans as 0.4 does until the upgrade is finalized', () => {
+it('until the upgrade is finalized, a limited read in a writing transaction scans the whole range, as in 0.4', () => {
   const { ask } = withKeys(1_000, { initialRelease: 4 });
   const visits = countVisits();
   resultOf(ask, [put('other', 'x'), { kind: 'read', read: { ...app, limit: 1 } }]);
   expect(visits()).toBeGreaterThanOrEqual(1_000);
 });
 
-it('a count in a transaction includes the earlier writes of its own log entry', () => {
+it('a key count in a transaction includes the writes of earlier transactions in the same log entry', () => {
   const { world } = withKeys(900);
   const count: ProgramStep = { kind: 'read', read: { ...app, countOnly: true } };
   const calls = [0, 1, 2].map((at) => world.call('n1', program(put(`${keyAt(451)}-${at}`, 'x'), count)));
@@ -112,7 +112,7 @@ it('a count in a transaction includes the earlier writes of its own log entry', 
   expect(results).toMatchObject([{ count: 901 }, { count: 902 }, { count: 903 }]);
 });
 
-it('reads that skip keys agree with a full scan, while keys come and go and the index is being built', () => {
+it('limited reads and counts that use the key index agree with a full scan, while keys are created and deleted and the index is being built', () => {
   const change = fc.record({
     first: fc.nat(2_400),
     length: fc.constantFrom(1, 40, 700),

@@ -28,8 +28,8 @@ function region(options: WorldOptions = {}) {
   return { world, state, put, erase, indexOf, markerCount };
 }
 
-describe('the last change of a prefix', () => {
-  it('stays when other tombstones are collected, even after the history has forgotten the deletions', () => {
+describe("the last-change revision of a prefix (Consul's index)", () => {
+  it('is unchanged when tombstones of other keys are collected, even after the deletions are trimmed from the history', () => {
     const { world, state, put, erase, indexOf } = region({ limits: { historyAgeMs: 1_000 } });
     put('app/a', 'app/b', 'other');
     const own = erase('app/b');
@@ -39,14 +39,14 @@ describe('the last change of a prefix', () => {
     expect([indexOf('app/'), indexOf('')]).toEqual([own, unrelated]);
   });
 
-  it('does not fall when one of the readable parts becomes empty', () => {
+  it('does not decrease when one of the sub-prefixes that the caller may read becomes empty', () => {
     const { put, erase, indexOf } = region();
     put('a/1', 'b/1', 'c/1');
     const deleted = erase('c/1');
     expect(indexOf('', ['a/', 'c/'])).toBe(deleted);
   });
 
-  it('is that of release 0.3 until the upgrade is finalized', () => {
+  it('is computed as in release 0.3 until the upgrade is finalized', () => {
     const { put, erase, indexOf, markerCount } = region({ initialRelease: 3 });
     put('app/a', 'other');
     const unrelated = erase('other');

@@ -10,7 +10,7 @@ const read = (ask: Ask, ...how: Parameters<typeof select>) => answerOf(ask(selec
 const keysOf = (ask: Ask, operation: Operation): string[] =>
   answerOf(ask(operation), 'range').entries.map(({ key }) => key);
 
-describe('a range with a selection', () => {
+describe('an etcd-style range read', () => {
   it('shows registers only, and no system keys', () => {
     const { ask } = withRevisions();
     ask(
@@ -34,7 +34,7 @@ describe('a range with a selection', () => {
     expect([2, 3].map((revision) => read(ask, { key: 'a', revision }).entries[0]?.lease)).toEqual(['l', undefined]);
   });
 
-  it('promotes pending writes if it is linearizable, and otherwise does not show them', () => {
+  it("commits the node's pending writes first if it is linearizable, and otherwise does not show them", () => {
     const { world, ask } = withRevisions();
     world.isolate('n1');
     ask(set('p/a', '1', false));
@@ -53,7 +53,7 @@ describe('a range with a selection', () => {
     expect(ask({ ...operation, within: ['a', 'a/'] })).toMatchObject({ code: 'BAD_REQUEST' });
   });
 
-  it('raises its last change for a deletion, also once the tombstone is gone, and not for other keys', () => {
+  it('reports a higher last-change revision after a deletion in the range, even once the tombstone is collected, but not after writes to other keys', () => {
     const { world, ask } = withRevisions({ timing: { tombstoneKeepMs: 500 } });
     const lastChange = () => read(ask, { key: 'p/', end: 'p0' }, { lastChange: true }).summary?.lastChange;
     ask(
@@ -83,7 +83,7 @@ describe('a range with a selection', () => {
     expect(read(ask, { ...allKeys, revision: 2, keysOnly: true }).entries).toMatchObject([{ key: 'a', value: null }]);
   });
 
-  it('fails above the size limit, unless a limit keeps the result below it', () => {
+  it('fails if the result exceeds the size limit, and succeeds if `limit` keeps the result small enough', () => {
     const { ask } = withRevisions({ nodeCount: 1 });
     for (let i = 0; i < 130; i++) ask(set(`k${i}`, 'v'.repeat(512 * 1_024)));
     expect(ask(select(allKeys))).toMatchObject({ code: 'LIMIT_EXCEEDED' });
@@ -102,7 +102,7 @@ describe('a range with a selection', () => {
     for (const call of calls) expect(answerOf(world.settle(call), 'range').entries).toHaveLength(16);
   });
 
-  it('answers for one key without waiting behind the slices of a large range', () => {
+  it('of a single key does not wait for a large range read that is in progress', () => {
     const { world, ask } = withRevisions({ nodeCount: 1 });
     ask(writeAll(Array.from({ length: 500 }, (_, i) => [`k${i}`, 'x'])));
     world.piecesPerTurn = 1;
@@ -113,13 +113,13 @@ describe('a range with a selection', () => {
     expect([large?.answer?.kind, small?.answer?.kind]).toEqual([undefined, 'range']);
   });
 
-  it('waits, like changes, until the history of a new region has begun', () => {
+  it('waits until the history of a new region has begun, and so does a watch by revision', () => {
     const world = new World({ history: true });
     const calls = [select(allKeys, { consistent: false }), changes(allKeys)].map((one) => world.call('n1', one));
     expect(calls.map((call) => world.settle(call))).toMatchObject([{ summary: { revision: 1 } }, { revision: 1 }]);
   });
 
-  it('is refused, like changes and compact, without history or with several partitions', () => {
+  it('is refused without history or with several partitions, and so are watches by revision and compactions', () => {
     const operations = [select(allKeys), select({ key: 'a' }), changes(allKeys)];
     const plain = new World();
     for (const one of [...operations, compact(1)])
@@ -132,7 +132,7 @@ describe('a range with a selection', () => {
 describe('a linearizable range under a stale-read prefix', () => {
   const options = { staleReadPrefixes: ['dns/'] };
 
-  it('falls back to committed state without a quorum, and no other range does', () => {
+  it('falls back to the local committed state without a quorum, whereas a range outside the prefix times out', () => {
     const { world, ask } = withRevisions();
     ask(set('dns/a', '1'));
     world.isolate('n1');
@@ -157,7 +157,7 @@ describe('a linearizable range under a stale-read prefix', () => {
 });
 
 describe('a compaction', () => {
-  it('hides older revisions from selections on every node, and leaves the native history alone', () => {
+  it('makes older revisions unavailable to etcd-style range reads on every node, but not to the native history API', () => {
     const { world, ask } = withRevisions();
     for (const value of ['2', '3', '4']) ask(set('a', value));
     expect(ask(compact(3))).toMatchObject({ kind: 'compact', outcome: 'applied', revision: 4 });

@@ -30,7 +30,7 @@ function started(options: RegionsOptions = {}): RegionsWorld {
   return world;
 }
 
-describe('flags in one region', () => {
+describe('the flags of a value, in one region', () => {
   it('are listed and recorded in the history, and a write without them resets them', () => {
     const { ask } = withHistory();
     ask(setFlags('k'));
@@ -50,7 +50,7 @@ describe('flags in one region', () => {
     expect(listed(ask)).toEqual(keyNames(8).map(() => '5'));
   });
 
-  it('mark the state as unreadable for 0.2, also without history', () => {
+  it('mark the stored state as unreadable for version 0.2, even if history is disabled', () => {
     const { world, ask } = withHistory({ history: false });
     world.run(500);
     expect(stateAt(world).header.features).not.toContain(revisionsFeature);
@@ -87,7 +87,7 @@ describe('flags in one region', () => {
   );
 });
 
-describe('flags among regions', () => {
+describe('the flags of a value, across regions', () => {
   it.each(['the log', 'anti-entropy'])('arrive by %s', (way) => {
     const world = started({ nodes: [1, 1], joined: way === 'the log' ? 2 : 1 });
     expect(world.ask('r1', setFlags('k'))).toMatchObject({ outcome: 'applied' });

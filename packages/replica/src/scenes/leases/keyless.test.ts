@@ -30,7 +30,7 @@ function inRegions(count: number): { world: RegionsWorld; ask: Ask } {
   return { world, ask: (operation, options) => world.ask('r1', operation, options) };
 }
 
-describe('a lease without a key', () => {
+describe('a lease that is granted without naming a key', () => {
   it('lasts up to a year, and its grant and renewal report the revision without raising it', () => {
     const { ask } = withHistory();
     ask(set('a', '1'));
@@ -50,7 +50,7 @@ describe('a lease without a key', () => {
     expect(calls.map((call) => world.settle(call))[0]).toMatchObject({ revision: 3 });
   });
 
-  it('loses a key to another lease, and to a write without a lease', () => {
+  it('no longer owns a key that is rewritten with another lease or without a lease', () => {
     const { ask } = withHistory();
     for (const operation of [grant('a'), grant('b'), leased('moved', 'a'), leased('freed', 'a')]) ask(operation);
     ask(leased('moved', 'b'));
@@ -106,7 +106,7 @@ describe('a lease without a key', () => {
       expect(world.settle(world.call('n1', operation))).toMatchObject({ code: 'BAD_REQUEST' });
   });
 
-  it('rejects invalid terms and queries', () => {
+  it('rejects a grant or query with invalid parameters', () => {
     const { ask } = withHistory();
     for (const operation of [
       grant('l', foreverMs),
@@ -124,7 +124,7 @@ describe('a lease without a key', () => {
   });
 });
 
-describe('inspection', () => {
+describe('a lease query', () => {
   it('shows on every node how long a lease has left', () => {
     const { world, ask } = withHistory();
     ask(grant('l', 10_000));
@@ -150,7 +150,7 @@ describe('inspection', () => {
     expect(ask(inspect('l', { limit: 0 }))).toMatchObject({ entries: [{ keys: [] }], next: null });
   });
 
-  it('pages the leases under a prefix, across turns', () => {
+  it('pages the leases under a prefix, over several event-loop iterations', () => {
     const { world, ask } = withHistory();
     const names = Array.from({ length: 600 }, (_, i) => `etcd.${1_000 + i}`);
     const calls = ['consul.1', 'etcd', 'etcd0', ...names].map((name) => world.call('n1', grant(name)));

@@ -33,7 +33,7 @@ function lockAll(ask: Ask, holder: string, count: number): void {
   expect(failureOf(ask(program(...steps)))).toBeNull();
 }
 
-describe('a session', () => {
+describe('a Consul-style session', () => {
   it('expires after twice its TTL, counted from the last renewal', () => {
     const { world, ask } = withHistory();
     ask(session('s', {}, 1_000));
@@ -76,7 +76,7 @@ describe('a session', () => {
     expect(ask(inspect('a', { waitAbove: indexOf(ask) }), { timeoutMs: 100 })).toMatchObject({ timeout: true });
   });
 
-  it('excludes other sessions, and counts acquisitions in the lock index', () => {
+  it('keeps other sessions from locking a key that it holds, and counts acquisitions in the lock index', () => {
     const { world, ask } = withHistory();
     for (const operation of [session('a'), session('b'), grant('lease')]) ask(operation);
     const steps = [
@@ -137,7 +137,7 @@ describe('a session', () => {
   });
 
   it.each(['release', 'delete'] as const)(
-    'with behavior %s delays locks across a failover, and the delay is collected',
+    'with behavior %s enforces its lock-delay across a failover, and the lock-delay records are removed afterwards',
     (behavior) => {
       const { world, ask: first } = withHistory();
       first(session('a', { behavior, lockDelayMs: 5_000 }));
@@ -167,7 +167,7 @@ describe('a session', () => {
     ['expires', () => null],
   ];
   describe.each(['release', 'delete'] as const)('with behavior %s', (behavior) => {
-    it.each(endings)('ends at most 128 keys per revision when it %s', (_, end) => {
+    it.each(endings)('releases or deletes at most 128 keys per revision when it %s', (_, end) => {
       const { world, ask } = withHistory();
       ask(session('s', { behavior, lockDelayMs: 60_000 }, 1_000));
       lockAll(ask, 's', 700);
@@ -185,7 +185,7 @@ describe('a session', () => {
     });
   });
 
-  it('cannot be renewed once its end has begun, and the next leader finishes it', () => {
+  it('cannot be renewed once its invalidation has begun, and the next leader finishes the invalidation', () => {
     const { world, ask } = withHistory();
     ask(session('s', {}, 500));
     lockAll(ask, 's', 1_000);
@@ -268,7 +268,7 @@ describe('a session among several regions', () => {
     expect(valueOf(world.ask('r1', get('release')))).toBe('remote');
   });
 
-  it('loses its keys with its evicted region only if its behavior is delete', () => {
+  it('has its keys deleted when its region is evicted, but only if its behavior is `delete`', () => {
     const world = started();
     world.stopRegion('r1');
     evict(world, 'r2', 'r1');

@@ -33,7 +33,7 @@ describe('a transaction over several partitions that are on different nodes', ()
     }
   });
 
-  it('is visible at the node that resolves its ticket, although another node hosts its coordinating partition', () => {
+  it('is visible at a node as soon as that node reports the outcome for its ticket, although another node hosts the coordinating partition', () => {
     const world = placed();
     const [home] = holdersOf(world, 1);
     const asked = world.names.find((name) => name !== home && name !== world.leader(0))!;

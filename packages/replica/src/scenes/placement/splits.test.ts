@@ -103,7 +103,7 @@ describe('a partition that splits', () => {
       world.until(() => context.prefixEndOf((world.names.indexOf(away) + 1) as never) === 2);
   });
 
-  it('stays available with one node that has the new half and one that missed it', () => {
+  it('stays available after its leader crashes, although one remaining node has not yet received the new partition', () => {
     const world = filled({ limits: { logKeepEntries: 4 } });
     const leader = world.awaitLeader();
     const [late, other] = world.names.filter((name) => name !== leader) as unknown as [string, string];
@@ -154,7 +154,7 @@ describe('a partition that splits', () => {
   });
 
   it(
-    "bounds a session's size when a half sees only every second sequence number, and still deduplicates an old write",
+    "keeps a client's session small when each half sees only every second sequence number, and still deduplicates an old write",
     { tags: 'slow' },
     () => {
       const world = filled();

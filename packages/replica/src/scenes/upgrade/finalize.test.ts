@@ -12,14 +12,14 @@ import { handshakeFeatures } from '../../turn/announcement.ts';
 const all = ['r1', 'r2', 'r3'];
 
 describe('a new cluster', () => {
-  it('of one node finalizes by itself', () => {
+  it('of one node finalizes its cluster version by itself', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     world.run(100);
     expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.5' });
   });
 
-  it('of several regions finalizes by itself, once all of them have started', () => {
+  it('of several regions finalizes its cluster version by itself, once all of them have started', () => {
     const world = new RegionsWorld({ nodes: [1, 3, 1] });
     world.stopRegion('r3');
     world.run(3_000);
@@ -28,7 +28,7 @@ describe('a new cluster', () => {
     untilFinalized(world);
   });
 
-  it('does not replicate with an older cluster, and names the setting, until an operator finalizes that', () => {
+  it('does not replicate with an older cluster until an operator finalizes the older one, and its status names the `clusterVersion` setting', () => {
     const world = started({ nodes: [1, 1], joined: 0, upgraded: ['r1'] });
     world.ask('r2', set('k', 'v'), { author: 'ann' });
     world.ask('r1', { kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2'] });
@@ -44,7 +44,7 @@ describe('a new cluster', () => {
 
 describe('an upgraded cluster', () => {
   it.each([false, true])(
-    'waits for one command, which reaches all partitions of all regions (NATS: %s)',
+    'keeps its cluster version until one finalize command, which reaches all partitions of all regions (NATS: %s)',
     (linkHasLog) => {
       const world = started({ upgraded: all, linkHasLog });
       world.run(3_000);
@@ -96,7 +96,7 @@ describe('an upgraded cluster', () => {
     world.until(() => world.isConverged());
   });
 
-  it('keeps its version when a region is rebuilt, before and after the command', () => {
+  it('keeps its cluster version when a region is rebuilt, both before and after finalization', () => {
     const world = started({ nodes: [1, 1], upgraded: ['r1'] });
     rebuild(world, 'r2');
     world.run(5_000);
@@ -135,7 +135,7 @@ describe('a finalized cluster', () => {
     expect(valueOf(world.settle(world.call(follower, get('k', false))))).toBe('v');
   });
 
-  it('rejects a region that announces itself as 0.3 does, and says to upgrade it', () => {
+  it('rejects a region whose handshake is that of version 0.3, and says to upgrade that region', () => {
     const world = started({ nodes: [1, 1], partitionCount: 1, upgraded: all });
     world.ask('r1', finalize);
     world.passes = (from, _, { kind }) => from !== 'r2' || !['announcement', 'beat'].includes(kind);

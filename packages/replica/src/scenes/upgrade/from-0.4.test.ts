@@ -85,7 +85,7 @@ describe.each([
     untilFinalized(world);
   });
 
-  it('gives its version to a rebuilt region', () => {
+  it('passes its cluster version on to a rebuilt region', () => {
     const world = create();
     world.ask('r1', set('k', 'v'), { author: 'ann' });
     rebuild(world, 'r2');
@@ -185,7 +185,7 @@ describe('a cluster of version 0.5', () => {
   });
 });
 
-describe('the version record', () => {
+describe('the stored record of the cluster version', () => {
   it.each([
     [3, 'upgraded'],
     [4, 'new'],
@@ -215,7 +215,7 @@ describe('the version record', () => {
     expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'waiting', clusterVersion: '0.3' });
   });
 
-  it('stops a node from starting if it has a later version, even before a partition has applied that', () => {
+  it('stops a node from starting if it names a later version than the node supports, even before any partition has applied that version', () => {
     const world = new World({ nodeCount: 1 });
     world.crash('n1');
     const value = encoded(announcementLayout, { clusterVersion: { release: 6, isOrdered: true } });

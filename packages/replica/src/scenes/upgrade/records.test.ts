@@ -145,7 +145,7 @@ describe('a register', () => {
     }
   });
 
-  it('loses them with the next write that has none', () => {
+  it('loses its author and message with the next write that has neither', () => {
     const world = started({ nodes: [1, 1] });
     at(world, 'r1')(written(), { author: 'ann' });
     world.until(() => world.isConverged());

@@ -30,7 +30,7 @@ const change = fc.record({
   ),
 });
 
-it('a chunk decodes to the changes that were added', () => {
+it('a history chunk decodes to the changes that were added to it', () => {
   fc.assert(
     fc.property(fc.array(change, { minLength: 1 }), (drawn) => {
       const changes = drawn.map((one, at): LoggedChange => ({ ...one, revision: 2 ** 31 + (at >> 1) }));

@@ -10,7 +10,7 @@ function written(origin: ReplicaId, replica: ReplicaId) {
   return { parts: [{ type: 'register', stamp, dot, value: Uint8Array.of(1), replaces: null } as const] };
 }
 
-it('a value counts as leased exactly if its timestamp has the mark of its log, or of its log and key', () => {
+it('in the legacy format, a value counts as leased exactly if its timestamp carries the lease mark derived from its region log, or from that log and its key', () => {
   for (let i = 1; i <= 2_000; i++) {
     const origin = replicaId(i * 0x1f_1234_5679);
     const marked = [leaseMark(origin, { key: null }), leaseMark(origin, { key: 'a' })];

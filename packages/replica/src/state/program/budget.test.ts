@@ -28,18 +28,18 @@ function expectTooLarge(bench: StateBench, steps: readonly ProgramStep[], proble
   expect([bench.state.header.history.revision, bench.state.read('first')]).toEqual([revision, null]);
 }
 
-it('a program deletes 10,000 keys in one revision, and none if there are more', () => {
+it('a transaction program deletes 10,000 keys in one revision, and none if there are more', () => {
   const bench = filled(programLimits.deletedKeysMax, (at) => `k${at}`);
   expectTooLarge(bench, [{ kind: 'delete', interval: all }], 'more than 10000 keys');
   expect(run(bench, { kind: 'delete', interval: all })).toMatchObject({ revision: 3, results: [{ count: 10_000 }] });
 });
 
-it('a program deletes no keys if their names exceed 1 MiB', () => {
+it('a transaction program deletes no keys if their names exceed 1 MiB in total', () => {
   const bench = filled(1_100, (at) => String(at).padEnd(1_000, '.'));
   expectTooLarge(bench, [{ kind: 'delete', interval: all }], 'the names of the deleted keys');
 });
 
-it('the keys that conditions and reads visit count toward one limit', () => {
+it('the keys that a transaction program scans for conditions and for reads count toward the same limit', () => {
   const bench = filled(1_000, (at) => `k${at}`);
   const condition = { interval: all, relation: '>', operand: { kind: 'modRevision', number: 0 } } as const;
   const steps: ProgramStep[] = [
@@ -51,7 +51,7 @@ it('the keys that conditions and reads visit count toward one limit', () => {
   expectTooLarge(bench, Array.from({ length: times }, () => steps).flat(), 'reads more than');
 });
 
-it('a read of the past counts the keys that did not exist yet', () => {
+it('a read at a past revision counts keys that were created later toward the scan limit', () => {
   const bench = filled(200, (at) => `k${at}`);
   const read = { kind: 'read', read: { ...all, revision: 1 } } as const;
   expect(run(bench, read)).toMatchObject({ results: [{ count: 0 }] });

@@ -105,7 +105,7 @@ describe('applying region-log entries (I7, I10)', () => {
     expect(machine.state.read('k1')).toBeNull();
   });
 
-  it('replicates only the dot of a promoted write that lost, because other regions may have collected the tombstone', () => {
+  it('replicates only the dot (write ID) of a pending write that lost to a delete, because other regions may have collected the tombstone', () => {
     const machine = new Machine();
     const id = (sequence: number): CommandId => ({ client: clientId('0'.repeat(32)), sequence, answeredBelow: 0 });
     machine.apply(
@@ -169,7 +169,7 @@ describe('applying region-log entries (I7, I10)', () => {
     expect(changes.map(({ stamp }) => stamp.wallMs)).toEqual([1_500]);
   });
 
-  it("ignores an evicted region's offered entry that another region has already relayed", () => {
+  it('ignores an entry from an evicted region that another region has already relayed', () => {
     const machine = new Machine();
     const third = regionId('r3');
     machine.apply({ kind: 'regionSet', region: third, urls: [], nodes: null, evicted: false, changedAt: null });
@@ -208,7 +208,7 @@ describe('applying region-log entries (I7, I10)', () => {
     ).toEqual(['j']);
   });
 
-  it('writes nothing while its state is being replaced: consistent calls are not applied, quorum-less ones stay pending', () => {
+  it("writes nothing while the region's state is being replaced by another region's: consistent calls are not applied, and quorum-less ones stay pending", () => {
     const machine = new Machine();
     const id = { client: clientId('0'.repeat(32)), sequence: 1, answeredBelow: 0 };
     const { header } = machine.state;
@@ -259,7 +259,7 @@ describe('applying region-log entries (I7, I10)', () => {
   });
 });
 
-describe('the log of a region that has just learned of another one', () => {
+describe('the region log of a region that has just learned of a second region', () => {
   it('begins with the first write after that moment, even within one batch', () => {
     const initial = { config: simpleConfig([nodeId('n1')]), applied: 1, term: 1 };
     const state = new StateMachine(new StagedStore(new MemoryStorage()), {
@@ -302,8 +302,8 @@ describe('the log of a region that has just learned of another one', () => {
   });
 });
 
-describe('entries offered by an evicted region whose log was truncated at its size limit', () => {
-  it('are accepted despite the gap before them, so that the offer does not repeat forever', () => {
+describe('entries from an evicted region whose log was truncated at its size limit', () => {
+  it('are accepted despite the gap before them, so that the region does not resend them forever', () => {
     const machine = new Machine();
     machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     machine.apply({ kind: 'offer', region: remote, origin, first: 5, entries: [5, 6].map(entry) });
@@ -313,7 +313,7 @@ describe('entries offered by an evicted region whose log was truncated at its si
   });
 });
 
-describe('an entry offered by an evicted region whose clock was ahead', () => {
+describe('an entry from an evicted region whose clock was ahead', () => {
   it('keeps its original timestamp, which other regions may already have (I9, simulator, seed 85500339 with evictions)', () => {
     const machine = new Machine();
     machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
@@ -326,7 +326,7 @@ describe('an entry offered by an evicted region whose clock was ahead', () => {
   });
 });
 
-describe('the ended log of a region that was re-seeded', () => {
+describe("the old log of a region that was re-seeded (given another region's state)", () => {
   /**
    * Entry 1 is applied, and entries 2 and 3 are still in flight. All tombstones older than 2 s have then been
    * collected.
@@ -376,7 +376,7 @@ describe('the ended log of a region that was re-seeded', () => {
     expect(machine.state.header.conflicts.next).toBe(1);
   });
 
-  it('has its late reports ignored', () => {
+  it('has its delayed position reports ignored', () => {
     const machine = readmitted();
     machine.apply(report(origin));
     expect(machine.state.header.regions.get(remote)?.report?.positions.size).toBe(0);
@@ -385,7 +385,7 @@ describe('the ended log of a region that was re-seeded', () => {
   });
 });
 
-describe('entries that arrive while the state is being replaced', () => {
+describe("entries that arrive while the region's state is being replaced by another region's", () => {
   it('are not applied until the replacement ends, because the old causal context would cause false removals (I12, seed 1794783163)', () => {
     const machine = new Machine();
     const { header } = machine.state;
@@ -399,7 +399,7 @@ describe('entries that arrive while the state is being replaced', () => {
   });
 });
 
-describe("an entry that was accepted from an evicted region's offer", () => {
+describe('an entry that was accepted from an evicted region', () => {
   const out: Command = {
     kind: 'regionSet',
     region: remote,
@@ -477,7 +477,7 @@ describe("an entry that was accepted from an evicted region's offer", () => {
     expect(header.conflicts.next).toBe(5);
   });
 
-  it('stays accepted after merging a state that has less of its log, because other regions were notified of it (I9, seed 1087)', () => {
+  it("stays accepted after merging a state that has less of that region's log, because other regions were told of the acceptance (I9, seed 1087)", () => {
     const machine = new Machine();
     machine.remote(1, 1);
     machine.apply(out);

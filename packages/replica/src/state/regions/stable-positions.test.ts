@@ -47,8 +47,8 @@ function after(...more: Command[]): StateMachine {
   return state;
 }
 
-describe('stable positions', () => {
-  it('trim the logs and release the tombstones', () => {
+describe('stable positions (the log positions that every region has applied)', () => {
+  it('allow the region logs to be trimmed and tombstones to be collected', () => {
     expect(after().header.origins.get(log2)?.first).toBe(1);
     const state = after(stable);
     expect([state.regions.stablePositions().get(log2), state.header.origins.get(log2)?.first]).toEqual([1, 2]);
@@ -75,7 +75,7 @@ describe('stable positions', () => {
     },
   );
 
-  it('survive a restart, together with the directory that is stored apart', () => {
+  it('survive a restart, together with the separately stored list of regions', () => {
     const state = after(stable);
     state.save();
     const { header } = open(state.store);

@@ -96,14 +96,14 @@ describe('the earlier writes that an operation removes', () => {
     expect(takenByLast(requests)).toEqual(taken);
   });
 
-  it('a sibling beyond the limit also removes the siblings that it evicts', () => {
+  it('include the siblings that a multi-value write evicts to stay within the sibling limit', () => {
     const dots = [dotOf(1), dotOf(2)];
     expect(
       removedWrites({ type: 'multiRegister', value: bytes, replaces: dots.slice(0, 1), evicts: dots.slice(1) }).dots,
     ).toEqual(dots);
   });
 
-  it('a reset of a compacted counter lists only the increments after the compacted sum', () => {
+  it('include only the increments after the compacted sum, for a reset of a compacted counter', () => {
     const seen = CausalContext.empty();
     seen.addRange(replicaId(1), 1, 12);
     const reset: WriteRequest = { type: 'counter', action: 'reset' };
