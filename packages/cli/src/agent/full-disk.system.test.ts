@@ -61,7 +61,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, C, B]);
   });
 
-  test('if a hotfix cannot be written, the application returns to the last good version, and a retry installs it', async () => {
+  test('if a hotfix cannot be written to a full disk, the application returns to the last good version, and a retry installs the hotfix', async () => {
     const { host, space } = await hostOnCandidate();
     space.isFull = true;
     await expect(host.installer.keep(versionOf(B))).rejects.toThrow('ENOSPC');
@@ -72,7 +72,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
   });
 
   test.for(['return', 'restart'])(
-    'a %s switches from a candidate to the stored version on a full ext4 disk',
+    'the agent switches from a candidate to the stored version on a full ext4 disk (on a %s)',
     async (way, { skip }) => {
       const root = mountExt4() ?? skip('it needs mkfs.ext4 and the right to mount a loop device');
       const host = new AgentHost(root, layout);
@@ -90,7 +90,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
   );
 });
 
-test('the volume layout reverts a candidate without adding a hidden entry if its directory cannot grow', async () => {
+test('the volume layout reverts a candidate although the full disk has no room for a new ".." entry in the directory', async () => {
   let isFull = false;
   const disk = observedDisk((operation, [, to]) => {
     const isNewEntry =

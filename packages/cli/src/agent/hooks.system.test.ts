@@ -22,7 +22,7 @@ test.each([
   await expect.poll(() => listProcesses().some(({ pid }) => pid === child)).toBe(false);
 });
 
-test('a reload is complete when its shell exits, although a process that it started holds the output open', async () => {
+test('a reload command is complete when its shell exits, even if a background process keeps the output pipe open', async () => {
   expect(await reasonOf(runHook('sleep 3 &', { ...options, timeoutMs: 2_000, mayDetach: true }))).toBe('passed');
 });
 

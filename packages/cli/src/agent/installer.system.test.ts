@@ -48,7 +48,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     },
   );
 
-  test('a candidate that is promoted to the first stored version survives a crash', async () => {
+  test('if the first version is a candidate and is then promoted, its files survive a crash of the agent', async () => {
     const host = hostOf(layout);
     await host.start();
     await host.install(B, candidate);
@@ -76,7 +76,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(['sub/extra', 'only-B'].map((path) => host.stat(path).mode)).toEqual([0o700, 0o600]);
   });
 
-  test('a failed reload runs again after a restart', async () => {
+  test('a reload command that failed runs again after the agent restarts', async () => {
     const host = hostOf(layout);
     const options = { env: {}, timeoutMs: 30_000, stateDirectory: host.statePath, log: () => {} };
     await host.start({ reloader: new Reloader({ ...options, command: 'echo not running; false' }) });
@@ -130,7 +130,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     await expect(host.install({ 'a//b': '' })).rejects.toThrow('the key "shop/default/a//b" or "shop/north/a//b"');
   });
 
-  test('names with shell syntax are ordinary files, and an empty key that ends with a slash is a directory', async () => {
+  test('key names with shell syntax become ordinary files, and a key with an empty value and a trailing slash becomes a directory', async () => {
     const host = hostOf(layout);
     const files = { main: '$(touch ran)', '$(touch ran); `id` \n*': 'x', '-rf': 'y', ['n'.repeat(255)]: 'z' };
     await host.start({ check: 'true' });
@@ -225,7 +225,7 @@ test('a directory with files, a foreign link and the volume of another program a
   expect([readdirSync(host.dir).toSorted(), readdirSync(host.root)]).toEqual([['..data', 'mine'], ['shop']]);
 });
 
-test('with --check, a file that names --dir causes one warning', async () => {
+test('with --check, the agent warns once about a delivered file whose text contains the path of --dir', async () => {
   const host = hostOf('volume');
   const warnings = (): string[] => host.log.filter((line) => line.startsWith('warning'));
   const including = { 'nginx.conf': `include ${host.dir}/sites/*;` };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { layersProblem, prefixesOf, splitLayers } from './layers.ts';
 
-test('layers may have spaces around them and slashes after them', () => {
+test('the names in a list of layers may have surrounding spaces and trailing slashes', () => {
   const layers = splitLayers(' default/ , regions/{region}//');
   expect(layersProblem(layers)).toBeNull();
   expect(prefixesOf({ prefix: 'shop/', layers, home: 'north' })).toEqual(['shop/default/', 'shop/regions/north/']);

@@ -8,7 +8,7 @@ const noHardLinks = observedDisk((operation) => {
   if (operation === 'link') throw diskError('EPERM');
 });
 
-test('a file watcher on a volume sees the events of a ConfigMap update at each switch and revert, and none earlier', async () => {
+test('a file watcher on a volume sees the same events as for a Kubernetes ConfigMap at each switch or revert, and no events before it', async () => {
   const host = hostOf('volume');
   await host.start();
   await host.install(A);
@@ -107,7 +107,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     }
   });
 
-  test('one changed file among 3,000 small ones writes less than a quarter of their bytes, and syncs no other file', async () => {
+  test('changing one of 3,000 small files writes less than a quarter of their total size, and needs fewer than 20 fsync calls', async () => {
     let [bytes, syncs] = [0, 0];
     const disk = observedDisk((operation, [, content]) => {
       if (['create', 'append', 'overwrite'].includes(operation)) bytes += Buffer.byteLength(content as string);

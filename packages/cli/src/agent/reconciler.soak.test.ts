@@ -13,12 +13,12 @@ const scenarios: Record<string, Scenario> = {
 };
 
 describe.each(layouts)('with the layout %s', (layout) => {
-  test('many random changes, damage and faults show no partial version, and end on the stored files', async () => {
+  test('in 400 trials of random changes, file damage and faults, the agent never exposes a partial version, and ends with the stored files', async () => {
     await expect(runRandomTrials(layout, 400)).resolves.toBeUndefined();
   });
 
   test.each(Object.entries(scenarios))(
-    'a kill at any operation of %s shows no partial version, and ends on the stored files',
+    'an agent that is killed at any file operation of %s never exposes a partial version, and ends with the stored files',
     async (_, scenario) => {
       expect(await killAtEachOperation(layout, scenario)).toBeGreaterThan(10);
     },

@@ -9,12 +9,12 @@ const scenarios: Record<string, Scenario> = {
 };
 
 describe.each(layouts)('with the layout %s', (layout) => {
-  test('random changes, damage and faults show no partial version, and end on the stored files', async () => {
+  test('under random changes, file damage and faults, the agent never exposes a partial version, and ends with the stored files', async () => {
     await expect(runRandomTrials(layout, 25)).resolves.toBeUndefined();
   });
 
   test.each(casesInCi([layouts.indexOf(layout)], Object.entries(scenarios)))(
-    'a kill at any operation of %s shows no partial version, and ends on the stored files',
+    'an agent that is killed at any file operation of %s never exposes a partial version, and ends with the stored files',
     async (_, scenario) => {
       expect(await killAtEachOperation(layout, scenario)).toBeGreaterThan(10);
     },

@@ -124,7 +124,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect([host.content(), host.log]).toEqual([B, expect.arrayContaining([`${host.dir}/main was edited`])]);
   });
 
-  test('without a spare copy, an agent that restarts on edited files recovers only the key versions, and reloads when the stored values arrive', async () => {
+  test('an agent that restarts on edited files without its spare copy of the stored values recovers only the key versions, and reloads the application when the stored values arrive', async () => {
     const host = await hostWithA();
     unlinkSync(join(host.statePath, 'spare-copy'));
     damages['an edit'](host);
@@ -135,7 +135,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, A]);
   });
 
-  test('without a spare copy, a restart reverts a candidate to an edited version without a reload, but not to a version with missing files', async () => {
+  test('an agent that restarts without its spare copy of the stored values reverts a candidate if the stored version was edited (with no reload), but not if that version lacks files', async () => {
     const [edited, partial] = [await hostWithA(), await hostWithA()];
     for (const host of [edited, partial]) {
       await host.install(C, candidate);
@@ -157,7 +157,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
   });
 });
 
-test('a volume whose state directory was deleted is reloaded, because a reload may have been pending', async () => {
+test('after the state directory of a volume was deleted, the agent reloads the application, because a reload may have been pending', async () => {
   const host = hostOf('volume', { disk });
   await host.start({ reloader: null });
   for (const texts of [A, B]) await host.install(texts);
@@ -167,7 +167,7 @@ test('a volume whose state directory was deleted is reloaded, because a reload m
   expect(host.loaded).toEqual([B]);
 });
 
-test('a file or directory in the place of a top-level link is moved to the state directory', async () => {
+test('in the volume layout, a file or directory that occupies the name of a top-level symlink is moved to the state directory', async () => {
   const host = hostOf('volume', { disk });
   mkdirSync(join(host.dir, 'sub'), { recursive: true });
   for (const path of ['main', 'sub/mine']) writeFileSync(join(host.dir, path), 'mine');
@@ -181,7 +181,7 @@ test('a file or directory in the place of a top-level link is moved to the state
   expect([host.content(), existsSync(join(host.dir, 'sub/mine'))]).toEqual([A, false]);
 });
 
-test('in a large version, an edit is found by the next check, and one that causes no event within a few more', async () => {
+test('among 700 files, the next verification finds an edit that caused a file system event, and a later one finds an edit that caused none', async () => {
   const host = hostOf('link', { disk });
   const many = Object.fromEntries(Array.from({ length: 700 }, (_, index) => [`sub/${index}`, 'stored']));
   await host.start({ reloader: null });

@@ -68,7 +68,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(passwordsOn(host)).toEqual(['hunter2']);
   });
 
-  test('the same plaintext under a new ciphertext is recorded, without a switch or a reload', async () => {
+  test('a secret that is re-encrypted with the same plaintext is saved, but causes no version switch and no reload', async () => {
     const host = await started();
     const logged = host.log.length;
     await host.install(...secret('hunter1', 'again', candidate));
@@ -77,7 +77,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(textsOf((await host.start()).initial)).toEqual({ main: 'A', 'db.age': 'again' });
   });
 
-  test('a restart on a candidate returns to the recorded plaintext', async () => {
+  test('an agent that restarts while a candidate runs restores the plaintext of the stored secret', async () => {
     const host = await started();
     await host.install(...secret('hunter2', undefined, candidate));
     expect(textsOf((await host.start()).initialPlaintext)).toEqual({ 'db.age': 'hunter1' });
@@ -100,7 +100,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(new Set([...digests, digestOf(secret('hunter1')[1]?.decrypted ?? new Map())]).size).toBe(3);
   });
 
-  test('an agent that restarts with other decryption flags waits for Skerry, unless the flags affect none of its files', async () => {
+  test('an agent that restarts with other decryption flags does not start from its saved files, unless the flags affect none of them', async () => {
     const host = await started();
     expect((await host.start({ decrypts: ['age'] })).initial).toBeDefined();
     expect((await host.start({ decrypts: [] })).initial).toBeUndefined();
@@ -110,7 +110,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
   });
 });
 
-test('an agent without the flag warns when an encrypted file replaces a plain one', async () => {
+test('an agent without --sops warns when a SOPS file replaces an unencrypted file', async () => {
   const host = hostOf('volume', { decrypts: ['age'] });
   await host.start();
   await host.install({ 'db.yaml': 'plain', 'other.sops.yaml': 'sealed' });
@@ -120,11 +120,11 @@ test('an agent without the flag warns when an encrypted file replaces a plain on
   ]);
 });
 
-describe('the output of a command', () => {
+describe('the output of a check or reload command', () => {
   const check = 'cat "$SKERRY_DIR/main" "$SKERRY_DIR/db"; test ! -e "$SKERRY_DIR/bad"';
   const bad = { main: 'shown', db: '', bad: '' };
 
-  test('is quoted only while neither the new version nor the running one has secrets', async () => {
+  test('is quoted in an error only if neither the new version nor the running version has secrets', async () => {
     const host = hostOf('volume', { decrypts, check });
     await host.start();
     await expect(host.install(bad)).rejects.toThrow(/^check exited with 1: shown$/);

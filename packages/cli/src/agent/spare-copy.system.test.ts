@@ -14,7 +14,7 @@ function setUp() {
   return { path: join(root, 'spare-copy'), open: () => new SpareCopy(root, systemDisk) };
 }
 
-test('the spare copy tracks a thousand changes without growing with their number', async () => {
+test("the agent's spare copy of the stored values stays small and current through a thousand changes", async () => {
   const { path, open } = setUp();
   const copy = open();
   const filesOf = (round: number) => versionOf({ [`only-${round % 2}`]: `${round}`.padEnd(1_000), same: '' }).values;
@@ -24,7 +24,7 @@ test('the spare copy tracks a thousand changes without growing with their number
   expect(open().read(digestOf(filesOf(998)))).toBeNull();
 });
 
-test('reading a damaged spare copy never throws, and the next update repairs it', async () => {
+test('reading a damaged spare copy of the stored values never throws, and the next update repairs the copy', async () => {
   const { path, open } = setUp();
   const [a, b] = [versionOf(A).values, versionOf(B).values];
   await open().update(a);

@@ -13,7 +13,7 @@ async function skerry(db: MemoryDatabase, line: string): Promise<{ code: number;
   return { code, out: terminal.printed(), err: terminal.errors() };
 }
 
-test('every command that is named after deleting also accepts rm', () => {
+test('every command with a name such as del, remove or revoke has the alias rm', () => {
   const verb = /^(?:del|delete|remove|revoke|drop|destroy)\b/;
   const deleting = commands.filter(({ command }) => verb.test(command.name()));
   expect(deleting.map(({ path }) => path)).toEqual(expect.arrayContaining(['kv del', 'member remove']));
@@ -59,7 +59,7 @@ describe('skerry set rm', () => {
     expect(expandShortcut(`set rm tags ${operand}`.split(' '))[0]).toBe('set');
   });
 
-  test('counts no flag of kv set, and no value of a flag, as an operand', () => {
+  test('does not count the flags of kv set, or their values, as operands', () => {
     const options = commands.find(({ path }) => path === 'kv set')?.command.options ?? [];
     expect(options.length).toBeGreaterThan(10);
     for (const { short, long, required } of options) {

@@ -6,7 +6,7 @@ const role = (...allows: string[][]): object => ({
   limit: { requestsPerSecond: 5 },
 });
 
-test('a role that is converted for older clusters drops the actions of one release at a time, and keeps its rate limit', () => {
+test('converting a role for older clusters drops the newer actions one release at a time, and keeps the rate limit', () => {
   const record = role(['read', 'report', 'schema'], ['schema']);
   expect(olderFormsOf({ kind: 'role', id: 'a', record })).toEqual([
     { record: role(['read', 'report']), omitted: ['the action "schema" on "0/", "1/"'], needs: '0.5' },

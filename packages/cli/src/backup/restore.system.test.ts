@@ -105,7 +105,7 @@ test('a rewind restore writes only the keys that changed since the backup, and d
   ]);
 });
 
-test('a restore into a new region writes registers in a batch, and one by one if one of them was created concurrently', async () => {
+test('a restore into a new region creates plain keys in one batch, and falls back to single writes if another client creates one of the keys', async () => {
   const lines = ['a', 'b', 'c'].map((key) => ({ key, value: 'then', version: '1' }));
   const db = new MemoryDatabase();
   expect(await restored([...lines, counter], { db, isNew: true })).toMatchObject({ written: 4 });

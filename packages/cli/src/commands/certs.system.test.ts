@@ -49,14 +49,14 @@ test('running certs create again renews the node certificate and keeps the CA', 
   expect(readFileSync(join(folder, 'a.pem'), 'utf8')).not.toBe(a);
 });
 
-test('every file ends with a newline, so that cat makes a valid bundle', async () => {
+test('certs create ends every file with a newline, so that concatenated files form a valid bundle', async () => {
   await certs('create', folder, '--node', 'north/a');
   for (const name of ['ca', 'ca-key', 'a', 'a-key'])
     expect(readFileSync(join(folder, `${name}.pem`), 'utf8')).toMatch(/-----\n$/);
 });
 
 test.each(['P-256', 'P-384', 'RSA-2048'] as const)(
-  'signs with a %s CA that is second in a bundle',
+  'certs create signs with a %s CA that is the second certificate in ca.pem',
   async (algorithm) => {
     const old = await foreignCertificate({ subject: 'CN=old' });
     const ca = await foreignCertificate({ subject: 'O=Example, CN=new', algorithm });
@@ -69,7 +69,7 @@ test.each(['P-256', 'P-384', 'RSA-2048'] as const)(
   },
 );
 
-test('shows a certificate without a subject', async () => {
+test('certs show prints a certificate that has no subject', async () => {
   const by = await foreignCertificate({ subject: 'CN=root' });
   mkdirSync(folder);
   writeFileSync(join(folder, 'a.pem'), (await foreignCertificate({ subject: '', by, uri: 'spiffe://example/a' })).cert);

@@ -127,7 +127,7 @@ describe('status', () => {
   });
 
   test.each([{ cluster: 'other' }, { region: 'other' }, { node: 'other' }, { clientUrl: 'ws://other' }])(
-    'does not mistake a server that reports %j for the member',
+    "reports a different server at a member's address if the response has %j",
     async (other) => {
       const url = await admin({ storageFull: false, partitions: [partition(true)], ...other });
       const run = await skerry(['status'], { members: [member('a', url)] });
@@ -164,7 +164,7 @@ describe('member', () => {
     expect(run.db.calls.at(-1)?.slice(0, 2)).toEqual(['changeMembers', change]);
   });
 
-  test('transfer takes a node, a partition, or neither', async () => {
+  test('transfer accepts no arguments, a target node, or a target node with --partition', async () => {
     const calls = [];
     for (const args of [[], ['b'], ['b', '--partition', '0']])
       calls.push((await skerry(['member', 'transfer', ...args])).db.calls.at(-1)?.[1]);
@@ -351,7 +351,7 @@ describe('server', () => {
     expect(run.db.calls.map(([name]) => name)).not.toContain('changeMembers');
   });
 
-  test('leaves the data of a node without peers in place when it refuses to rebuild it', async () => {
+  test('refuses --rebuild for a node without peers, and leaves its data in place', async () => {
     using folder = temporaryFolder();
     const events = { onFull: () => {}, onCorrupt: () => {} };
     await (await openStorage({ folder: folder.path, events })).close();

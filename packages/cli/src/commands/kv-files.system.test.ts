@@ -46,7 +46,7 @@ describe('kv import', () => {
     expect(db.values.get('etc/image')).toEqual(Buffer.of(0xff, 0xfe));
   });
 
-  test('exits with 0 if it skipped only external or broken links and files above an explicit --max-bytes', async () => {
+  test('exits with 0 if it skipped only broken links, links that leave the directory, or files larger than an explicit --max-bytes', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'large'), 'x'.repeat(100));
     symlinkSync('/etc/hostname', join(folder.path, 'out'));

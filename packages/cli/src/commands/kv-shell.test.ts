@@ -146,7 +146,7 @@ test.each([
   expect(run.errors().match(/begins with a dash/g)).toHaveLength(1);
 });
 
-test('an unknown flag causes no hint about -- if the command takes no value', async () => {
+test('the error for an unknown flag does not suggest "--" if the command takes no value argument', async () => {
   const run = await skerry(new MemoryDatabase(), ['kv', 'ls', '--colour']);
   expect(run.errors()).toBe("error: unknown option '--colour'\n(add --help for usage)\n");
 });

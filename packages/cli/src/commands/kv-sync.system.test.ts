@@ -52,7 +52,7 @@ test('kv export --sync updates and removes its own files and directories, and no
   expect(statSync(join(target, 'still')).ino).toBe(ino);
 });
 
-test('an edited file is never removed, and is replaced only with --overwrite', async () => {
+test('kv export --sync never removes a locally edited file, and replaces it only with --overwrite', async () => {
   store({ a: '1', b: '1' });
   await sync();
   for (const name of ['a', 'b']) writeFileSync(join(target, name), 'edited');
@@ -63,7 +63,7 @@ test('an edited file is never removed, and is replaced only with --overwrite', a
   expect(tree()).toEqual(['a=2', 'b=edited']);
 });
 
-test('two prefixes share a directory', async () => {
+test('kv export --sync of one prefix keeps the files that another prefix exported to the same directory', async () => {
   store({ 'one/a': '1', 'two/b': '1' });
   await sync('--prefix', 'one/');
   await sync('--prefix', 'two/');
@@ -73,7 +73,7 @@ test('two prefixes share a directory', async () => {
   expect(tree()).toEqual(['b=1']);
 });
 
-test('a listing that fails or is behind removes nothing', async () => {
+test('kv export --sync removes no files if the listing times out or may be stale', async () => {
   store({ a: '1' });
   await sync();
   db.list = () => Promise.resolve({ entries: [], next: null, timeout: false, behind: true });
@@ -83,7 +83,7 @@ test('a listing that fails or is behind removes nothing', async () => {
   expect(tree()).toEqual(['a=1']);
 });
 
-test('the files of an interrupted export are removed later', async () => {
+test('kv export --sync removes obsolete files that an interrupted export wrote', async () => {
   store({ a: '1' });
   const list = db.list.bind(db);
   db.list = async (prefix, options) => {
@@ -97,7 +97,7 @@ test('the files of an interrupted export are removed later', async () => {
   expect([(await sync())[0], tree()]).toEqual([0, []]);
 });
 
-test('nothing is removed through a symbolic link', async () => {
+test('kv export --sync never removes a file through a symbolic link', async () => {
   store({ 'sub/a': '1' });
   await sync();
   const outside = join(folder.path, 'outside');
@@ -109,7 +109,7 @@ test('nothing is removed through a symbolic link', async () => {
   expect([(await sync())[0], readdirSync(outside)]).toEqual([0, ['a']]);
 });
 
-test('the manifest is neither overwritten by a key nor imported as one', async () => {
+test('the .skerry-sync file is neither overwritten by an exported key nor imported as a key', async () => {
   store({ '.skerry-sync': 'x', a: '1' });
   expect(await sync('--overwrite')).toEqual([4, expect.stringContaining('--sync uses this file name')]);
   store({});

@@ -220,7 +220,7 @@ describe('values of other types', () => {
 describe('kv watch', () => {
   const watch = [batch('c1', ['a', '1'], ['b', null]), batch('c2', ['a', '2'])];
 
-  test('includes the region and the behind flag in JSON', async () => {
+  test('includes the region and the `behind` (possibly stale) flag in its JSON output', async () => {
     const old = [{ ...batch('c1', ['a', '1']), behind: true as const }];
     const { printed } = await skerry(new MemoryDatabase({ watch: old }), ['watch', 'a', '-o', 'json']);
     expect(JSON.parse(printed())).toMatchObject({ key: 'a', value: '1', region: 'region-1', behind: true });

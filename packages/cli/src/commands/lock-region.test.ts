@@ -14,14 +14,14 @@ async function skerry(lockRegions: LockRegionRule[], ...args: string[]): Promise
   return Object.assign(terminal, { code });
 }
 
-test('set exits with code 3 and the reason if the rule is not in effect in time', async () => {
+test('lock-region set exits with code 3 and prints the reason if the rule does not take effect before the timeout', async () => {
   const pending = { ...rule, acceptedIn: [], pending: 'waiting for south to confirm the rule' };
   const run = await skerry([pending], 'lock-region', 'set', 'db/', 'north', '--timeout', '1', '-o', 'json');
   expect([run.code, JSON.parse(run.printed())]).toEqual([3, pending]);
   expect(run.errors()).toContain('not in effect yet: waiting for south');
 });
 
-test('set exits with code 2 if a concurrent change has won, and rm does if there is no rule', async () => {
+test('lock-region set exits with code 2 if a concurrent change wins, and so does lock-region rm if the rule does not exist', async () => {
   expect((await skerry([rule], 'lock-region', 'set', 'db/', 'south')).code).toBe(2);
   expect((await skerry([rule], 'lock-region', 'rm', 'db')).code).toBe(2);
 });

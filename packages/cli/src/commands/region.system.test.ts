@@ -123,7 +123,7 @@ describe('region ls', () => {
   });
 });
 
-describe('many regions, and a relayed one', () => {
+describe('with many regions, one of which is reachable only through another', () => {
   const indirect = { via: [regionId('r2')] };
   const changes: Record<string, Partial<RegionStatus>> = {
     r1: { state: 'self' },
@@ -139,7 +139,7 @@ describe('many regions, and a relayed one', () => {
     pending: null,
   };
 
-  test('region ls marks each region, and ends with a summary', async () => {
+  test('region ls marks indirect and lagging regions, and ends with a summary', async () => {
     const run = await skerry(['ls'], { regions: many, voters });
     expect(run.printed()).toMatch(/^r3 +up \(indirect\) .* yes +r2$/m);
     expect(run.printed()).toMatch(/^r9 +up \(lagging\) .* no +-$/m);
@@ -242,7 +242,7 @@ describe('region add, evict and remove', () => {
     expect(run.errors().includes('the reason')).toBe(printed !== 'done');
   });
 
-  test('add prints "done" for a region that does not vote yet only if it is a non-voter', async () => {
+  test('add prints "done" for a non-voting region, and "does not vote yet" for a region that is still to become a voter', async () => {
     const add = (status: RegionStatus): ReturnType<typeof skerry> =>
       skerry(['add', 'region-4', '--peer', 'ws://a:1'], {
         regions: [status],
@@ -294,29 +294,32 @@ describe('region evict', () => {
   });
   const isEvicted = ({ db }: { db: MemoryDatabase }): boolean => db.calls.some(([name]) => name === 'evictRegion');
 
-  test('shows what is lost and freed, and does not ask about a region that is down', async () => {
+  test('lists the writes that are lost and the leased keys that are deleted, and needs no confirmation if the region is down', async () => {
     const run = await skerry(['evict', 'region-3'], await cluster('down'), 'no');
     expect([run.code, run.printed(), isEvicted(run)]).toEqual([0, 'done\n', true]);
     expect(run.errors()).toContain('have not arrived here: 2 known');
     expect(run.errors()).toContain('which are deleted: 1 (skerry/lock/job)');
   });
 
-  test.each([[[]], [['--dry-run']]])('with %j prints the commands that move its lock prefixes', async (flags) => {
-    const rules = { '': 'region-3', "it's/": 'region-3', 'other/': 'region-2', 'services/': 'any' };
-    const lockRegions = Object.entries(rules).map(([prefix, name]) => ({
-      prefix,
-      region: name as RegionStatus['region'],
-      acceptedIn: [],
-      pending: null,
-    }));
-    const run = await skerry(['evict', 'region-3', ...flags], { ...(await cluster('down')), lockRegions });
-    const text = run.printed() + run.errors();
-    expect(text).toContain(`It is the lock region of "", "it's/".`);
-    expect(text.match(/skerry lock-region set .*/g)).toEqual([
-      "skerry lock-region set '' region-2",
-      "skerry lock-region set 'it'\\''s/' region-2",
-    ]);
-  });
+  test.each([[[]], [['--dry-run']]])(
+    "with the flags %j prints the commands that move the evicted region's lock prefixes to another region",
+    async (flags) => {
+      const rules = { '': 'region-3', "it's/": 'region-3', 'other/': 'region-2', 'services/': 'any' };
+      const lockRegions = Object.entries(rules).map(([prefix, name]) => ({
+        prefix,
+        region: name as RegionStatus['region'],
+        acceptedIn: [],
+        pending: null,
+      }));
+      const run = await skerry(['evict', 'region-3', ...flags], { ...(await cluster('down')), lockRegions });
+      const text = run.printed() + run.errors();
+      expect(text).toContain(`It is the lock region of "", "it's/".`);
+      expect(text.match(/skerry lock-region set .*/g)).toEqual([
+        "skerry lock-region set '' region-2",
+        "skerry lock-region set 'it'\\''s/' region-2",
+      ]);
+    },
+  );
 
   test.each([
     [[], 'n', 2, false],

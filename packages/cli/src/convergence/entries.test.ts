@@ -48,7 +48,7 @@ describe('comparing nodes page by page', () => {
     expect(asked).toBe(2);
   });
 
-  test("rejects with the error of a failing node, and marks that node's reader", async () => {
+  test('rejects with the error of a failing node, and records which node failed', async () => {
     const dbs = [new MemoryDatabase(), new MemoryDatabase()];
     for (const db of dbs) for (const key of ['a', 'b', 'c']) db.values.set(key, text('x'));
     dbs[1]!.pageMax = 1;

@@ -48,30 +48,36 @@ const encryptedChanges = planOf(
   { path: 'orphan.age', action: 'orphan', from: ageFile },
 );
 
-test.each(texts)('%s names fields and recipients, and has no ciphertext even on request', (_, print) => {
-  for (const showSecrets of [false, true]) {
-    const text = print(encryptedChanges, { showSecrets });
-    expect(text).toContain('-recipient age1bob\n+recipient age1carol\n-field token\n+field user\n');
-    expect(text).toContain(`Encrypted with age: ${ageFile.length} bytes`);
-    expect(text).not.toMatch(ciphertextPattern);
-  }
-});
+test.each(texts)(
+  '%s names the changed fields and recipients of an encrypted file, and omits the ciphertext even with showSecrets',
+  (_, print) => {
+    for (const showSecrets of [false, true]) {
+      const text = print(encryptedChanges, { showSecrets });
+      expect(text).toContain('-recipient age1bob\n+recipient age1carol\n-field token\n+field user\n');
+      expect(text).toContain(`Encrypted with age: ${ageFile.length} bytes`);
+      expect(text).not.toMatch(ciphertextPattern);
+    }
+  },
+);
 
-test.each(documents)('%s describes encrypted files, and has their ciphertext only on request', (_, print) => {
-  const encrypted = {
-    format: 'sops',
-    from: { encrypted: true, bytes: before.length },
-    to: { encrypted: true, bytes: after.length },
-    fields: { added: ['user'], removed: ['token'], addedCount: 1, removedCount: 1 },
-    recipients: { added: ['age1carol'], removed: ['age1bob'], addedCount: 1, removedCount: 1 },
-  };
-  expect(print(encryptedChanges, {})).toContain(`true,"encrypted":${JSON.stringify(encrypted)}`);
-  expect(print(encryptedChanges, {})).not.toMatch(ciphertextPattern);
-  expect(print(encryptedChanges, { showSecrets: true })).toContain(`"to":${JSON.stringify(after)}`);
-});
+test.each(documents)(
+  '%s describes encrypted files, and includes their ciphertext only with showSecrets',
+  (_, print) => {
+    const encrypted = {
+      format: 'sops',
+      from: { encrypted: true, bytes: before.length },
+      to: { encrypted: true, bytes: after.length },
+      fields: { added: ['user'], removed: ['token'], addedCount: 1, removedCount: 1 },
+      recipients: { added: ['age1carol'], removed: ['age1bob'], addedCount: 1, removedCount: 1 },
+    };
+    expect(print(encryptedChanges, {})).toContain(`true,"encrypted":${JSON.stringify(encrypted)}`);
+    expect(print(encryptedChanges, {})).not.toMatch(ciphertextPattern);
+    expect(print(encryptedChanges, { showSecrets: true })).toContain(`"to":${JSON.stringify(after)}`);
+  },
+);
 
 describe.each([...texts, ...documents])('%s', (_, print) => {
-  test('never shows a value that is not encrypted under an encrypted name, and says why', () => {
+  test('never shows plaintext that is in a file named like a SOPS or age file, and says that the file is not encrypted', () => {
     const changes: ChangeInput[] = [
       { path: 'db.sops.yaml', to: plaintext },
       { path: 'db.sops.yaml', from: plaintext, to: after },
@@ -112,7 +118,7 @@ test.each([
   expect(planText(plan, 'table', {})).toContain('The values are hidden');
 });
 
-test('a plan hides a deleted file that is encrypted into another directory, but not a namesake that stays', () => {
+test('a plan hides a deleted plaintext file whose encrypted copy is in another directory, but shows a new file of the same name', () => {
   const { plan } = planOf(
     { path: 'north/db.yaml', from: plaintext },
     { path: 'default/db.sops.yaml', to: after },
@@ -122,7 +128,7 @@ test('a plan hides a deleted file that is encrypted into another directory, but 
   expect(planText(plan, 'table', {})).toContain('+host: localhost');
 });
 
-test('a new ciphertext with the same fields makes no claim about the values', () => {
+test('for a re-encrypted file with the same fields, a plan shows the sizes and does not say whether values changed', () => {
   expect(linesOf({ ...rotation, to: before.replaceAll('data:AAAA', 'data:BBBBBBBB') })).toEqual([
     `Encrypted with SOPS: ${before.length} bytes, then ${before.length + 12} bytes`,
     'No field or recipient was added or removed',
@@ -155,7 +161,7 @@ test.each([
   expect(text + json).not.toMatch(ciphertextPattern);
 });
 
-test('the lists of names are bounded, and the recipients come first', () => {
+test('a plan lists the recipients of an encrypted file before its fields, and truncates long names and long lists', () => {
   const to = sopsFile(
     times(70, (at) => `f${at}`),
     [`age1${'x'.repeat(2_000)}end`],
@@ -172,7 +178,7 @@ test('the name of a field cannot control the terminal or end its Markdown block'
   expect(text).not.toContain('\u001b');
 });
 
-test('the groups of a repository plan do not reveal whether unencrypted values are equal', () => {
+test('a repository plan does not reveal whether two targets have the same plaintext in a file that should be encrypted', () => {
   const print = (other: string): string => {
     const targets = [plaintext, other].map((to, at) => targetPlan(`p${at}/`, [{ path: 'db.sops.yaml', to }]));
     return repositoryPlanText(repositoryPlan(targets), 'table', { showSecrets: true });
@@ -180,7 +186,7 @@ test('the groups of a repository plan do not reveal whether unencrypted values a
   expect(print('password: another\n')).toBe(print(plaintext));
 });
 
-test('the schema of a pattern that ends like an encrypted name is still compared', () => {
+test('a plan shows the diff of a schema even if its key pattern ends with .age', () => {
   const wanted = [{ pattern: 'a.age', format: null, schema: 'type: object\n', secret: false }];
   const target = targetPlan('p/', [], { plan: { schemas: { stored: [], version: null, wanted } } });
   expect(repositoryPlanText(repositoryPlan([target]), 'table', {})).toContain('+type: object');

@@ -51,7 +51,7 @@ describe('the layout of a dev cluster', () => {
     );
   });
 
-  test('puts etcd three ports above the client port and Consul four, and reports both', () => {
+  test('gives the etcd API the client port + 3 and the Consul API the client port + 4, and reports both addresses', () => {
     expect(readyReport(planDevCluster({ ...options, sizes: [1], etcd: true, consul: true }))).toMatchObject({
       regions: [{ nodes: [{ etcd: 'http://127.0.0.1:7113', consul: 'http://127.0.0.1:7114' }] }],
     });
@@ -84,7 +84,7 @@ describe('the layout of a dev cluster', () => {
     expect(flag(serverArguments(regions[1]!.nodes[0]!, regions, options), '--peers')).toBeUndefined();
   });
 
-  test('starts added nodes with --join, whatever their number, and offers the free slots up to node 9', () => {
+  test('starts added nodes with --join, whatever their node number, and offers the unused numbers up to 9 for more nodes', () => {
     const placed = { ...options, sizes: [2], partitions: 16, replication: 3 };
     const [region] = planDevCluster(placed, ['region-1-4', 'region-1-2', 'region-2-1']);
     expect(region!.nodes.map(({ name, isAdded }) => [name, isAdded])).toEqual([

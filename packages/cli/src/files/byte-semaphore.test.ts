@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ByteSemaphore } from './byte-semaphore.ts';
 
-test('a semaphore admits work in order up to its bytes, and a larger item alone', async () => {
+test('ByteSemaphore starts tasks in order within its byte limit, and runs a task that exceeds the limit by itself', async () => {
   const gate = new ByteSemaphore(8);
   let bytes = 0;
   const seen: [number, number][] = [];

@@ -67,44 +67,50 @@ async function imported(input: string | Uint8Array, ...flags: string[]): Promise
   return [code, [...db.values].map(([key, value]) => `${key}=${String(value)}`), terminal.errors()];
 }
 
-test.each(Object.entries(formats))('%s is read exactly, however it was saved', async (_, format) => {
-  const tricky = fc.constantFrom('flags', '"flags":', '}\n{', '{region}', '/é/😀');
-  const pair = fc.tuple(fc.oneof(fc.string({ minLength: 1 }), tricky), fc.uint8Array());
-  const first = fc.tuple(fc.oneof(fc.constant('k'), tricky), fc.uint8Array({ minLength: 1 }));
-  await fc.assert(
-    fc.asyncProperty(
-      first,
-      fc.array(pair),
-      fc.constantFrom(...savings),
-      fc.constantFrom(3, 64, 1e6),
-      async (...drawn) => {
-        const [head, rest, save, chunkBytes] = drawn;
-        const pairs = [head, ...rest];
-        const expected = new Map(pairs.map(([key, value]) => [key, base64(value)]));
-        expect(await read(save(format(pairs)), chunkBytes)).toEqual(expected);
-      },
-    ),
-    { numRuns: 12 },
-  );
-});
+test.each(Object.entries(formats))(
+  'an import reads the output of %s exactly, also with a byte-order mark, CRLF, UTF-16 or gzip',
+  async (_, format) => {
+    const tricky = fc.constantFrom('flags', '"flags":', '}\n{', '{region}', '/é/😀');
+    const pair = fc.tuple(fc.oneof(fc.string({ minLength: 1 }), tricky), fc.uint8Array());
+    const first = fc.tuple(fc.oneof(fc.constant('k'), tricky), fc.uint8Array({ minLength: 1 }));
+    await fc.assert(
+      fc.asyncProperty(
+        first,
+        fc.array(pair),
+        fc.constantFrom(...savings),
+        fc.constantFrom(3, 64, 1e6),
+        async (...drawn) => {
+          const [head, rest, save, chunkBytes] = drawn;
+          const pairs = [head, ...rest];
+          const expected = new Map(pairs.map(([key, value]) => [key, base64(value)]));
+          expect(await read(save(format(pairs)), chunkBytes)).toEqual(expected);
+        },
+      ),
+      { numRuns: 12 },
+    );
+  },
+);
 
-test.each([consul, etcd])('a damaged export is read, or rejected with a message for users', async (format) => {
-  const whole = format([...port, ['b', Buffer.from('x')]]);
-  const junk = fc.constantFrom('', '"', '\n', '{', '}', '[', ']', ',', 'null', '0', '\\', '\0', '\ufeff');
-  await fc.assert(
-    fc.asyncProperty(fc.nat(whole.length), fc.nat(12), junk, async (at, length, inserted) => {
-      const damaged = whole.slice(0, at) + inserted + whole.slice(at + length);
-      const outcome = await read(Buffer.from(damaged), 1e6).then(
-        () => 'read',
-        (error: Error) => error.message,
-      );
-      expect(outcome).toMatch(/^read$|^line \d+: |Nothing was imported$/);
-    }),
-    { numRuns: 300 },
-  );
-});
+test.each([consul, etcd])(
+  'an import of a corrupt export either succeeds or fails with a message for users',
+  async (format) => {
+    const whole = format([...port, ['b', Buffer.from('x')]]);
+    const junk = fc.constantFrom('', '"', '\n', '{', '}', '[', ']', ',', 'null', '0', '\\', '\0', '\ufeff');
+    await fc.assert(
+      fc.asyncProperty(fc.nat(whole.length), fc.nat(12), junk, async (at, length, inserted) => {
+        const damaged = whole.slice(0, at) + inserted + whole.slice(at + length);
+        const outcome = await read(Buffer.from(damaged), 1e6).then(
+          () => 'read',
+          (error: Error) => error.message,
+        );
+        expect(outcome).toMatch(/^read$|^line \d+: |Nothing was imported$/);
+      }),
+      { numRuns: 300 },
+    );
+  },
+);
 
-test('a line is read before the next one arrives', async () => {
+test('an import from a pipe yields each line without waiting for the next line', async () => {
   async function* slowPipe(): AsyncGenerator<Uint8Array> {
     yield Buffer.from('{"key":"a","value":"1"}\n');
     await new Promise(() => {});
@@ -210,7 +216,7 @@ describe('a dump that a filter such as jq has reduced', () => {
     expect(await imported(input)).toEqual([0, stored, '']);
   });
 
-  test('has null for an empty value', async () => {
+  test('is imported with an empty value where it has null', async () => {
     const entries = [{ key: base64('app/empty'), value: null }, ...ofEtcd];
     const expected = [0, ['app/empty=', ...stored], ''];
     expect(await imported(JSON.stringify({ kvs: entries }))).toEqual(expected);
@@ -218,7 +224,7 @@ describe('a dump that a filter such as jq has reduced', () => {
     expect(await imported(oneByOne(entries))).toEqual([1, [], expect.stringContaining('Use --base64 to')]);
   });
 
-  test('is not mistaken for base64 because some of its words are valid base64', async () => {
+  test('is not decoded as base64 although its plain values ("8080", "true") are valid base64', async () => {
     const input = '{"key":"port","value":"8080"}\n{"key":"test","value":"true"}\n';
     expect(await imported(input)).toEqual([0, ['port=8080', 'test=true'], '']);
   });
@@ -243,7 +249,7 @@ describe('a dump whose values are all empty', () => {
     expect(await imported(input, ...flags, '--empty-values')).toEqual([0, stored, '']);
   });
 
-  test("after jq -c '.kvs[]' causes a warning, unless --empty-values is given", async () => {
+  test("causes a warning after it passed through jq -c '.kvs[]', unless --empty-values is given", async () => {
     const input = oneByOne(etcdEntries(members));
     expect(await imported(input)).toEqual([0, stored, expect.stringContaining('--keys-only')]);
     expect(await imported(input, '--empty-values')).toEqual([0, stored, '']);

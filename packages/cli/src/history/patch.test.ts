@@ -24,19 +24,19 @@ test('a diff distinguishes a missing key from an empty value', () => {
   expect(linesOf('x', null)).toEqual(['--- k (then)', '+++ k (now, absent)', '-x']);
 });
 
-test('values with too many differences are shown whole', () => {
+test('a diff of two values with too many differing lines shows both values in full', () => {
   expect(linesOf('a\n'.repeat(1_100), 'b\n'.repeat(1_100)).slice(2)).toEqual([
     ...Array(1_100).fill('-a'),
     ...Array(1_100).fill('+b'),
   ]);
 });
 
-test('a long value with one changed line has one short hunk', () => {
+test('a diff of a long value with one changed line has one short hunk', () => {
   const same = 'a\n'.repeat(3_000);
   expect(linesOf(`${same}x\n`, `${same}y\n`).slice(2)).toEqual(['@@ -2998,4 +2998,4 @@', ' a', ' a', ' a', '-x', '+y']);
 });
 
-test('JSON has binary values as base64', () => {
+test('a diff in JSON encodes binary values as base64', () => {
   expect(differenceJson({ key: 'k', from: Buffer.of(0xff), to: null, version: null })).toEqual({
     key: 'k',
     fromBase64: '/w==',

@@ -20,11 +20,11 @@ test.each([
 });
 
 test.each(['', '41', '2026-02-30', '2026-12-24T25:00Z', '12/24/2026', 'yesterday', '2h ago', '-2h', '1w'])(
-  '"%s" is rejected with the accepted forms',
+  '"%s" is rejected as a time, and the error lists the accepted forms',
   (text) => expect(() => parseTime(text)).toThrow('a timestamp such as'),
 );
 
-test('a plain integer is a revision', () => {
+test('a plain integer as a point in history is parsed as a revision', () => {
   expect(parsePoint('41')).toEqual({ revision: 41 });
   expect(() => parsePoint('0')).toThrow('It must be a revision');
 });

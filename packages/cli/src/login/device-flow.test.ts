@@ -27,7 +27,7 @@ async function poll(refusals: Refusal[], expiresIn = 600): Promise<{ pauses: num
 
 const outage = (count: number): Refusal[] => Array.from({ length: count }, () => [400, 'temporarily_unavailable']);
 
-test("polling follows the error and not the status, as Google's 428 and 403 require", async () => {
+test('device login polling acts on the OAuth error code and not on the HTTP status, because Google responds with 428 and 403', async () => {
   const pending: Refusal = [428, 'authorization_pending'];
   expect(await poll([pending, [403, 'slow_down'], pending])).toEqual({ pauses: [5, 5, 10, 10], outcome: 'tokens' });
   expect(await poll([pending, [403, 'access_denied']])).toEqual({ pauses: [5, 5], outcome: 'access_denied' });

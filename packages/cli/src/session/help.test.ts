@@ -71,7 +71,7 @@ describe('the help of every command', () => {
     expect(tooLong).toEqual([]);
   });
 
-  test('leaves no option without a task once the command groups its options', () => {
+  test('leaves no option under the generic "Options:" heading if the command groups its options', () => {
     const grouped = optionGroups.filter(({ command }) => command.configureHelp().visibleOptions !== undefined);
     expect(grouped.map(({ path }) => path)).toEqual(expect.arrayContaining(['apply', 'agent', 'server']));
     expect(

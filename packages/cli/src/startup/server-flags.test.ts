@@ -3,7 +3,7 @@ import { budgetForBursts } from './server-flags.ts';
 
 afterEach(() => void vi.useRealTimers());
 
-it('the interrupt budget is raised only while many clients connect', () => {
+it("V8's --interrupt-budget is raised only while many clients are connecting", () => {
   vi.useFakeTimers();
   const flags: string[] = [];
   const onConnection = budgetForBursts((flag) => flags.push(flag));

@@ -34,7 +34,7 @@ function printed(events: readonly TargetEvent[], output = 'table'): { out: strin
   return { out: terminal.printed(), err: terminal.errors() };
 }
 
-test('in a pipeline, each line names its target, and idle targets have none', () => {
+test('without a terminal, each progress line of apply starts with its target, and unchanged targets print no line', () => {
   const steps = [step('a/', 'stage'), step('a/', 'tally', 1), step('a/', 'gate', 1), step('a/', 'passed', 1)];
   expect(printed([{ prefix: 'a/', kind: 'started' }, ...steps, ...results.map(ended)]).out).toMatchInlineSnapshot(`
     "a/: stage 1 of 2: 1 of 2 instances
@@ -109,7 +109,7 @@ test('live lines are cut to the width and the height of the terminal', () => {
   expect(screen()).toEqual(['a/: stage …', '漢字漢字漢…', 'and 3 more']);
 });
 
-test('the output of a gate survives the progress of other targets', () => {
+test('the output of a gate command stays on the screen when the progress lines of other targets are redrawn', () => {
   const { progress, write, screen } = liveView();
   for (const event of [step('a/', 'stage'), step('b/', 'stage'), step('a/', 'gate', 1)]) progress.take(event);
   write('querying\n');

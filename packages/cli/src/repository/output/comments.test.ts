@@ -167,7 +167,7 @@ test('a diff that 2,000 targets share appears once, and all targets are named or
   expect((/^Targets: .*/m.exec(text)?.[0].match(/production/g)?.length ?? 0) + count(/, (\d+) not shown/)).toBe(2_000);
 });
 
-test('thousands of findings of one kind leave room for the other kinds, and the omitted ones are counted', () => {
+test('in a pull request comment, thousands of findings of one kind leave room for other kinds, and the omitted findings are counted', () => {
   const changes = [
     ...times(2_000, (i) => ({ path: `u${i}`, from: 'a', to: 'b' })),
     ...times(2_000, (i) => ({ path: `h${i}`, from: 'a', to: 'b', action: 'drift' as const })),
@@ -199,7 +199,7 @@ test('a comment computes only the sections that it shows, and each once', () => 
   expect(text.match(/^```diff$/gm)).toHaveLength(computed);
 });
 
-test('the plan of one prefix keeps its summary last until it exceeds a comment by one byte', () => {
+test('a Markdown plan of one prefix ends with its summary if it fits a pull request comment, and is shortened with the summary first if it is one byte longer', () => {
   const textOf = (length: number): string =>
     planText(targetPlan('p/', [{ path: 'f', to: 'x'.repeat(length) }]).plan, 'markdown', {});
   const lengthMax = commentBytesMax - (textOf(1).length - 1);

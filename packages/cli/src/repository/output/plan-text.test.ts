@@ -28,7 +28,7 @@ const example = repositoryPlan(
   },
 );
 
-test('on a terminal, a plan shows the changes, then the decisions, and the summary last', () => {
+test('on a terminal, a plan shows the changes first, then the findings that need a decision, and the summary last', () => {
   expect(repositoryPlanText(example, 'table', {})).toMatchInlineSnapshot(`
     "update schema prod/shop/**app.yaml
     From: shop/schema.yaml
@@ -81,7 +81,7 @@ test('on a terminal, a plan shows the changes, then the decisions, and the summa
   `);
 });
 
-test('in Markdown, a plan shows the summary, then the decisions, and the changes last', () => {
+test('in Markdown, a plan shows the summary first, then the findings that need a decision, and the changes last', () => {
   const lines = repositoryPlanText(example, 'markdown', {}).split('\n');
   expect(lines.filter((line) => /^(Plan|\||#|\*)/.test(line))).toMatchInlineSnapshot(`
     [
@@ -132,14 +132,19 @@ test('targets share a diff only if both its sides are equal', () => {
   ]);
 });
 
-test.each(['table', 'markdown'])('the format %s does not reveal whether hidden values are equal', (format) => {
-  const textOf = (values: readonly string[], showSecrets = false): string => {
-    const targets = values.map((to, i) => targetPlan(`t${i}/`, [{ path: 'password', from: 'old', to, secret: true }]));
-    return repositoryPlanText(repositoryPlan(targets), format, { showSecrets });
-  };
-  expect(textOf(['one', 'one', 'two'])).toBe(textOf(['x', 'yy', 'zzz']));
-  expect(textOf(['one', 'one', 'two'], true)).toMatch(/\+one.*\+two/s);
-});
+test.each(['table', 'markdown'])(
+  'a plan in the format %s does not reveal whether the secret values of several targets are equal',
+  (format) => {
+    const textOf = (values: readonly string[], showSecrets = false): string => {
+      const targets = values.map((to, i) =>
+        targetPlan(`t${i}/`, [{ path: 'password', from: 'old', to, secret: true }]),
+      );
+      return repositoryPlanText(repositoryPlan(targets), format, { showSecrets });
+    };
+    expect(textOf(['one', 'one', 'two'])).toBe(textOf(['x', 'yy', 'zzz']));
+    expect(textOf(['one', 'one', 'two'], true)).toMatch(/\+one.*\+two/s);
+  },
+);
 
 test('a file that is a secret of one target is hidden in the others too', () => {
   const plan = repositoryPlan([targetPlan('a/', [shared]), targetPlan('b/', [{ ...shared, secret: true }])]);
@@ -172,7 +177,7 @@ test('an offline check shows a shared problem once, and says what it has not che
   expect(repositoryCheckJson(checks)).toMatchObject({ offline: true, totals: { targets: 3, files: 3, invalid: 3 } });
 });
 
-test('a refusal keeps the lines of its message', () => {
+test('the Markdown for a refused plan keeps the line breaks of the error message', () => {
   expect(refusalMarkdown('skerry.yaml is invalid:\nline 2', ['line 3'])).toBe(
     'No plan was made:\n\n```text\nskerry.yaml is invalid:\nline 2\nline 3\n```\n',
   );
