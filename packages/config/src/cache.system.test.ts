@@ -16,7 +16,7 @@ afterAll(() => removeTestDirectory(directory));
 const unreachable = (): Promise<never> => Promise.reject(new SkerryError({ code: 'NO_ENDPOINT' }));
 const schema = z.object({ port: z.number() });
 
-test('a regional configuration starts from its cache, but not from that of another region', async () => {
+test('a configuration with {region} in its prefix starts from the cache of its own region, but not from the cache of another region', async () => {
   const store = new FakeStore();
   store.set('default/port', '1');
   store.set('region-1/port', '2');

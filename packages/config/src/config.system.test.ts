@@ -237,7 +237,7 @@ describe('a prefix that is bound to a schema', () => {
     await vi.waitFor(() => expect(config.problem).toMatchObject({ issues: [{ path: ['db/host'] }] }));
   });
 
-  it('is required unless a key is given, and cannot be combined with one', async () => {
+  it('must be given if no key is given, and cannot be combined with a key', async () => {
     await expect(bindConfig(new FakeStore().client, { schema })).rejects.toThrow(TypeError);
     await expect(bindConfig(new FakeStore().client, { schema, key: 'a', prefix: 'b' })).rejects.toThrow(TypeError);
   });
@@ -409,8 +409,8 @@ describe('the cache', () => {
   });
 });
 
-describe('the client', () => {
-  it('is closed with the binding only if the binding connected it, even if it connects late', async () => {
+describe('the client of a binding', () => {
+  it('is closed with the binding only if the binding created it, even if the connection completes after close()', async () => {
     const store = storeWith({ app: '{"port": 1}' });
     await (await bindConfig(store.client, { key: 'app', schema })).close();
     expect(store.closed).toBe(0);
@@ -470,10 +470,10 @@ describe('the client', () => {
   });
 });
 
-describe('a region that is not synchronized', () => {
+describe('a region that has not caught up with the other regions', () => {
   const withDefault = schema.default({ port: 0, host: 'h' });
 
-  it('replaces neither a cached configuration nor its file, until it has caught up', async () => {
+  it('does not replace the cached configuration, in memory or on disk, until it has caught up', async () => {
     await cached();
     const before = await readFile(file);
     const store = new FakeStore();
@@ -487,7 +487,7 @@ describe('a region that is not synchronized', () => {
     await expect.poll(() => [config.value.port, config.origin, config.problem]).toEqual([2, 'store', null]);
   });
 
-  it('is used where there is no cache, but its emptiness is not cached', async () => {
+  it('is read if there is no cache, but its empty result is not written to the cache', async () => {
     const store = new FakeStore();
     store.behind = true;
     const config = await bind(store.client, { key: 'app', schema: withDefault, cache: file });

@@ -81,8 +81,8 @@ afterEach(async () => {
   vi.useRealTimers();
 });
 
-describe('a report', () => {
-  test('states whether there is a health check, and later reports carry the time of the first one', async () => {
+describe('the status report of an instance', () => {
+  test('states whether the instance has a health check, and after a lost lease carries the time of the first report', async () => {
     await follow({ health: undefined });
     const first = cluster.entries.get(keys.report(cluster.report?.process ?? ''))?.version ?? '';
     await pass(10_000);
@@ -92,7 +92,7 @@ describe('a report', () => {
     expect(cluster.report?.sinceMs).toBe(timeOfVersion(first));
   });
 
-  test('lists the effective changes from the first time that it names the rollout', async () => {
+  test('lists the changed keys that affect the instance, starting with the first report about the rollout', async () => {
     cluster.set('shop/north/a', '7');
     await follow();
     await start({ 'shop/default/a': '2', 'shop/south/b': '2', 'shop/default/b': '2' });
@@ -101,14 +101,14 @@ describe('a report', () => {
     expect(named.map(({ state, runs }) => `${state} ${runs}`)).toEqual(['baking 4', 'healthy 4']);
   });
 
-  test('of an unaffected instance lists no changes', async () => {
+  test('lists no changed keys if the rollout does not affect the instance', async () => {
     cluster.set('shop/north/a', '7');
     await follow();
     await start();
     expect(cluster.report).toMatchObject({ rollout: 'r1', runs: '' });
   });
 
-  test('follows changes of overrides, and restarts the bake time when another changed key takes effect', async () => {
+  test('tracks overrides that hide a changed key, and the bake time restarts when such an override is deleted', async () => {
     await follow();
     await start({ 'shop/default/a': '2', 'shop/default/b': '2' });
     await pass(bakeMs + 1_000);
@@ -135,7 +135,7 @@ describe('a report', () => {
     }
   });
 
-  test('names a candidate whose activation hangs, and is not rewritten when the activation times out', async () => {
+  test('names the rollout while the activation of its candidate hangs, and is not rewritten when the activation times out', async () => {
     await follow();
     disturb('activate', '2', 'hang');
     await start();
@@ -176,7 +176,7 @@ describe('a report', () => {
     }
   });
 
-  test('marks a candidate as unhealthy only together with the time until its failure', async () => {
+  test('includes the time until the failure whenever it marks a candidate as unhealthy', async () => {
     await follow({ healthMisses: 1 });
     await start();
     await pass(2_000);
@@ -224,7 +224,7 @@ describe("a controller's roll call (request for a fresh health check)", () => {
     expect(cluster.report?.confirms).toEqual(['n1']);
   });
 
-  test('during the bake is confirmed in the healthy report, for the latest 8 controllers', async () => {
+  test('that arrives during the bake time is confirmed in the next healthy report, for at most the latest 8 controllers', async () => {
     await follow();
     await start();
     const nonces = Array.from({ length: 10 }, (_, at) => `n${9 - at}`);
@@ -234,15 +234,15 @@ describe("a controller's roll call (request for a fresh health check)", () => {
   });
 });
 
-describe('the failure of another instance', () => {
-  test('makes this instance stop watching for failures', async () => {
+describe('a failure that another instance reports in a rollout', () => {
+  test('makes this instance stop watching for further failures', async () => {
     await follow();
     await start();
     await cluster.deliver(['shop/default/a', '2'], foreignFailure);
     expect([...cluster.watches].some(({ covers }) => covers(foreignFailure[0]))).toBe(false);
   });
 
-  test('does not end a promoted candidate whose keys are late', async () => {
+  test('does not revert a promoted candidate while the promoted values have not arrived yet', async () => {
     await follow();
     await start();
     await cluster.deliver(promotion, foreignFailure);
@@ -275,7 +275,7 @@ describe('stopping an instance', () => {
     expect([cluster.leases.size, cluster.failure(), running]).toEqual([1, null, '1']);
   });
 
-  test('after a failed health check on a candidate stores no stop notice, unless the instance is a binding', async () => {
+  test('stores no stop notice if its candidate has just failed a health check, unless the instance uses bindConfig', async () => {
     await follow();
     await start();
     health = () => false;
@@ -293,7 +293,7 @@ describe('stopping an instance', () => {
     expect(notices()).toMatchObject([{ rollout: 'r1' }]);
   });
 
-  test('keeps the report until a slow region has stored the notice', async () => {
+  test('keeps its status report until a slow region has stored the stop notice', async () => {
     await follow();
     cluster.latencyMs = 1_500;
     await stop(2_900);
@@ -311,7 +311,7 @@ describe('stopping an instance', () => {
     expect(closed).toHaveBeenCalled();
   });
 
-  test('is not inferred from a lost lease: the next report supersedes the old one', async () => {
+  test('is not inferred from a lost lease: the instance stores no stop notice, and its next report lists its earlier process IDs', async () => {
     await follow();
     const processes = [];
     for (let count = 0; count < 6; count++) {
@@ -356,7 +356,7 @@ describe('after a failover', () => {
     expect(cluster.leases.size).toBe(1);
   });
 
-  test('an instance returns to its home region with a stop notice, but not while a rollout has selected it', async () => {
+  test('an instance stores a stop notice and moves back to its home region, but not while a rollout has selected the instance', async () => {
     await failOver();
     await follow();
     const process = cluster.report?.process;
@@ -400,7 +400,7 @@ describe('in a rollout that includes unhealthy instances', () => {
     expect(cluster.failure()?.reason).toBe('health check returned false');
   });
 
-  test('an instance that stops while it is recovering stores no notice', async () => {
+  test('an instance that stops before it has become healthy stores no stop notice', async () => {
     health = () => sleep(500).then(() => false);
     await follow();
     await pass(4_000);
@@ -432,7 +432,7 @@ describe('in a rollout that includes unhealthy instances', () => {
     expect([cluster.failure()?.reason, running, cluster.report?.state]).toEqual(['activate 2', null, 'unhealthy']);
   });
 
-  test('a candidate that restores the last good version leaves the instance unhealthy after an abort', async () => {
+  test('an instance whose stored values are bad is healthy on a candidate that fixes them, and unhealthy again after an abort', async () => {
     await follow();
     disturb('check', '3', 'throw');
     await cluster.deliver(['shop/default/a', '3']);
@@ -443,7 +443,7 @@ describe('in a rollout that includes unhealthy instances', () => {
     expect(cluster.report).toMatchObject({ rollout: null, state: 'unhealthy', reason: 'check 3 failed' });
   });
 
-  test('an unaffected instance does not blame the candidate for its stored values', async () => {
+  test('an instance that the candidate does not affect reports no rollout failure when its stored values fail their check', async () => {
     cluster.set('shop/north/a', '7');
     disturb('check', '7', 'throw');
     await follow();

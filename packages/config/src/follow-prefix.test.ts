@@ -83,7 +83,7 @@ test('a candidate that is aborted during its check is not activated', async () =
   expect(await stepsWithin(1_000)).toEqual(['check 2?']);
 });
 
-test('a candidate whose activation fails is replaced without another check', async () => {
+test('after a candidate fails to activate, the stored version is activated again without being checked again', async () => {
   await follow();
   failing = ['activate 2?'];
   await start();
@@ -160,7 +160,7 @@ describe('a hotfix of another key while a candidate runs', () => {
     expect(await stepsWithin(1_000)).toEqual(['activate b=off 1']);
   });
 
-  test('that cannot be installed leaves the instance on the last good version, unhealthy, until it can', async () => {
+  test('leaves the instance unhealthy on the last good version for as long as the hotfix cannot be installed', async () => {
     failing = ['keep b=off 1', 'activate b=off 1'];
     await cluster.deliver(['shop/b', 'off']);
     expect(await stepsWithin(1_000)).toContain('activate b=off 2?');
@@ -181,7 +181,7 @@ describe('damage to the delivered files', () => {
     await follow({ verify: () => damage.shift() ?? null, verifyIntervalMs: 1_000 });
   });
 
-  test('is repaired by another activation, which the report mentions until the next version', async () => {
+  test('is repaired by activating the version again, and the status report mentions the repair until the next version', async () => {
     expect(await stepsWithin(5_000)).toEqual([]);
     damage = ['a was edited'];
     expect(await stepsWithin(2_000)).toEqual(['activate 1']);
@@ -220,14 +220,14 @@ test('layers are merged by name, and keys outside them are not delivered', async
   expect(cluster.report?.reads.map(({ key }) => key)).toEqual(['shop/default/', 'shop/north/']);
 });
 
-test('initial values without saved version metadata are not replaced by an empty store', async () => {
+test('an empty store does not replace initial values that were saved without key versions', async () => {
   cluster.set('shop/a', null);
   expect(await follow({ initial: new Map([['a', utf8Encode('0')]]) })).toEqual(['activate 0']);
   await cluster.deliver(['shop/a', '3']);
   expect(await stepsWithin(1_000)).toEqual(['check 3', 'activate 3', 'keep 3']);
 });
 
-test('a report that shows a failed candidate has the duration of the failure too', async () => {
+test('the status report for a failed candidate includes how long the candidate ran before it failed', async () => {
   let isHealthy = true;
   await follow({ health: () => isHealthy, healthMisses: 1 });
   await start();

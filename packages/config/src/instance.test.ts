@@ -116,7 +116,7 @@ describe('a candidate', () => {
     expect(config.value).toEqual({ a: 7, added: 2, b: 8 });
   });
 
-  test('waits for a key that lags', async () => {
+  test('is not applied until the instance has received the stored values on which it is based', async () => {
     const lagging = cluster.setUnseen('shop/default/a', '5');
     await start();
     expect(seen).toEqual([]);
@@ -198,7 +198,7 @@ describe('a candidate', () => {
     expect(cluster.failure()?.reason).toMatch(reason);
   });
 
-  test('returns to the last good version if the stored one is invalid', async () => {
+  test('is reverted to the last good version after an abort if the stored version is invalid', async () => {
     await cluster.deliver(['shop/default/a', '"text"']);
     await start();
     await cluster.deliver(abort);
@@ -207,7 +207,7 @@ describe('a candidate', () => {
   });
 });
 
-describe('a promotion', () => {
+describe('a promoted candidate', () => {
   test.each<[string, Write]>([
     ['the promotion record', promotion],
     ['the cleanup', [keys.start('r1'), null]],
@@ -227,7 +227,7 @@ describe('a promotion', () => {
     },
   );
 
-  test('stays in effect while its keys are late, despite a cleanup, an abort and a lost lease', async () => {
+  test('keeps running until the promoted values arrive, despite deleted rollout records, a late abort and a lost lease', async () => {
     await start();
     await cluster.deliver([keys.start('r1'), null], promotion, abort, [keys.promotion('r1'), null]);
     cluster.loseLease();
@@ -236,7 +236,7 @@ describe('a promotion', () => {
     expect(seen).toEqual([candidate]);
   });
 
-  test('survives a failover to a region that lacks it', async () => {
+  test('keeps running after a failover to a region that has not received the promotion', async () => {
     await start();
     const before = new Map(cluster.entries);
     await cluster.deliver(promotion, ...promotedKeys);
@@ -245,7 +245,7 @@ describe('a promotion', () => {
     expect(seen).toEqual([candidate]);
   });
 
-  test('is reverted by an undo, whenever the promotion record arrives', async () => {
+  test('is reverted by an undo, at whatever point the promotion record arrives', async () => {
     const undo: Write[] = [
       ['shop/default/a', '1'],
       ['shop/default/gone', '1'],
@@ -260,7 +260,7 @@ describe('a promotion', () => {
     }
   });
 
-  test('does not keep a new key whose creation and delete were missed', async () => {
+  test('no longer provides a key that it added if that key was stored and deleted again while the instance missed both events', async () => {
     await cluster.deliver(...cluster.starting({ 'shop/north/added': '2' }));
     cluster.setUnseen(...promotion);
     cluster.reset();
@@ -268,7 +268,7 @@ describe('a promotion', () => {
     expect(seen).toEqual([{ ...old, added: 2 }, old]);
   });
 
-  test('remains the base of the next candidate while its keys are late', async () => {
+  test('is the base of the next candidate even if its promoted values have not arrived yet', async () => {
     await start();
     await cluster.deliver(...cluster.starting({ 'shop/north/next': '3' }, 'r2'), promotion, ...promotedKeys);
     expect(seen).toEqual([candidate, { ...candidate, next: 3 }]);

@@ -56,7 +56,7 @@ test('the defaults are not delivered before the overrides have arrived', async (
   expect(await binding).toMatchObject({ name: 'ConfigError', kind: 'unreachable' });
 });
 
-test('{region} stays the home region in a failover, and follows a new home', async () => {
+test('{region} in a prefix still means the home region during a failover, and changes when the home region changes', async () => {
   config = await bindConfig(store.client, { prefix, schema });
   store.region = 'region-2';
   store.reset();

@@ -25,7 +25,7 @@ const files = new Map([
   ['count', register('7')],
 ]);
 
-test('the saved files and their metadata restore every layer, including overridden values and CRDT values', () => {
+test('the saved files and their metadata are enough to restore every layer, including overridden values and CRDT values', () => {
   expect(decodeMemory(text, files)).toEqual(memory);
   expect(versionOf(withTypes(files, memory)).digest).toBe(version.digest);
 });
@@ -37,7 +37,7 @@ test('the saved metadata restores a value that an encrypted override hides', () 
   expect(decodeMemory(encodeMemory({ tokens: [], layers }, merged, ['age']), merged.entries)?.layers).toEqual(layers);
 });
 
-test('edited or missing files count as lost, and their versions remain', () => {
+test('if a saved file was edited or is missing, its value is marked as lost and its key version is kept', () => {
   for (const values of [new Map<string, Raw>(), new Map(files).set('a', register('edited'))])
     expect(decodeMemory(text, values)?.layers[1]?.[1].held.get('north/a')).toEqual({ raw: lostValue, version: 'v-a' });
 });

@@ -64,7 +64,7 @@ describe.each([
   ['a binding', {}],
   ['a binding that is an instance', { rollout }],
 ])('%s with a decrypt function', (_, options) => {
-  test('merges layers by the decrypted names, and never decrypts a replaced value', async () => {
+  test('a binding merges layers by file name without the encryption extension, and never decrypts an overridden value', async () => {
     cluster.set('shop/north/db.sops.json', sealed('"hunter2"'));
     cluster.set('shop/default/port.age', sealed('1'));
     cluster.set('shop/north/port', '2');
@@ -72,7 +72,7 @@ describe.each([
     expect(calls).toEqual(['db.sops.json']);
   });
 
-  test('decrypts only what changed, and reports no change if the plaintext is the same', async () => {
+  test('a binding decrypts only changed values, and reports no change if the plaintext is the same', async () => {
     await bind(options);
     await cluster.deliver(['shop/default/port', '1']);
     expect([calls.length, changes.length]).toEqual([1, 1]);
@@ -80,7 +80,7 @@ describe.each([
     expect([calls.length, changes.length]).toEqual([2, 1]);
   });
 
-  test('refuses two keys with one decrypted name, even in a layer that is overridden', async () => {
+  test('a binding refuses two keys that have the same name after decryption, even in a layer that is overridden', async () => {
     cluster.set('shop/north/db.json', '"own"');
     const config = await bind(options);
     await cluster.deliver(['shop/default/db.json', '"twin"']);
@@ -88,7 +88,7 @@ describe.each([
     expect(config.value).toEqual({ 'db.json': 'own' });
   });
 
-  test('keeps the whole old version while decryption fails, and retries', async () => {
+  test('a binding keeps the whole old version while decryption fails, and retries the decryption', async () => {
     const config = await bind(options);
     service = 'down';
     await cluster.deliver(['shop/default/db.json.age', sealed('"hunter2"')], ['shop/default/port', '1']);
@@ -103,7 +103,7 @@ describe.each([
     expect([changes, config.problem]).toEqual([[{ 'db.json': 'hunter2', port: 1 }], null]);
   });
 
-  test('gives up on a call that hangs, and closes without waiting for one', async () => {
+  test('a binding times out a decrypt call that hangs, and closes without waiting for such a call', async () => {
     const config = await bind({ ...options, decryptTimeoutMs: 2_000 });
     service = 'hanging';
     await cluster.deliver(['shop/default/db.json.age', sealed('"hunter2"')]);
@@ -113,7 +113,7 @@ describe.each([
     await config.close();
   });
 
-  test('starts although decryption takes longer than the start timeout', async () => {
+  test('a binding starts even if decryption takes longer than the start timeout', async () => {
     service = 'slow';
     const [config] = await Promise.all([bind(options), pass(5_100)]);
     expect([config.value, problems]).toEqual([{ 'db.json': 'hunter1' }, []]);
@@ -178,7 +178,7 @@ test('an instance reverts from a candidate without decrypting again', async () =
   expect([config.value, calls]).toEqual([{ 'db.json': 'hunter1' }, ['db.json.age', 'db.sops.json']]);
 });
 
-test('an instance is not affected by an encrypted default that its region replaces', async () => {
+test('a rollout of an encrypted default does not affect an instance whose regional layer overrides that key', async () => {
   cluster.set('shop/north/db.json', '"own"');
   await bind({ rollout });
   await cluster.deliver(...cluster.starting({ 'shop/default/db.json.age': sealed('"hunter2"') }));

@@ -46,7 +46,7 @@ async function shown(...batches: readonly Batch[]): Promise<string[]> {
   return lines;
 }
 
-describe('the state built from a watch', () => {
+describe('the local copy of the watched keys (StoreState)', () => {
   it('keeps newer values after a failover to a lagging region, whether or not the watch reports `behind`', async () => {
     for (const behind of [true, false])
       expect(
@@ -58,7 +58,7 @@ describe('the state built from a watch', () => {
       ).toEqual(['n=3 | ', 'n=3 | n', 'n=3 | ']);
   });
 
-  it('keeps a missing key only until the node reports that it has caught up', async () => {
+  it('keeps a key that a lagging region lacks, until the node reports that it has caught up', async () => {
     expect(await shown(state('r1', { n: ['3', '5'] }), state('r2', {}, true), change('r2', {}))).toEqual([
       'n=3 | ',
       'n=3 | n',
@@ -77,7 +77,7 @@ describe('the state built from a watch', () => {
     ).toEqual(['m=1 n=3 | ', 'm=1 n=3 | m n', 'm=1 n=7 | m', 'n=7 | ']);
   });
 
-  it('keeps a missing key only until a state arrives that is not `behind`', async () => {
+  it('keeps a key that a lagging region lacks, until a full snapshot arrives without the `behind` flag', async () => {
     expect(await shown(state('r1', { n: ['3', '5'] }), state('r2', {}, true), state('r2', {}))).toEqual([
       'n=3 | ',
       'n=3 | n',

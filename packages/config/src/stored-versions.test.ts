@@ -51,7 +51,7 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
     return kind === 'running' ? reader : new Reader(reader.versions.current());
   }
 
-  test('keeps a whole transaction that the region lacks, reports the gap, and follows the region’s own changes', async () => {
+  test("keeps all writes of a transaction that a lagging region lacks, reports those keys, and still applies that region's newer changes", async () => {
     const reader = await having(second);
     expect(await reader.take('partial', first)).toBe('a=2 c=2');
     expect(reader.versions.current()?.gap).toMatch(/^r2 returned older values .*: p\/a, p\/c, p\/d$/);
@@ -60,11 +60,11 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
     expect([reader.versions.current()?.gap, reader.notices]).toEqual([null, []]);
   });
 
-  test('takes a delete from the tombstones of a lagging region', async () => {
+  test('deletes a key if a lagging region has a newer tombstone for it', async () => {
     expect(await (await having(second)).take('partial', 'a@3 d=1@1 e=3@3')).toBe('c=2 e=3');
   });
 
-  test('does not revive a key after more deletes than it remembers', async () => {
+  test('does not restore a deleted key from a lagging region, even after more deletes than the instance can remember', async () => {
     const deletes = Array.from({ length: 1_500 }, (_, at) => `k${at}@${at + 10}`);
     const reader = await having(`a=1@1 ${deletes.join(' ')}`);
     expect(await reader.take('partial', 'a=1@1 k0=old@2 k1499=old@2 fresh=1@2000')).toBe('a=1 fresh=1');
@@ -77,7 +77,7 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
     expect(reader.notices).toEqual(['reset']);
   });
 
-  test('ignores a replaced cluster until that cluster has values and the replacement is accepted', async () => {
+  test('ignores the data of a recreated cluster until that cluster has values and acceptReplacement() is called', async () => {
     const reader = await having(second);
     expect([await reader.take('replaced', ''), reader.versions.isReplaced]).toEqual(['a=2 c=2', false]);
     expect([await reader.take('replaced', 'a=1@9 d=1@9', false), reader.versions.isReplaced]).toEqual([
@@ -88,13 +88,13 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
     expect([reader.values, reader.notices]).toEqual(['a=1 d=1', ['reset']]);
   });
 
-  test('follows and warns when all keys really are deleted', async () => {
+  test('drops all its values, with a warning, if all keys were really deleted', async () => {
     const reader = await having(second);
     expect([await reader.take('complete', 'a@3'), reader.notices]).toEqual(['', ['empty']]);
   });
 });
 
-test('an instance that has lost its saved values runs no version older than the one that it recorded', async () => {
+test('an instance that lost its saved values but kept their key versions refuses older values from a lagging region', async () => {
   const earlier = new Reader();
   await earlier.take('complete', second);
   const reader = new Reader(earlier.versions.current(), new Map());
@@ -102,6 +102,6 @@ test('an instance that has lost its saved values runs no version older than the 
   expect(await reader.take('partial', second, false)).toBe('a=2 c=2');
 });
 
-test('an instance without values starts from a state that may be incomplete', async () => {
+test('an instance that has no values yet starts from a snapshot that may be incomplete', async () => {
   expect(await new Reader().take('doubtful', first)).toBe('a=1 d=1');
 });
