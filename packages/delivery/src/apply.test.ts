@@ -22,7 +22,7 @@ async function sync({ db }: MemoryStore, files: Files, options: ApplyOptions = {
   }
 }
 
-test('the requests of a plan grow linearly, and cover hundreds of files each', async () => {
+test('the number of requests for a plan grows linearly with the files, and each request covers hundreds of files', async () => {
   const requestsFor = async (count: number): Promise<number> => {
     const store = new MemoryStore();
     await sync(store, numbered(count), { atomic: false });
@@ -33,7 +33,7 @@ test('the requests of a plan grow linearly, and cover hundreds of files each', a
   expect([await requestsFor(500), await requestsFor(5_000)]).toEqual([5, 27]);
 });
 
-test('a record holds 5,000 paths of 75 bytes, and a larger directory is refused before any request', async () => {
+test('the apply record holds 5,000 paths of 75 bytes, and a directory with more files is refused before any request is sent', async () => {
   const store = new MemoryStore();
   expect(await sync(store, numbered(5_200, { pathLength: 75 }), { atomic: false })).toBe('TOO_MANY_FILES');
   expect(store.requests).toBe(0);
@@ -77,7 +77,7 @@ test('an apply that commits while a plan reads is not reported as drift', async 
   expect((await plan(store.db, numbered(1), { prefix })).entries).toMatchObject([{ action: 'update' }]);
 });
 
-test('a record of a later format is refused, and not taken for a first apply', async () => {
+test('an apply record in a newer format is refused, and is not treated as missing', async () => {
   const store = new MemoryStore();
   store.write(applyRecordKey(prefix), '{"version":2,"timeMs":1,"hashes":{}}');
   expect(await sync(store, numbered(1))).toBe('BAD_RECORD');
@@ -88,7 +88,7 @@ test('a file cannot replace a lock', async () => {
   expect(problems).toMatchObject([{ key: 'skerry/lock/a' }]);
 });
 
-test('the stored hash is the start of SHA-256 in base64', () => {
+test('the content hash in an apply record is a truncated SHA-256 in base64', () => {
   expect(hashOf(utf8Encode('abc'))).toBe('ungWv48Bz+pBQUDeXa4iIw');
 });
 

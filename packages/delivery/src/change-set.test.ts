@@ -28,7 +28,7 @@ async function recordOf(store: MemoryStore) {
   return (await plan(store.db, new Map(), { prefix })).record;
 }
 
-test('a newer commit with the same files is recorded once, and keeps the attribution of the last change', async () => {
+test('applying a newer commit with unchanged files records that commit once, and keeps the message of the last real change', async () => {
   const store = new MemoryStore();
   await sync(store, ['a'], { commit: commitOf('1'), message: 'first' });
   expect(await sync(store, ['a'], { commit: commitOf('2'), message: 'second' })).toEqual([recordKey]);
@@ -36,7 +36,7 @@ test('a newer commit with the same files is recorded once, and keeps the attribu
   expect(await recordOf(store)).toMatchObject({ message: 'first', commit: commitOf('2') });
 });
 
-test('an apply without a commit marks the recorded one as modified, until a clean checkout matches', async () => {
+test('an apply that changes files without a commit marks the recorded commit as modified, until a clean checkout is applied', async () => {
   const store = new MemoryStore();
   await sync(store, ['a'], { commit: commitOf('1') });
   expect(await sync(store, ['a'])).toEqual([]);
@@ -65,7 +65,7 @@ test('neither the files nor the schemas change if the schemas have changed since
   expect(store.writes).toEqual([schemaKey]);
 });
 
-test('an interrupted apply in several transactions has the new schemas, and does not claim the whole commit', async () => {
+test('if a non-atomic apply is interrupted, the new schemas are stored and the commit is recorded as modified', async () => {
   const store = new MemoryStore({ txnOperationsMax: 11 });
   store.interruption = { after: 1, isApplied: false };
   const options = { schemas: [syntaxOnly], commit: commitOf('1'), atomic: false };

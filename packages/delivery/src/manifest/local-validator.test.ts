@@ -19,7 +19,7 @@ test('a schema text is compiled once, and equal content is checked once under an
   expect([compile.mock.calls.length, validate.mock.calls.length]).toEqual([1, 2]);
 });
 
-test('a schema that exceeds the time limit fails its other values without running again', () => {
+test('after a schema exceeds the time limit on one value, further values fail without running that schema again', () => {
   const validate = vi.spyOn(JobRunner.prototype, 'validate');
   const validator = new LocalValidator({ compileMs: 60_000, parseMs: 60_000, workMs: 20 });
   const checks = checkOf('slow', validator.compile('pattern: ^(a+)+$'));

@@ -70,7 +70,7 @@ describe('manifests as people save them', () => {
     expect(fitsSchema(text)).toBe(true);
   });
 
-  test('all options of a rollout and a schema arrive in the target', async () => {
+  test('all rollout and schema options of the manifest are passed to the target', async () => {
     const text = withOption(`schemas: { b: { format: text, secret: true }, a: { file: ./services/cart/schema.json } }
 rollout: { stages: 2, bake: 1.5s, deadline: 1h, tolerate: 10%, gate: ./gate, hold: true, untested: warn, includeUnhealthy: true }`);
     const [target] = (await readText(text)).targets;
@@ -92,7 +92,7 @@ rollout: { stages: 2, bake: 1.5s, deadline: 1h, tolerate: 10%, gate: ./gate, hol
   });
 });
 
-describe('mistakes', () => {
+describe('mistakes in a manifest', () => {
   const expectMistake = async (text: string | Uint8Array, line: number, message: string): Promise<void> => {
     const mistakes = await mistakesOf(readText(text));
     expect(mistakes).toEqual([expect.stringContaining(message)]);
@@ -208,14 +208,14 @@ targets:
     expect(lines).toEqual([1, 2, 2, 3, 5, 5, 6, 6, 7]);
   });
 
-  test('the schemas of a target must fit into their record', async () => {
+  test('the schemas of a target are refused if together they exceed 512,000 bytes', async () => {
     const tree = { 'common/a': '', 'big.json': JSON.stringify({ description: 'x'.repeat(300_000) }) };
     expect(await mistakesOf(read(withOption('schemas: { a: big.json, b: big.json }'), tree))).toEqual([
       expect.stringMatching(/can take 512000 bytes together, but these take 600\d+: big.json/),
     ]);
   });
 
-  test('a missing manifest names the alternatives', async () => {
+  test('the error for a missing manifest suggests other file names and flags', async () => {
     const missing = (tree: Record<string, string>): Promise<unknown> =>
       mistakesOf(readRepository(join(writeTree(tree), 'skerry.yaml')));
     expect(await missing({})).toEqual([
@@ -232,7 +232,7 @@ targets:
     ]);
   });
 
-  test('a damaged manifest is either read, or refused with lines', async () => {
+  test('a randomly corrupted manifest is either read, or refused with line numbers', async () => {
     const words =
       `{ } [ ] , : - * ** & ! # ' " | > ? % .. / \\ ~ <<: &a *a {service} {x} null true 1e999 .inf !!set !!binary
       __proto__ constructor place prefix: from: exclude: schemas: rollout: unmanaged: --- [z-a] \0 \u001b \t \r`.split(

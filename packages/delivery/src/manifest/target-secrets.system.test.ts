@@ -15,7 +15,7 @@ async function problemsOf(options: string, tree: Tree): Promise<string[]> {
   return checks.flatMap(({ problems }) => problems.map(({ message }) => message));
 }
 
-test('an encrypted file needs no "bytes" and meets no other check, but .sops.yaml is an ordinary file', async () => {
+test('an encrypted file needs no "bytes" option and is exempt from schemas, but .sops.yaml is checked as an ordinary file', async () => {
   const tree = {
     'one/db.sops.yaml': sopsYamlSample(),
     'one/tls.yaml.age': ageSample(),
@@ -28,7 +28,7 @@ test('an encrypted file needs no "bytes" and meets no other check, but .sops.yam
 });
 
 test.each(['', "unchecked: '**'", "schemas: { '**': { format: text } }", 'bytes: true'])(
-  'a file with the name of an encrypted one must be encrypted, with the options {%s}',
+  'a file that is named like a SOPS or age file must be encrypted, with the manifest options {%s}',
   async (options) => {
     expect(await problemsOf(options, { 'one/db.sops.yaml': 'a: hunter2', 'two/key.age': 'hunter2' })).toEqual([
       `one/db.sops.yaml: ${noMetadata}`,
@@ -65,7 +65,7 @@ test('files that decrypt to one name are refused, unless they are in different l
   ]);
 });
 
-test('a plan neither sends nor contains a refused file, prunes no key for it, and cannot be forced', async () => {
+test('a file that should be encrypted but is not is never sent or planned, its key is not pruned, and skipSchema cannot force the apply', async () => {
   const tree = { 'one/key.age': 'hunter2', 'one/db.yaml': 'a: hunter2', 'two/db.sops.yaml': sopsYamlSample() };
   const store = new MemoryStore();
   const planOf = async (files: Tree) => {

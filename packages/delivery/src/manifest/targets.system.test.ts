@@ -11,7 +11,7 @@ const single = (options: string): string => `targets: [{ prefix: a/, from: [one,
 const perDirectory = "targets: [{ prefix: 'p/{name}', from: 'd/{name}' }]\n";
 
 describe('targets', () => {
-  test('the last path binds the variables, and later directories replace files', async () => {
+  test('the last path in "from" determines the variables, and files in later directories override those in earlier ones', async () => {
     const repository = await read(manifest, { ...services, 'services/.old/prod/a': '', 'services/README': '' });
     expect(orderOf(repository)).toEqual(['0 staging/cart/', '0 staging/shop/', '1 prod/shop/']);
     const prod = targetOf(repository, 'prod/shop/');
@@ -30,12 +30,12 @@ describe('targets', () => {
     expect([...targetOf(repository, 'staging/shop/').files.keys()]).toEqual(['log.json', 'app.yaml']);
   });
 
-  test('a path may be absent for all targets of its entry if it matches another directory', async () => {
+  test('a path in "from" may be missing for every target of its entry, if its pattern matches some other directory', async () => {
     const text = "targets: [{ prefix: 'p/{s}', from: ['d/{s}/base', 'd/{s}/prod'] }]";
     expect(orderOf(await read(text, { 'd/a/prod/x': '', 'd/b/base/x': '' }))).toEqual(['0 p/a/']);
   });
 
-  test('a replacement inherits the variables but not the options, and keeps its order among their targets', async () => {
+  test('an entry that redefines a target inherits its variables but not its options, and keeps the order of targets with those variables', async () => {
     const staging = '  - { prefix: staging/shop, from: common }\n';
     const prod = "  - { prefix: prod/shop, from: ['services/{service}/base', common] }\n";
     const replaced = await read(manifest + staging);
@@ -56,7 +56,7 @@ describe('targets', () => {
     ]);
   });
 
-  test('a default schema with a missing variable is dropped, unless a file needs it', async () => {
+  test('a default schema whose path uses a variable that the target lacks is dropped, but is an error if a file matches its pattern', async () => {
     expect(targetOf(await read(`${manifest}  - { prefix: edge, from: common }`), 'edge/').schemas).toEqual([]);
     expect(await mistakesOf(read(`${manifest}  - { prefix: edge, from: services/shop/base }`))).toEqual([
       expect.stringMatching(/^skerry.yaml:10: edge\/ has no variable \{service\}.* app.yaml .*its own "schemas"/),
@@ -96,7 +96,7 @@ describe('options', () => {
     expect(targetOf(await read(text, services, { rollout: { stages: [] } }), 'prod/shop/').rollout).toEqual({});
   });
 
-  test('flags are checked against the selected targets only', async () => {
+  test('rollout flags of the command are validated only against the selected targets', async () => {
     const rollout = { deadlineMs: 60_000 };
     expect(await mistakesOf(read(manifest, services, { rollout }))).toEqual([
       expect.stringMatching(/:3: with the flags of this command, the deadline/),
@@ -245,7 +245,7 @@ describe('the bounds of a repository', () => {
     expect(await mistakesOf(readWith(options))).toEqual([expect.stringContaining(message)]);
   });
 
-  test('a variable does not bind a link that leaves the checkout', async () => {
+  test('a path variable that matches a symbolic link leading out of the checkout is an error', async () => {
     expect(await mistakesOf(readWith("from: '{name}'", '{name}'))).toContainEqual(
       expect.stringMatching(/out\/ follows .* leaves/),
     );
@@ -270,8 +270,8 @@ describe('the bounds of a repository', () => {
   });
 });
 
-describe('check', () => {
-  test('it applies the schemas under the name of each target, and the syntax of other files', async () => {
+describe("the local check of a target's files", () => {
+  test("applies the target's schemas, named with its prefix, and checks only the syntax of other JSON, YAML and TOML files", async () => {
     const repository = await read(`unchecked: ['templates/**']\n${manifest}`);
     const check = (prefix: string, path: string, text: string): unknown =>
       targetOf(repository, prefix).check(path, utf8Encode(text));
@@ -287,7 +287,7 @@ describe('check', () => {
       expect(check('prod/shop/', path, '[')).toMatchObject([{ schema: 'prod/shop/**app.yaml', rule: 'syntax' }]);
   });
 
-  test('it never quotes a secret, even if it quoted the same content for a key that is not secret', async () => {
+  test('never quotes a secret, even if it quoted the same content for a key that is not secret', async () => {
     const tree = { 'one/a': '', 'two/a': '', 's.yaml': 'type: object' };
     const schemas = "schemas: { '**': { file: s.yaml, format: yaml }, 'keys/*': { format: text, secret: true } }";
     const { check, isSecret } = targetOf(await read(single(schemas), tree), 'a/');

@@ -36,12 +36,12 @@ async function run(entries: readonly Entry[], states: Record<string, TargetState
   return { together, ends: Object.fromEntries(results.map(({ prefix, state, reason }) => [prefix, reason ?? state])) };
 }
 
-test('entries run in order, with at most `parallel` changes of one entry at a time', async () => {
+test('manifest entries are applied in order, and at most `parallel` targets of one entry change at a time', async () => {
   const { together } = await run([services('s', 'a b c'), services('p', 'a')], {}, 2);
   expect(together).toEqual(['s/a/', 's/a/ s/b/', 's/b/ s/c/', 'p/a/']);
 });
 
-test('`parallel` does not limit the targets that only record the commit', async () => {
+test('`parallel` does not limit unchanged targets, which only record the commit', async () => {
   const { together } = await run([services('s', 'a b c')], { 's/b/': 'unchanged', 's/c/': 'unchanged' }, 1);
   expect(together).toEqual(['s/b/', 's/b/ s/c/', 's/a/']);
 });
@@ -51,12 +51,12 @@ test('after a failure, running targets finish and no other starts', async () => 
   expect(ends).toEqual({ 's/a/': 'failed', 's/b/': 'promoted', 's/c/': 'earlier-failed', 'p/b/': 'earlier-failed' });
 });
 
-test('a run that meets a newer commit in one target starts no other', async () => {
+test('if one target already has a newer commit, the apply starts no further targets', async () => {
   const { together } = await run([services('p', 'a overtaken')], { 'p/overtaken/': 'unchanged' });
   expect(together).toEqual(['p/overtaken/']);
 });
 
-test('a skipped or held target stops only the later targets of the same service', async () => {
+test('a target that is skipped, or whose rollout is held, blocks only the later targets of the same service', async () => {
   const regional = { 'eu/a/': { service: 'a', region: 'eu' }, 'eu/c/': { service: 'c', region: 'eu' } };
   const entries = [services('s', 'a b c'), services('p', 'a b c'), regional, { 'global/': {} }];
   expect((await run(entries, { 's/a/': 'skipped', 's/b/': 'held' })).ends).toMatchObject({
@@ -69,7 +69,7 @@ test('a skipped or held target stops only the later targets of the same service'
   });
 });
 
-test('a skipped target without variables stops the later ones without variables', async () => {
+test('a skipped target that has no path variables blocks only the later targets that have none either', async () => {
   const { ends } = await run([{ 'staging/': {} }, services('p', 'a'), { 'prod/': {} }], { 'staging/': 'skipped' });
   expect(ends).toEqual({ 'staging/': 'skipped', 'p/a/': 'promoted', 'prod/': 'earlier-skipped' });
 });

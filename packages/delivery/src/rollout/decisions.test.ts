@@ -7,13 +7,13 @@ import { findObstacle } from './obstacles.ts';
 import { amountOf, parseStage, type Stage } from './settings.ts';
 import { changesOf, statusOf, summaryOf } from './status.ts';
 
-it('a failure that is known only from the report keeps its duration', () => {
+it("a failure that is known only from an instance's status report includes the time until the failure", () => {
   const scene = new Scene({ stages: [{ count: 1 }] }).select('n0');
   scene.report('n0', { rollout: 'r1', state: 'unhealthy', failedAfterMs: 30 });
   expect(scene.weigh()).toMatchObject({ kind: 'failed', fault: { instance: { afterMs: 30 } } });
 });
 
-describe('a stage', () => {
+describe('a rollout stage', () => {
   const choose = (stage: Stage, reachable = new Set(['north', 'south'])) => {
     const scene = new Scene({ stages: [{ count: 1 }, stage] }).select('n0').report('n0', { rollout: 'r1' });
     for (const process of ['n1', 'n2']) scene.report(process);
@@ -23,14 +23,14 @@ describe('a stage', () => {
     return Object.assign(scene, { reachable }).choose(2);
   };
 
-  it('adds healthy, affected instances until its rounded-up total runs the candidate', () => {
+  it('selects healthy instances that the change affects until it reaches its size, and rounds a percentage up', () => {
     expect(choose({ percent: 21 })).toMatchObject({ total: 5, processes: ['n0', expect.any(String)] });
     expect(choose({ count: 1 })).toMatchObject({ processes: ['n0'] });
     expect(choose({ region: 'south' })).toMatchObject({ processes: ['n0', 's1', 's2'] });
     expect(amountOf({ percent: 1.1 }, 3_000, Math.ceil)).toBe(33);
   });
 
-  it('leaves out an unreachable region, and fails if it names one', () => {
+  it('omits an unreachable region, but fails if the stage names that region', () => {
     expect(choose({ percent: 100 }, new Set(['north']))).toMatchObject({ total: 3, leftOut: ['south'] });
     expect(choose({ region: 'south' }, new Set(['north']))).toMatchObject({ code: 'region-unreachable' });
   });
@@ -48,10 +48,10 @@ describe('a stage', () => {
   });
 });
 
-describe('evidence', () => {
+describe('the verdict on a stage', () => {
   const onCandidate = { rollout: 'r1' };
 
-  it('counts only a healthy report about this rollout', () => {
+  it('counts an instance only if it reports healthy on this rollout', () => {
     for (const fields of [{}, { rollout: 'r0' }, { rollout: 'r1', state: 'baking' as const }]) {
       const scene = new Scene().select('a').report('a', fields);
       expect([scene.verdict(), scene.verdict(true)]).toEqual(['waiting', 'missing']);
@@ -70,7 +70,7 @@ describe('evidence', () => {
     expect([scene.verdict(), scene.verdict(true)]).toEqual(['waiting', 'missing']);
   });
 
-  it('tolerates some instances that disappear, but neither all of them nor a failure', () => {
+  it('tolerates the allowed share of vanished instances, but never the loss of all instances or a reported failure', () => {
     const scene = (percent: number) => new Scene({ tolerate: { percent } }).select('a', 'b');
     expect(scene(50).report('a', onCandidate).verdict()).toBe('passed');
     expect(scene(49).report('a', onCandidate).verdict(true)).toBe('missing');
@@ -103,14 +103,14 @@ it('a start record that cannot be decoded does not count as an open rollout, and
   expect(statusOf(scene, { regions: null, showSecrets: false }).open).toBeNull();
 });
 
-it('a promotion by a controller of 0.4 may have been forced, so its reason is unknown', () => {
+it('a promotion record from version 0.4 has the reason "unknown", because it does not say whether it was forced', () => {
   const reasonOf = (fields: object) =>
     summaryOf(new Scene().put(keys.promotion('r1'), { ...by, ...fields }), 'r1')?.reason;
   expect([{}, { forced: false }, { forced: true }].map(reasonOf)).toEqual(['unknown', 'passed', 'forced']);
 });
 
-describe('the cleanup', () => {
-  it('keeps the start record while an instance waits for the promoted keys', () => {
+describe('the cleanup of rollout records', () => {
+  it('keeps the start record while an instance has not yet received the promoted values', () => {
     const scene = new Scene().put(keys.promotion('r1'), by).report('a', { rollout: 'r1' });
     expect(finishedIds(scene, scene)).toEqual([]);
     expect(finishedIds(scene.report('a'), scene)).toEqual(['r1']);
@@ -141,7 +141,7 @@ describe('the cleanup', () => {
     return scene.put(keys.replaced(id, 0), 'x'.repeat(size));
   };
 
-  it('keeps the changes of older rollouts only while they are small, and always those of the last promotion', () => {
+  it('keeps the changed values of older rollouts only up to a total size, and always keeps those of the last promotion', () => {
     const scene = new Scene();
     for (const id of ['r1', 'r2', 'r3', 'r4']) end(scene, id, { size: 300_000 });
     end(scene, 'r5', { ending: 'abort', size: 600_000 });
@@ -150,7 +150,7 @@ describe('the cleanup', () => {
     expect(changesOf(scene, 'r3', false)).toMatchObject([{ action: 'update', to: utf8Encode('new'), omitted: false }]);
   });
 
-  it('keeps a replaced secret only for the last promotion', () => {
+  it('keeps the previous value of a secret only for the last promotion', () => {
     const scene = end(end(new Scene(), 'r1', { secret: true }), 'r2', { secret: true });
     expect(obsoleteKeys(scene, scene)).toEqual([keys.replaced('r1', 0)]);
     expect(changesOf(scene, 'r2', true)).toMatchObject([{ action: 'update', from: null, to: null, omitted: true }]);

@@ -27,7 +27,7 @@ function gapsOf(scene: Scene, outsiders: Outsider[] = [], tested = confirmedChan
   return findGaps(scene.situation, { effects: scene.effects, outsiders }, tested(scene.situation, scene.effects));
 }
 
-describe('selection with layers', () => {
+describe('the selection of instances that read layered prefixes', () => {
   it('never chooses or counts an instance whose override hides the change', () => {
     const scene = layered({ changes: changing('default/timeout'), stages: [{ percent: 100 }] });
     expect(scene.choose(1)).toMatchObject({ total: 2 });
@@ -41,21 +41,21 @@ describe('selection with layers', () => {
     }
   });
 
-  it('adds an instance for each remaining key, but only in the last stage', () => {
+  it('adds an instance for each changed key that is still untested, but only in the last stage', () => {
     const changes = changing('north/limit', 'south/limit');
     expect(layered({ changes, stages: [{ count: 1 }, { count: 3 }] }).chosen(1)).toHaveLength(1);
     expect(regionsOf(layered({ changes }).chosen(1))).toBe('ns');
     expect(regionsOf(layered({ changes, stages: [{ region: 'north' }] }).chosen(1))).toBe('nns');
   });
 
-  it('passes a stage without instances if the change is hidden from all that read it', () => {
+  it('passes a stage with no instances if every instance in it overrides the changed key', () => {
     const scene = layered({ changes: changing('default/timeout') }).storing({ 'shop/south/timeout': '3' });
     expect([scene.chosen(1), scene.select().verdict(), gapsOf(scene).keys]).toEqual([[], 'passed', []]);
     const stages = [{ region: 'north' }, { percent: 100 }];
     expect(layered({ changes: changing('default/timeout'), stages }).chosen(1)).toEqual([]);
   });
 
-  it('replaces an instance that reports no effect by one with other layers', () => {
+  it('replaces an instance that reports being unaffected with an instance that reads other layers', () => {
     const scene = layered({ changes: changing('default/limit') }).select('s1');
     scene.report('s2', { ...current, ...layeredIn('south') });
     scene.report('s1', { ...onCandidate, ...layeredIn('south'), runs: '' });
@@ -66,14 +66,14 @@ describe('selection with layers', () => {
   });
 });
 
-describe('an untested key', () => {
+describe('a changed key that no instance has tested', () => {
   const changes = changing('north/limit', 'south/limit', 'west/limit');
   const tested = () =>
     layered({ changes, tolerate: { count: 1 } })
       .select('n1')
       .report('n1', { ...onCandidate, ...layeredIn('north'), runs: '1' });
 
-  it('is named with its instances if their region is unreachable, unlike a key that no instance would run', () => {
+  it('is reported with the instances that read it if their region is unreachable, but not if no instance reads it', () => {
     const scene = Object.assign(tested(), { reachable: new Set(['north']) });
     const instances = ['s1', 's2'].map((name) => ({ name, region: 'south', prefix: 'shop/', why: 'unreachable' }));
     expect([scene.staff(), gapsOf(scene)]).toEqual([[], { keys: ['shop/south/limit'], instances }]);
@@ -86,13 +86,13 @@ describe('an untested key', () => {
     expect([untestedFault('warn', gaps), untestedFault('refuse', gaps)?.code]).toEqual([null, 'untested']);
   });
 
-  it('is not predicted for an instance that is only starting', () => {
+  it('is not reported in advance if the instances that read it are merely still starting', () => {
     const scene = tested();
     for (const process of ['s1', 's2']) scene.report(process, { ...layeredIn('south'), state: 'baking' });
     expect([gapsOf(scene, [], reachableChanges).keys, gapsOf(scene).keys]).toEqual([[], ['shop/south/limit']]);
   });
 
-  it('is named if its only instance has disappeared on the candidate', () => {
+  it('is reported if the only instance that was selected for it disappeared while running the candidate', () => {
     const scene = tested();
     expect(scene.staff()).toEqual(['s2']);
     for (const process of ['s1', 's2']) scene.take(keys.report(process), null);
@@ -100,7 +100,7 @@ describe('an untested key', () => {
     expect(gapsOf(scene)).toMatchObject({ keys: ['shop/south/limit'], instances: [{ name: 's2', why: 'gone' }] });
   });
 
-  it('is not required for an affected instance under another prefix to be reported, and to block the rollout', () => {
+  it('is not the only reason to refuse a rollout: an affected instance that registered under another prefix is one too', () => {
     const scene = new Scene().select('a').report('a', onCandidate);
     const gaps = gapsOf(scene, [
       { prefix: 'shop/prod/', report: { ...(scene.instance('a') as InstanceReport), name: 'b' } },
@@ -110,7 +110,7 @@ describe('an untested key', () => {
   });
 });
 
-it('a healthy report counts only with the nonce of the roll call, unless the instance runs 0.4', () => {
+it("a healthy report counts only if it confirms the controller's latest request for a health check, unless the instance runs version 0.4", () => {
   const weigh = (fields: Partial<InstanceReport>, isOverdue = false) =>
     new Scene().select('a').report('a', fields).weigh({ nonce: 'c2', isOverdue }).kind;
   expect(weigh({ ...onCandidate, confirms: ['c1'] })).toBe('unconfirmed');
@@ -127,13 +127,13 @@ describe('a selected instance that stops cleanly', () => {
     expect(scene.report('new', onCandidate).verdict(true)).toBe('passed');
   });
 
-  it('is replaced only within a region that a stage names', () => {
+  it('is replaced only by an instance of the same region if the stage names a region', () => {
     const scene = new Scene({ stages: [{ region: 'north' }, { percent: 100 }] }).select('a').stop('a');
     expect(scene.report('s1', { region: 'south' }).staff()).toEqual([]);
     expect(scene.report('n1').staff()).toEqual(['n1']);
   });
 
-  it('shrinks the stage without a replacement, but never to zero', () => {
+  it('makes the stage smaller if there is no replacement, but a stage with no instances left does not pass', () => {
     const scene = new Scene().select('a', 'b').report('a', onCandidate).stop('b');
     expect(scene.verdict(true)).toBe('passed');
     expect([scene.stop('a').verdict(), scene.verdict(true)]).toEqual(['waiting', 'missing']);
@@ -162,7 +162,7 @@ describe('a selected instance that stops cleanly', () => {
   });
 });
 
-it('deadlines run for each instance from its selection, and an unhealthy one bakes after its recovery', () => {
+it("each instance's deadline starts when it is selected, and an instance that was unhealthy gets the bake time in addition once it recovers", () => {
   const deadlines = new Deadlines({ bakeMs: 10, deadlineMs: 100, noticeMs: 5, callMs: 50 });
   const scene = new Scene().select('first').report('first');
   const overdueAt = (nowMs: number) => {
@@ -190,11 +190,11 @@ describe('an instance that has failed over', () => {
     expect(failedOver({ stages: [{ region: 'west' }] }).choose(1)).toMatchObject({ processes: ['after'], leftOut: [] });
   });
 
-  it('has failed if its earlier process was selected', () => {
+  it('fails the stage if it was selected before the failover', () => {
     expect(failedOver().select('before').weigh({ isOverdue: true })).toMatchObject({ fault: { code: 'region-lost' } });
   });
 
-  it('is shown once, whereas an instance that is known only through the lost region is unknown', () => {
+  it('appears once in the status, while an instance that reported only through the lost region appears as unknown', () => {
     const regions = ['north', 'south', 'west'].map((region) => ({ region, state: region === 'west' ? 'down' : 'up' }));
     const scene = failedOver().report('stale', { region: 'west' });
     const { groups = [] } = statusOf(scene, { regions: regions as never, showSecrets: false }).regions.at(-1) ?? {};
@@ -205,7 +205,7 @@ describe('an instance that has failed over', () => {
   });
 });
 
-it('a stage does not wait for a report of the same instance name in a lost region', () => {
+it('a stage selects an instance that has failed over, and ignores its old report in the lost region', () => {
   const scene = new Scene().report('a', { name: 'web', region: 'west' });
   scene.report('b', { name: 'web', region: 'west', via: 'south' });
   expect([namesakesOf(scene, scene.reachable).length, namesakesOf(scene, null).length]).toEqual([0, 2]);
@@ -218,7 +218,7 @@ it('a stage prefers the newest report of an instance that keeps crashing, even b
   expect(scene.report('d', { ...current, name: 'web', state: 'baking' }).chosen(1)).toEqual(['d']);
 });
 
-it('a fleet with no healthy instance needs includeUnhealthy, which selects unhealthy instances of 0.5 first', () => {
+it('a rollout with no healthy instance needs includeUnhealthy, which selects unhealthy instances first if they run version 0.5', () => {
   const sick = (settings: Partial<StartRecord>) =>
     new Scene(settings).report('old', { state: 'unhealthy' }).report('sick', { ...current, state: 'unhealthy' });
   expect(sick({}).choose(1)).toMatchObject({ reason: expect.stringContaining('--include-unhealthy') });
@@ -256,7 +256,7 @@ describe('the next apply', () => {
   const codeAfter = (scene: Scene, afterMs = 60_000) =>
     abandonment(scene, scene.rollout, { reachable: scene.reachable, nowMs: scene.clockMs + afterMs })?.code;
 
-  it('aborts an unattended rollout only after its deadline', () => {
+  it("aborts a rollout whose controller has disappeared, but only after the rollout's deadline", () => {
     expect([codeAfter(attended(), 59_000), codeAfter(attended())]).toEqual([undefined, 'unattended']);
   });
 

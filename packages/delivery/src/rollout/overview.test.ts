@@ -10,7 +10,7 @@ function lastOf(...names: string[]): LastRollout | null {
   return lastRolloutIn(new Map(['current', ...names].map((name, index) => [name, String(index)])));
 }
 
-test('the key names alone show how the newest rollout ended, unless a rollout may be open', () => {
+test('the outcome of the newest rollout is derived from the names of its record keys, unless a rollout may still be open', () => {
   const promoted = ['controller/summary/z', 'events/z/promotion'];
   expect(lastOf(...promoted, 'events/z/abort')).toMatchObject({ id: 'z', state: 'promoted' });
   expect(lastOf(...promoted, 'controller/summary/a', 'events/a/abort')).toMatchObject({ id: 'a', state: 'aborted' });
@@ -19,7 +19,7 @@ test('the key names alone show how the newest rollout ended, unless a rollout ma
   expect(lastRolloutIn(new Map([['controller/ping', '1']]))).toEqual({ state: 'none' });
 });
 
-test('a scan joins the pages of a prefix, and skips the rest of its reports and selections', async () => {
+test('scanKeys merges the pages of each prefix, and requests no further pages of its instance reports or selections', async () => {
   const store = new MemoryStore();
   for (const keys of ['a/', 'b/'].map(controllerKeys)) {
     for (const key of [keys.current, keys.promotion('r1'), keys.summary('r1')]) store.write(key, '');
