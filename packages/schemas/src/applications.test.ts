@@ -137,7 +137,7 @@ describe.each(['a.json', 'a.yaml', 'a.toml'])('integers above 2^53 in %s:', (key
     expect([check(rules, valid), check(rules, invalid)]).toEqual([[], [message]]);
   });
 
-  test('a message says that fractions are rounded, if that may be its cause', () => {
+  test('a violation message mentions the rounding of fractions if rounding may have caused the violation', () => {
     expect(check('"uniqueItems": true', '[0.1, 0.10000000000000000001]')).toEqual([
       expect.stringContaining('must be unique; a number with a fraction is compared as a 64-bit float'),
     ]);
@@ -153,7 +153,7 @@ test('the meta-schema of draft 04 tells large integers in an enum apart', () => 
   expect([kindOf(3), kindOf(2)]).toEqual(['compiled', 'refused']);
 });
 
-describe('causes:', () => {
+describe('the likely cause in an error message:', () => {
   const conflict = '\n<<<<<<< HEAD\na: 1\n=======\na: 2\n>>>>>>> main\n';
 
   test.each<[key: string, text: string, line: number, cause: string]>([
@@ -262,14 +262,14 @@ describe('causes:', () => {
     expect(messagesOf('a.yaml', text, { schema })).toEqual([expect.stringContaining(message)]);
   });
 
-  test('a no-break space in prose or in quotes is not blamed', () => {
+  test('a no-break space inside text, quotes or a comment is not named as the cause', () => {
     const text = 'port: x\ntitle: Note:\u00a010\u00a0km\nb: "\u00a0" # a:\u00a0b';
     expect(messagesOf('a.yaml', text, { schema: 'properties: {port: {type: integer}}' })).toEqual([
       '1: /port must be an integer',
     ]);
   });
 
-  test('the refusal of a schema names the cause too', () => {
+  test('the error for a malformed schema names the cause too, such as a trailing comma', () => {
     expect(compileSchema('{"type": "string",\n}', { isNew: true })).toMatchObject({
       problem: expect.stringContaining('line 1: the schema is not valid JSON: it has a trailing comma'),
     });

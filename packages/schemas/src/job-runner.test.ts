@@ -95,7 +95,7 @@ describe('secret values:', () => {
     expect(textOf(true)).toMatch(/^(?!.*hunter).+$/);
   });
 
-  test('a path keeps indices and the properties that the schema names', () => {
+  test('the path of a violation shows array indices and properties that the schema names, and masks other properties', () => {
     const schema = 'properties: {users: {items: {additionalProperties: false}}}';
     expect(violationsOf([schema], 'users:\n- 1234: a', { secret: true })).toMatchObject([
       { path: '/users/0/*', line: 2 },
@@ -106,7 +106,7 @@ describe('secret values:', () => {
 describe('jobs:', () => {
   const withoutTexts = (job: ValidateJob): ValidateJob => ({ ...job, texts: new Map() });
 
-  test('a schema is needed again only after the cache has dropped it', () => {
+  test('a job must resend the text of a schema only after the cache has evicted that schema', () => {
     const runner = runnerWith({ cachedCharactersMax: 10_000 });
     const isMissing = (schema: string): boolean =>
       runner.validate(withoutTexts(jobOf([schema], '1'))).interruption !== null;
@@ -115,7 +115,7 @@ describe('jobs:', () => {
   });
 
   test.each(['compileMs', 'parseMs', 'workMs'] as const)(
-    '%s is enforced as a separate limit, and a later attempt can succeed',
+    'the time limit %s is enforced separately, and a later attempt can succeed',
     (limit) => {
       let nowMs = 0;
       const runner = runnerWith({

@@ -44,7 +44,7 @@ describe('a limit of CPU time', () => {
     expect(outcome.wallMs).toBeLessThanOrEqual(22_000);
   });
 
-  test('does not count the CPU time of other threads beyond the wall time', () => {
+  test('charges no more than the elapsed wall time, even if other threads use more CPU time', () => {
     expect(run({ needsMs: 600, share: 3 }).result).toBe('done');
   });
 

@@ -125,7 +125,7 @@ test('two schemas can have the same identifier', () => {
   expect(schemas.map((schema) => schema.matches(0, 1))).toEqual([true, false]);
 });
 
-test('nested alternatives take a linear number of steps', () => {
+test('explaining a violation of a recursive oneOf does not take an exponential number of steps', () => {
   const branch = (kind: string): string => `{properties: {kind: {const: ${kind}}, next: {$ref: "#"}}}`;
   const schema = compiled(`oneOf: [${['a', 'b', 'c'].map(branch).join()}]`);
   const matches = vi.spyOn(schema, 'matches');

@@ -99,7 +99,7 @@ test.each<[PlainFormat, string]>([
   expect(warningsOf(format, text)).toEqual([]);
 });
 
-test('the warnings of a value are limited, and the last one says so', () => {
+test('the number of portability warnings for one value is limited, and the last warning says that more follow', () => {
   const warnings = warningsOf('yaml', '- no\n'.repeat(100));
   expect(warnings.slice(warningsMax)).toEqual([expect.stringMatching(/^21: more warnings follow/)]);
 });
@@ -114,7 +114,7 @@ test.each([
   expect(formatOfContent(Buffer.from(text))).toBe(format);
 });
 
-test('any text can be searched, and the tokens of YAML cover it', () => {
+test('the portability check handles arbitrary text, and its YAML tokens concatenate to the input', () => {
   const parts = fc.constantFrom(
     ...'{ } [ ] , : " \' """ \\ - ? # | = no &a *a !x --- ... %YAML'.split(' '),
     ' ',
