@@ -89,7 +89,7 @@ describe('the audit log', () => {
     for (const operation of operations) expect(await audited(() => app.ask(operation))).toHaveLength(count);
   });
 
-  test('has no line for a single key that is only the beginning of an audited prefix', async () => {
+  test('does not record access to a key such as "sec" whose name is merely the start of an audited prefix', async () => {
     expect(await audited(() => app.ask({ kind: 'watch', key: 'secrets', prefix: false, cursor: '' }))).toEqual([]);
     expect(await audited(() => app.ask(setOf('sec', 'x')))).toEqual([]);
   });
@@ -126,7 +126,7 @@ describe('the audit log', () => {
   });
 });
 
-describe('a warning', () => {
+describe('a warning about access control', () => {
   const operate = [{ prefix: '', allow: ['operate'] }];
 
   test.each([
@@ -140,7 +140,7 @@ describe('a warning', () => {
     });
   });
 
-  test('accompanies only the change that removes the last administrator', async () => {
+  test('is returned only for the change that removes the last administrator', async () => {
     await secure.token('first', operate);
     await secure.token('second', operate);
     const lockout = { status: 200, body: { warnings: [containing('last administrator')] } };
@@ -150,7 +150,9 @@ describe('a warning', () => {
     expect(await secure.http('DELETE /v1/access/tokens/second')).toMatchObject(lockout);
   });
 
-  test('is logged for settings with a placeholder or a wildcard, without the token', async ({ onTestFinished }) => {
+  test('is logged for an unexpanded variable in bootstrapToken or a wildcard in auditPrefixes, and does not quote the token', async ({
+    onTestFinished,
+  }) => {
     const settings = { partitions: 1, bootstrapToken: '${ADMIN_TOKEN_OF_SHOP}', auditPrefixes: ['secrets/*'] };
     const region = await TestRegion.start(['a'], settings);
     onTestFinished(() => region.stop());

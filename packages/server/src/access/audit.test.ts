@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { capturingLog } from '../testing/logs.ts';
 import { Audit } from './audit.ts';
 
-it('a repeated read of a record without values gets one line per minute and caller', () => {
+it('repeated reads of a rollout record that contains no configuration values are audited once per minute and caller', () => {
   const lines: string[] = [];
   let nowMs = 0;
   const audit = new Audit(capturingLog(lines), ['shop/'], () => nowMs);

@@ -38,7 +38,7 @@ function limitedTo(openLimit: RateLimit, requestsOpenMax = 100) {
 }
 
 describe('above the rate limit', () => {
-  test('watches start in order at the rate of the limit, renewals pass, and other calls are refused', async () => {
+  test('watches are queued and start in order at the allowed rate, lease renewals pass, and other calls are refused', async () => {
     const { send, served, errors } = limitedTo({ requestsPerSecond: 1 });
     for (const operation of [get, watch('a'), watch('b'), renewal, get]) send(operation);
     await vi.advanceTimersByTimeAsync(1_999);

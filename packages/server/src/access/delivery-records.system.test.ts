@@ -67,7 +67,7 @@ it("a listing or watch of delivery records shows only the records of the caller'
   expect(keysIn(await admin.ask(list(deliveryPrefix)))).toEqual([recordOf('bank/loans/'), recordOf('shop/')]);
 });
 
-it('no other operation reveals a delivery record', async () => {
+it('listings and watches of ordinary keys, history, swap and the HTTP API never reveal a delivery record', async () => {
   for (const prefix of ['', '\0', '\0skerry/']) {
     for (const operation of [list(prefix), watch(prefix)])
       expect(keysIn(await admin.ask(operation)).filter((key) => key !== 'shop/a')).toEqual([]);
@@ -154,7 +154,7 @@ describe('the records of a rollout', () => {
     },
   );
 
-  it('resolving a ticket reveals a record only to tokens that may read it', async () => {
+  it('resolving the outcome of a transaction reveals a rollout record only to tokens that may read that record', async () => {
     const txn = { kind: 'txn', compares: [], then: [{ kind: 'get', key: keys.current }], otherwise: [] } as const;
     await admin.ask(txn);
     const resolves = [0, 1].map((partition) => ({
@@ -185,7 +185,7 @@ describe('the records of a rollout', () => {
     expect(await outcomes(instance, [setOf(report, '{}', 'plain')])).toEqual(['FORBIDDEN']);
   });
 
-  it('only the start of a rollout is refused in a nested prefix, and every key must be well-formed', async () => {
+  it('a prefix nested in a managed prefix accepts reports and aborts but cannot start a rollout, and malformed record keys are refused', async () => {
     const nested = rolloutKeys('shop/eu/');
     expect(await outcomes(admin, [setOf(nested.report('p1'), ''), setOf(nested.abort('r1'), '')])).toEqual(['key']);
     const refused = [nested.current, rolloutKeys('shop').abort('r1'), `${deliveryPrefix}other/shop/\0`];

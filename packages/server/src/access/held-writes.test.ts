@@ -10,7 +10,7 @@ function deleting(...keys: string[]): ClientRequest {
   return { operation: { kind: 'txn', compares: [], then, otherwise: [] }, id, timeoutMs: null };
 }
 
-test('a held write delays only the consistent writes of its keys', () => {
+test('a write that waits for an access or schema check delays only consistent writes of the same keys', () => {
   const held = new HeldWrites({ needsQuorum: true });
   held.hold(1, deleting('a'));
   const quorumless = { operation: { kind: 'delete', key: 'a', consistent: false }, id, timeoutMs: null } as const;

@@ -16,7 +16,7 @@ const range = (interval: KeyInterval, filtered = false): ClientRequest['operatio
 const decided = (operation: ClientRequest['operation'], rights: Rights) =>
   decide({ operation, timeoutMs: null }, rights);
 
-describe('access to an interval', () => {
+describe('access to a key range', () => {
   it('is granted only if the rules allow each of its keys', () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 2 });
     // These keys lie in every gap that such prefixes and bounds can leave.
@@ -32,7 +32,7 @@ describe('access to an interval', () => {
     );
   });
 
-  it('narrows a filtered read to the readable prefixes, whatever the caller names', () => {
+  it('limits a filtered read to the prefixes that the caller may read, and ignores the prefixes that the caller supplies', () => {
     const operation = { ...range(prefixInterval('a'), true), within: ['a/secret/'] };
     const decision = decided(operation, rightsOf(['read'], 'a/1/', 'a/2/', 'b/'));
     expect(decision).toMatchObject({ request: { operation: { within: ['a/1/', 'a/2/'] } } });
@@ -78,7 +78,7 @@ function watching(operation: ChangesOperation) {
 }
 
 describe('an open watch of changes', () => {
-  it('outlasts other changes of the rules, and ends when they no longer cover it', () => {
+  it('stays open if changed rules still cover its range, and ends with FORBIDDEN when they no longer do', () => {
     const { open, requests, answers, allow, send } = watching({ kind: 'changes', ...prefixInterval('a/') });
     allow('a');
     send();
@@ -88,13 +88,16 @@ describe('an open watch of changes', () => {
     expect([open.size, requests.count]).toEqual([0, 0]);
   });
 
-  it.each([[['a/']], [['a/', 'b/', 'c/']], [['']]])('ends if it is filtered and the rules become %j', (prefixes) => {
-    const { answers, allow } = watching({ kind: 'changes', key: '', end: '', filtered: true });
-    allow('b/', 'a/');
-    expect(answers).toEqual([]);
-    allow(...prefixes);
-    expect(answers).toMatchObject([{ code: 'FORBIDDEN' }]);
-  });
+  it.each([[['a/']], [['a/', 'b/', 'c/']], [['']]])(
+    'that is filtered by access rights ends when the allowed prefixes change to %j',
+    (prefixes) => {
+      const { answers, allow } = watching({ kind: 'changes', key: '', end: '', filtered: true });
+      allow('b/', 'a/');
+      expect(answers).toEqual([]);
+      allow(...prefixes);
+      expect(answers).toMatchObject([{ code: 'FORBIDDEN' }]);
+    },
+  );
 
   it('gets no further page once its token has expired', () => {
     const { open, token, answers, send } = watching({ kind: 'changes', key: 'a/1' });

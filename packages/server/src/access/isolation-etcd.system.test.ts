@@ -120,7 +120,7 @@ describe.each(Object.entries(transports))('over %s', (_, send) => {
   );
 
   test.each(rows)(
-    '%s (row %i) ends with "%s", and reveals and changes nothing',
+    '%s (row %i) by a token of another tenant ends with "%s", and neither reveals nor changes the protected key',
     async (name, _at, expected, request) => {
       const told = await send(name, request, token);
       if (expected === 'ok') expect(told).toMatch(/^\[?\{"header":/);

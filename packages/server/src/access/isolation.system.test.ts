@@ -327,7 +327,7 @@ describe('over WebSocket', () => {
     await expectIsolated(textOf(answers.map((one) => one.answer)), answer.kind === 'error');
   });
 
-  test('a write that repeats the ID in a ticket does not get its stored result', async () => {
+  test('a write that reuses the write ID of another token does not get the stored result of the original write', async () => {
     const { client, sequence } = assertPresent(parseTicket(handles.ticket), 'the ticket is valid');
     const answer = await shop.ask({ kind: 'swap', key: own, newValue: value, oldValue: null }, { client, sequence });
     await expectIsolated(textOf([answer]), false);

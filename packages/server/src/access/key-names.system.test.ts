@@ -39,7 +39,7 @@ test('the history of a forbidden prefix has no next page', async () => {
   expect(body).toMatchObject({ entries: [], next: null });
 });
 
-test('the history of a wider prefix pages through the allowed keys only', async () => {
+test('the history of a prefix that a token may read only in part pages through the allowed keys only', async () => {
   const { body } = await secure.http('GET /v1/history?prefix=&limit=1', { token });
   expect(body).toMatchObject({ entries: [{ key: 'shop/1' }], next: null });
 });
@@ -62,7 +62,7 @@ test('a listing does not reveal the names of system keys', async () => {
   expect(await admin.ask({ ...list, after: low })).toEqual(await admin.ask({ ...list, after: high }));
 });
 
-test('a narrowed watch gets the keys that a changed rule allows', async () => {
+test('a watch that access rules restrict receives the additional keys when a changed rule allows them', async () => {
   const client = await secure.connect(await secure.token('grows', [{ prefix: 'shop/', allow: ['watch'] }]));
   await client.ask({ kind: 'watch', key: '', prefix: true, cursor: null });
   await secure.http('PUT /v1/access/roles/grows', { body: { rules: [{ prefix: '', allow: ['watch'] }] } });

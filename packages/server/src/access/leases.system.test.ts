@@ -67,14 +67,14 @@ describe('a lease in a region of three nodes', () => {
     expect(await outcomesOf(other, usesOf('rotated', 'b/r'))).toEqual(allowed);
   });
 
-  test('of another token is reported as ended in a batch, whose other leases are renewed', async () => {
+  test("that belongs to another token is reported as ended by a batch renewal, which still renews the caller's own leases", async () => {
     await owner.ask({ kind: 'leaseGrant', lease: 'theirs', key: 'a/t', ttlMs });
     await other.ask({ kind: 'leaseGrant', lease: 'mine', key: 'b/m', ttlMs });
     const answer = await other.ask({ kind: 'renewLeases', leases: ['theirs', 'mine'], key: 'b/m' });
     expect(answer).toEqual({ kind: 'renewed', ended: ['theirs'], timeout: false });
   });
 
-  test('cannot be replaced by a grant under a client ID that nodes use', async () => {
+  test('cannot be taken over by a grant that uses a client ID reserved for nodes', async () => {
     await owner.ask({ kind: 'leaseGrant', lease: 'kept', key: 'a/k', ttlMs });
     await owner.ask(setOf('a/k', 'held', 'kept'));
     const reserved = clientId(other.client.slice(0, 12).padEnd(32, 'f'));
@@ -82,13 +82,13 @@ describe('a lease in a region of three nodes', () => {
     expect([outcomeOf(answer), await owner.value('a/k')]).toEqual(['FORBIDDEN', 'held']);
   });
 
-  test('does not let a later write of a key overtake the write that attaches it', async () => {
+  test('keeps writes in order: a later plain write of a key does not overtake the write that attaches the key', async () => {
     await owner.ask({ kind: 'leaseGrant', lease: 'ordered', key: 'a/o', ttlMs });
     await Promise.all([owner.ask(setOf('a/o', 'first', 'ordered')), owner.ask(setOf('a/o', 'second'))]);
     expect(await owner.value('a/o')).toBe('second');
   });
 
-  test('stays protected in both halves of a split, whether it was granted before or after', async () => {
+  test('stays protected from other tokens in both halves of a partition split, whether it was granted before or after the split', async () => {
     const admin = await secure.connect(bootstrapToken);
     const names = ['s1', 's2', 's3', 's4'];
     for (const lease of names) await owner.ask({ kind: 'leaseGrant', lease, key: 'a/s', ttlMs });
@@ -143,7 +143,7 @@ describe('a lease that was granted without a key', () => {
     expect(await outcomesOf(peer, usesOf('l', 'a/p'))).toEqual(allowed);
   });
 
-  test("cannot be attached, or made to lock a key, by another token's program", async () => {
+  test("cannot be used in another token's transaction program, either to attach a key or to acquire a lock", async () => {
     await owner.ask({ ...grant('s'), session: { behavior: 'release', lockDelayMs: 0, description: '' } } as Operation);
     const value = utf8Encode('v');
     const programsOn = (key: string): Operation[] =>
@@ -178,7 +178,7 @@ describe('a lease that was granted without a key', () => {
   });
 });
 
-test('a stored lease without a record of its key needs write access to every attached key', async ({
+test('using a lease that was stored without its owning key, as in version 0.2, needs write access to every attached key', async ({
   onTestFinished,
 }) => {
   // Without access control, a grant is stored as 0.2 stored it.

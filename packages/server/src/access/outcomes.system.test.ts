@@ -79,7 +79,7 @@ describe.each([
   ['a transaction', readOf, 'secret/password', { results: [{ value: secret }] }],
   ['a counter update', addTo, 'secret/count', { view: { type: 'counter' } }],
 ])('the value in the result of %s', (_, operationOn, key, value) => {
-  test('is resolved only for a token that may read the key', async () => {
+  test('is returned by a lookup of the outcome only to a token that may read the key', async () => {
     const client = await writtenByAdmin(operationOn(key));
     const hidden = await ask('shop', resolving(client));
     const shown = await ask('auditor', resolving(client));
@@ -89,14 +89,14 @@ describe.each([
     expect(JSON.stringify(hidden)).not.toMatch(/secret|"version":"/);
   });
 
-  test('is returned to a retry, but not to another write with the same ID', async () => {
+  test('is returned to a retry, but not to a different write that reuses the write ID', async () => {
     const client = await writtenByAdmin(operationOn(key));
     expect(await ask('shop', operationOn('shop/x'), client)).toMatchObject({ code: 'SEQUENCE_ANSWERED' });
     expect(await ask('admin', operationOn(key), client)).toMatchObject(value);
   });
 });
 
-test('a receipt is known only to tokens with a right to its key', async () => {
+test('the receipt of a quorum-less write can be queried only by tokens with access to the written key', async () => {
   const write = await ask(
     'admin',
     { kind: 'set', key: 'secret/x', value: secret, consistent: false },
@@ -114,7 +114,7 @@ test('a client can neither fence nor use the client IDs that nodes use for lease
   expect(await ask('shop', swapOf('shop/x'), client)).toMatchObject({ code: 'FORBIDDEN' });
 });
 
-test('an acknowledgement discards earlier results, even if its sender disconnects without waiting', async () => {
+test('acknowledging a write discards the stored results of earlier writes, even if the client disconnects without waiting', async () => {
   const client = await writtenByAdmin(swapOf('secret/password'));
   const connection = await connect('admin');
   const operation = { kind: 'resolve', ticket: `region-1:0:${client}:2:ack` } as const;
@@ -124,7 +124,7 @@ test('an acknowledgement discards earlier results, even if its sender disconnect
   expect(await ask('admin', resolving(client))).toMatchObject({ code: 'TICKET_UNKNOWN' });
 });
 
-test('after a restart, tickets, write IDs and receipts still reveal only what each token may read', async () => {
+test('after a restart, looking up the outcome of a write by ticket, write ID or receipt still reveals only what the token may read', async () => {
   const client = await writtenByAdmin(swapOf('secret/password'));
   const write = { kind: 'set', key: 'secret/y', value: secret, consistent: false } as const;
   const { receipt, version } = (await ask('admin', write, await newClient())) as { receipt: string; version: string };

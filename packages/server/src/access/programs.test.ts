@@ -27,7 +27,7 @@ it.each<[string, ProgramStep, string]>([
   expect(decide(requestOf(step), rights).kind).toBe(kind);
 });
 
-it('the result of another program shows a caller only what it may see', () => {
+it("the stored result of another caller's transaction program is filtered by the rights of the caller that receives it", () => {
   const entryOf = (key: string): KeyState => ({ key, value, createRevision: 2, modRevision: 2, changeCount: 1 });
   const entries = ['r/k', 'secret', 'w/k'].map(entryOf);
   const answer: ProgramAnswer = {
@@ -49,7 +49,7 @@ it('the result of another program shows a caller only what it may see', () => {
   }
 });
 
-it('the leases and sessions of every branch are checked', () => {
+it('access is checked for the leases and sessions in both branches of a transaction program', () => {
   const then: ProgramStep[] = [{ kind: 'put', key: 'w/k', value, lease: 'l' }];
   const otherwise: ProgramStep[] = [{ kind: 'lock', action: 'acquire', key: 'w/k', value, session: 's' }];
   expect(leaseQueries(requestOf({ kind: 'branch', conditions: [], then, otherwise }), rights)).toMatchObject([
@@ -57,7 +57,7 @@ it('the leases and sessions of every branch are checked', () => {
   ]);
 });
 
-it('the audit log names the audited keys of a program, and each range that includes one', () => {
+it('the audit log names the audited keys of a transaction program, and each range that includes an audited key', () => {
   const lines: unknown[] = [];
   const audit = new Audit(pino({}, { write: (line) => void lines.push(JSON.parse(line)) }), ['billing/']);
   const otherwise: ProgramStep[] = [

@@ -54,7 +54,7 @@ function watching(key: string, prefix: boolean) {
 }
 
 describe('an open watch', () => {
-  it('sends the state again when its role loses a prefix, and when it gets it back', () => {
+  it('sends a new snapshot when its role loses a prefix, and again when the role regains the prefix', () => {
     const { requests, open, readied, answers, handle, allow, send, current } = watching('', true);
     for (const prefixes of [['a/'], ['a/', 'b/']]) {
       const previous = current();
@@ -73,7 +73,7 @@ describe('an open watch', () => {
     expect(open.size).toBe(0);
   });
 
-  it('finishes a state that has begun before it sends the new one', () => {
+  it('finishes the snapshot that it is sending before it starts a new snapshot for changed rules', () => {
     const { handle, allow, send, current } = watching('', true);
     send(handle, ['a/1'], 'more');
     allow('a/');
@@ -111,7 +111,7 @@ describe('a resumed watch', () => {
     expect(resume(() => allow(...now))).toBe(cursor);
   });
 
-  it('gets the state again if the rules changed and changed back while the previous state was being sent', () => {
+  it('gets a new snapshot if the rules changed and changed back while the previous snapshot was being sent', () => {
     const { handle, send, resume, allow } = watching('', true);
     send(handle, ['a/1'], 'more');
     allow('a/');

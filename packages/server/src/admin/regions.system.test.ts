@@ -133,7 +133,7 @@ test('no metric of an evicted region can fire an alert, and a removed region has
   expect(await scrape()).toEqual([]);
 });
 
-test('a relayed region is up with its lag in every API, and only clients that can decode the mark receive it', async () => {
+test('a region that is reachable only through another is shown as up in every API, and the `indirect` field is sent only to clients that support it', async () => {
   const indirect = { via: [regionId('region-2')] };
   const regions = [own, region('region-2'), region('region-3', { indirect })];
   const server = await start(...regions);
@@ -219,7 +219,7 @@ test.each([
   expect([status, server.replica.of('request')]).toEqual([400, []]);
 });
 
-test('a region that is not synchronized is ready, except in the mode synced, and its status says why', async () => {
+test('a node whose region has not synchronized with the others passes /readyz but fails /readyz?mode=synced, and /status says why', async () => {
   const server = await start({ ...own, synchronized: false }, region('region-2', { state: 'down' }));
   const n1 = nodeId('n1');
   const log = { term: 1, commit: 1, applied: 1, firstIndex: 1, lastIndex: 1, pending: 0 };
@@ -251,7 +251,7 @@ test('metrics show unconfirmed writes, and never zero for a figure that is unkno
   expect(text).toMatch(/^skerry_region_unconfirmed_writes\{remote_region="gone".* NaN$/im);
 });
 
-test("the keys on a region's leases are listed without internal ones", async () => {
+test("the list of keys that are attached to a region's leases omits internal keys", async () => {
   const server = await start(own, region('region-2'));
   expect((await call(server, '/admin/regions/region-2/leased-keys')).body).toEqual({
     count: 2,

@@ -17,7 +17,7 @@ function scripted() {
   return { censuses, scrape: () => metrics.text(allRights) };
 }
 
-test('only a scrape starts a census, and concurrent or frequent scrapes share it', async () => {
+test('instances and rollouts are counted only when metrics are scraped, and concurrent or frequent scrapes share one count', async () => {
   const { censuses, scrape } = scripted();
   await vi.advanceTimersByTimeAsync(60_000);
   expect(censuses).toHaveLength(0);
@@ -33,7 +33,7 @@ test('only a scrape starts a census, and concurrent or frequent scrapes share it
   expect(censuses).toHaveLength(2);
 });
 
-test('a slow census delays one scrape briefly, which gets the previous counts until they are too old', async () => {
+test('if counting instances is slow, a scrape waits briefly and then gets the previous counts, unless they are too old', async () => {
   const { censuses, scrape } = scripted();
   const first = scrape();
   censuses[0]?.resolve([counts('shop/', 2)]);
@@ -49,7 +49,7 @@ test('a slow census delays one scrape briefly, which gets the previous counts un
   expect(censuses).toHaveLength(2);
 });
 
-test('a failed census removes the counts instead of showing zero or the previous ones', async () => {
+test('if counting instances fails, the metrics are omitted instead of showing zero or stale counts', async () => {
   const { censuses, scrape } = scripted();
   const first = scrape();
   censuses[0]?.resolve([counts('shop/', 2)]);
@@ -59,7 +59,7 @@ test('a failed census removes the counts instead of showing zero or the previous
   expect((await second).match(/^skerry_.*/gm)).toEqual(['skerry_rollout_metrics_age_seconds Nan']);
 });
 
-test('prefixes beyond the limit are added up without a name, and an unhealthy one keeps its name', async () => {
+test('prefixes beyond the label limit are summed under an empty label, but a prefix with an unhealthy instance keeps its own label', async () => {
   const healthy = Array.from({ length: namedPrefixesMax + 99 }, (_, index) => counts(`a${index}/`, 0));
   const text = await new RolloutMetrics(async () => [...healthy, counts('z/', 1)], {}).text(allRights);
   expect(text.match(/^skerry_instances.*"healthy"/gm)).toHaveLength(namedPrefixesMax + 1);

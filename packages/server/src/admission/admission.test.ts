@@ -4,7 +4,7 @@ import { anyone } from '../access/table.ts';
 import { Client, keyIn, Node, set } from '../testing/admission-harness.ts';
 
 describe('a node with more requests than it can serve', () => {
-  it('gives each client the same throughput and credit, however many requests it sends', () => {
+  it('gives each client the same throughput and flow-control credit, however many requests the client sends', () => {
     const node = new Node();
     const [small, large] = [new Client(node), new Client(node)];
     node.run(3_000, () => {
@@ -79,7 +79,7 @@ describe('a node with more requests than it can serve', () => {
     expect(Math.min(...clients.map(({ latenciesMs }) => latenciesMs.length))).toBeGreaterThanOrEqual(3);
   });
 
-  it('rejects the non-blocking excess early, keeps its throughput, and counts what it rejects', () => {
+  it('rejects excess non-blocking requests early, keeps its throughput, and counts the rejections', () => {
     const node = new Node();
     const client = new Client(node);
     node.run(3_000, () => client.send(8, 1_000));
@@ -99,7 +99,7 @@ describe('a node with more requests than it can serve', () => {
     expect(node.started.at(-1)?.timeoutMs).toBeLessThan(500);
   });
 
-  it('rejects no blocking request, keeps their order, and then needs no timer', () => {
+  it('rejects no blocking request, serves them in order, and leaves no timer running afterwards', () => {
     const node = new Node();
     const client = new Client(node);
     const keys = Array.from({ length: 3_000 }, (_, index) => `k${index}`).filter((key) => partitionOf(key, 2) === 0);
@@ -139,7 +139,7 @@ describe('a node with more requests than it can serve', () => {
 });
 
 describe('a partition without a quorum', () => {
-  it('delays neither other partitions nor quorum-less writes, and does not use up the credit', () => {
+  it("delays neither other partitions nor quorum-less writes, and does not exhaust the client's flow-control credit", () => {
     const node = new Node();
     node.isStuck = ({ operation }) =>
       'consistent' in operation && operation.consistent && 'key' in operation && operation.key === keyIn(0);
@@ -179,7 +179,7 @@ describe('a node with a slow disk', () => {
 });
 
 describe('requests that wait for other regions', () => {
-  it('free their slots and their credit as soon as the replica parks them', () => {
+  it('free their admission slots and flow-control credit as soon as the replica reports that they are waiting', () => {
     const node = new Node();
     node.isStuck = () => node.started.length <= 500;
     const client = new Client(node);

@@ -86,7 +86,7 @@ describe('a burst of reads', () => {
     expect(clients.filter(({ latenciesMs }) => latenciesMs.length === 1)).toHaveLength(4_800);
   });
 
-  it('of one native client that never catches up is still rejected early', () => {
+  it('is still rejected early if one native client keeps sending faster than the node can serve', () => {
     const node = new Node();
     const client = new Client(node);
     node.run(2_000, () => client.send(8, 1_000, get));
@@ -175,8 +175,10 @@ describe('the responses to reads that complete together', () => {
     return Math.max(...totals.map((total, index) => total - (totals[index - 1] ?? 0)));
   }
 
-  it('are sent a few per turn if they are large', () => expect(mostPerTurn(512 * 1_024, 200)).toBeLessThanOrEqual(4));
-  it('are sent a few hundred per turn if they are small', () => expect(mostPerTurn(1, 4_000)).toBeLessThanOrEqual(256));
+  it('are sent only a few per event-loop iteration if they are large', () =>
+    expect(mostPerTurn(512 * 1_024, 200)).toBeLessThanOrEqual(4));
+  it('are sent a few hundred per event-loop iteration if they are small', () =>
+    expect(mostPerTurn(1, 4_000)).toBeLessThanOrEqual(256));
 
   it('are not sent once their request is canceled', () => {
     const node = new Node();

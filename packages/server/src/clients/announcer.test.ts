@@ -12,7 +12,7 @@ function setUp(count: number) {
   return { announcer: new Announcer((run) => turns.push(run)), turns, connections, updatedCount };
 }
 
-test('an announcement reaches 64 connections per turn, and a later one replaces it', () => {
+test('an update of members and leaders is sent to 64 connections per event-loop iteration, and a newer update replaces an unsent one', () => {
   const { announcer, turns, connections, updatedCount } = setUp(1_000);
   announcer.announce(Uint8Array.of(1), connections);
   announcer.announce(Uint8Array.of(2), connections);
@@ -25,7 +25,7 @@ test('an announcement reaches 64 connections per turn, and a later one replaces 
   );
 });
 
-test('a connection that is updated ahead of its turn gets the announcement once', () => {
+test('a connection that receives an update of members and leaders early does not receive it a second time', () => {
   const { announcer, turns, connections } = setUp(100);
   const last = connections.at(-1)!;
   announcer.announce(Uint8Array.of(1), connections);

@@ -65,7 +65,7 @@ test('the inbox pauses for a client that does not read its responses, and later 
   expect(socket.paused).toBe(false);
 });
 
-test('clients with a backlog share one turn, so that their number does not delay heartbeats', () => {
+test('clients with a backlog share the time budget of one event-loop iteration, so that many such clients do not delay heartbeats', () => {
   const reader = { isBlocked: () => false, handle: () => void (nowMs += 0.001) };
   for (let count = 0; count < 50; count++) new Inbox(new SlowSocket(), host, reader).add(pings(0, 5_000));
   const startMs = nowMs;

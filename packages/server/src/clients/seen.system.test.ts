@@ -39,7 +39,7 @@ describe('the update of applied positions for a client', () => {
     return made;
   };
 
-  test('contains every partition at first', () => {
+  test('contains every partition the first time that it is sent', () => {
     const state = seen(0, [3, 0], [4, 0]);
     expect(view(state).since(-1)).toEqual({ kind: 'seen', partitions: state.partitions });
   });

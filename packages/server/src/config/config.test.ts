@@ -59,7 +59,7 @@ describe('loadConfig', () => {
     },
   );
 
-  test('ignores an invalid value that a later source replaces, but not one in a group whose sources are merged', () => {
+  test('ignores an invalid value that a flag overrides, except in a setting such as timing, whose sources are merged', () => {
     const environment = { SKERRY_JOIN: 'perhaps', SKERRY_PEERS: 'b', SKERRY_REGIONS: '=', SKERRY_HOST: '' };
     const flags = { join: 'false', peers: 'b=ws://b:1', regions: 'x=ws://c:1' };
     expect(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ContentCache } from './content-cache.ts';
 
-test('readers share a load, and the least recently used content is dropped', async () => {
+test('concurrent readers of a document share one load, and the cache evicts the least recently used document', async () => {
   const cache = new ContentCache(2_600);
   const loaded: number[] = [];
   const read = (byte: number): Promise<string> =>

@@ -36,7 +36,7 @@ function setUp() {
   return { calls, requests, call, respond, sent, cancelled, defects, answers };
 }
 
-test('a call before the node serves is refused after it has returned, and reaches no replica', async () => {
+test('a call that arrives while the node is starting is refused asynchronously, and never reaches the replica', async () => {
   const { call, sent, answers } = setUp();
   call(set);
   expect(answers).toEqual([]);
@@ -64,7 +64,7 @@ test('a watch stays open across pages, and ends with the reason when the node is
   expect([calls.watchCount, requests.count]).toEqual([0, 0]);
 });
 
-test('a stop lets a call finish, and ends one that does not', async () => {
+test('a stopping front end lets open calls finish, and fails those that exceed the grace period with STOPPING', async () => {
   const { calls, call, respond, answers } = setUp();
   calls.start();
   call(get);

@@ -40,7 +40,7 @@ describe('a token', () => {
     expect(await anonymous.outcome('GET /v1/kv/shop/cart?token=wrong')).toMatch(/^403 ACL not found/);
   });
 
-  test('lists only its keys, and its blocking query ignores the others', async () => {
+  test('lists only the keys that it may read, and its blocking query ignores changes of other keys', async () => {
     const { text, index } = await shop.call('GET /v1/kv/?keys&separator=/');
     expect(text).toBe('["shop/"]');
     const response = shop.call(`GET /v1/kv/?keys&index=${index}`);
@@ -58,7 +58,7 @@ describe('a token', () => {
     expect(await shop.json(`PUT /v1/session/destroy/${session}`)).toBe(true);
   });
 
-  test("cannot use up another token's blocking queries, and loses its own when it is revoked", async () => {
+  test("cannot exhaust another token's quota of blocking queries, and its own queries end with 403 when it is revoked", async () => {
     const greedy = new ConsulClient(secure.server, { token: await secure.token('greedy', shopRules) });
     const line = 'GET /v1/kv/shop/cart?index=999999999';
     const held = greedy.outcome(line);
@@ -124,7 +124,7 @@ describe('the audit log', () => {
     'DELETE /v1/kv/bill?recurse',
   ])('records %s', async (line) => expect(await linesOf(() => admin.call(line))).toHaveLength(1));
 
-  test('records a refused transaction with its caller, and no call on other keys', async () => {
+  test('records a refused transaction on an audited key with its caller, and does not record calls on unaudited keys', async () => {
     const body = [{ KV: { Verb: 'set', Key: 'billing/card' } }];
     expect(await linesOf(() => shop.call('PUT /v1/txn', { body }))).toMatchObject([
       { who: expect.stringContaining('shop'), keys: ['billing/card'], refused: expect.any(String) },

@@ -78,7 +78,7 @@ describe('a blocking query', () => {
     expect((await response).text).toMatch(/"LockIndex":1,.*"Value":"aGVsZA==","CreateIndex"/);
   });
 
-  test('returns a native write', async () => {
+  test("returns when the key is written through Skerry's native API", async () => {
     const { response } = await block('/v1/kv/wait/native?raw');
     await region.set('a', 'wait/native', 'shared');
     expect((await response).text).toBe('shared');
@@ -155,7 +155,7 @@ describe('a session', () => {
     expect(performance.now() - startMs).toBeGreaterThan(490);
   });
 
-  test('keeps its key through a native write', async () => {
+  test("still holds its key after the key is written through Skerry's native API", async () => {
     const Session = await consul.createSession();
     await consul.json(`PUT /v1/kv/held?acquire=${Session}`);
     await region.set('a', 'held', 'x');

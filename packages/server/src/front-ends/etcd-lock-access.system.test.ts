@@ -83,7 +83,7 @@ test('a Lock call on a forbidden name leaves no lease, and does not release the 
   expect([await keysOf('billing/d'), await leases()]).toEqual([['billing/d/41'], before]);
 });
 
-test('a refused Lock call leaves its key to a call that waits with the same lease and a valid token', async () => {
+test('a Lock call whose token is revoked does not delete its key if another call with a valid token waits on the same lease', async () => {
   await contend('shop/e', 0x51, bootstrapToken);
   const first = await contend('shop/e', 0x52, await secure.token('replaced', rules));
   const second = etcd.open('Lock', admin).send({ name: base64('shop/e'), lease: 0x52 });

@@ -95,7 +95,7 @@ describe.each<[string, (token: string) => Promise<unknown>]>([
     (token) =>
       nativeRead(token, { kind: 'list', prefix: 'app/', after: '', limit: 9, keysOnly: false, consistent: true }),
   ],
-  ['a native state', (token) => nativeRead(token, { kind: 'watch', key: 'app/', prefix: true, cursor: '' })],
+  ['a native watch', (token) => nativeRead(token, { kind: 'watch', key: 'app/', prefix: true, cursor: '' })],
   ['an HTTP list', async (token) => (await secure.fetch('GET /v1/kv?prefix=app/', { token })).text()],
   ['an etcd range', (token) => grpc.call('Range', interval, { token })],
   ["a range of etcd's gateway", async (token) => (await gateway('/v3/kv/range', token, interval)).text()],
@@ -103,7 +103,7 @@ describe.each<[string, (token: string) => Promise<unknown>]>([
     'a Consul listing',
     async (token) => (await new ConsulClient(secure.server, { token }).call('GET /v1/kv/app/?recurse')).text,
   ],
-])('%s', (name, read) => {
+])('the response to %s', (name, read) => {
   test('is encoded once for many callers', async () => {
     await writeBoth();
     const encodings = countEncodings();

@@ -60,7 +60,7 @@ describe('a request with a session header', () => {
     expect(response.headers['skerry-session']).toBe('2:a-8:');
   });
 
-  test('does not wait for other partitions, or before a consistent set', async () => {
+  test("does not wait for the session's writes in other partitions, or at all if the request is a consistent write", async () => {
     await harness.call('GET', `/v1/kv/${other}`, { headers });
     await harness.call('PUT', `/v1/kv/${key}`, { headers, body: 'v' });
     expect(harness.requests.map((request) => request.after)).toEqual([undefined, undefined]);

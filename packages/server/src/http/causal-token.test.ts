@@ -28,7 +28,7 @@ const accepted = (dot: string, partition = 0): KeyAnswer => ({
 });
 
 describe('a session token', () => {
-  test('keeps the marker of a value that was ahead of its log until a node has reached that position', () => {
+  test("remembers that it read a value before the value's log entry was applied, until a node has applied that entry", () => {
     const token = CausalToken.parse('0:a-5+70000000a-9:', 4);
     token.mergeApplied(seen(0, [8, 1], 0));
     expect(token.toString()).toBe('0:a-8+70000000a-9+b-1:');
@@ -36,7 +36,7 @@ describe('a session token', () => {
     expect(token.toString()).toBe('0:a-9+b-1:');
   });
 
-  test('keeps the highest position of each origin', () => {
+  test('keeps the highest log position of each originating replica', () => {
     const token = CausalToken.parse('', 4);
     token.mergeApplied(seen(0, [5, 300], 0));
     token.mergeApplied(seen(0, [7, 200], 0));
@@ -52,7 +52,7 @@ describe('a session token', () => {
     expect(token.after(1)).toEqual([]);
   });
 
-  test("keeps the session's pending writes until a position covers them", () => {
+  test('keeps each quorum-less write of the session until a node reports that it has applied the write', () => {
     const token = CausalToken.parse('', 4);
     token.mergeApplied(seen(0, [5, 0], 0));
     for (const dot of ['000000000001-3', '000000000001-4', '000000000002-1']) token.recordWrite(accepted(dot));
@@ -148,7 +148,7 @@ describe('a session over HTTP', () => {
     ]);
   });
 
-  test('keeps the positions that fit if one partition alone exceeds the header', async () => {
+  test('truncates its token if the log positions of a single partition exceed the header limit', async () => {
     harness = new HttpApiHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
     const headerAfter = async (count: number): Promise<unknown> => {
       const session = `2:${Array.from({ length: count }, (_, at) => `${(2 ** 47 + at).toString(16)}-${2 ** 45}`).join('+')}:`;
@@ -188,7 +188,7 @@ describe('a session over HTTP', () => {
   });
 });
 
-test('after a partition split, a session token takes only the positions that concern the key', () => {
+test('after a partition split, a session token records only the log positions of the half that contains the key', () => {
   const shown = (rank: number, sequence: number) => ({
     origin: replicaId(rank * 2 ** 40 + 10),
     sequence: rank * 2 ** 40 + sequence,

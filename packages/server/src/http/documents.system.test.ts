@@ -14,7 +14,7 @@ function patch(path: string, body: object | string, { headers, ...options }: Cal
 
 const contentOf = async (key: string): Promise<unknown> => (await region.call(`GET /v1/doc/${key}`)).body['content'];
 
-test("GET returns a document's content, with or without its chunks", async () => {
+test("GET returns a document's content with its metadata, and only the content with ?raw", async () => {
   expect(await contentOf('d')).toBeNull();
   expect((await region.call('GET /v1/doc/d?raw')).status).toBe(404);
   const written = await patch('d', '{"n": 9007199254740993}');
@@ -34,7 +34,7 @@ test('an empty patch creates a missing document, and leaves an existing one unch
   expect(await contentOf('empty')).toEqual({ a: 1 });
 });
 
-test('GET still returns chunks that cannot be loaded', async () => {
+test('GET returns the stored chunks of a document that Automerge cannot load, with an error in place of the content', async () => {
   await region.call('POST /v1/doc/junk', { body: { change: 'AAAA', operations: 1 } });
   const { status, body } = await region.call('GET /v1/doc/junk');
   expect([status, body]).toMatchObject([200, { view: { chunks: ['AAAA'] }, contentError: { code: 'WRONG_TYPE' } }]);
@@ -72,7 +72,7 @@ test.each(['true', 'false'])(
   },
 );
 
-test('a patch that fails or has another type changes nothing', async () => {
+test('a patch that fails, or that has an unsupported content type, changes nothing', async () => {
   const failed = await patch(
     'none',
     [

@@ -218,7 +218,7 @@ describe('writing a key', () => {
     for (const list of sequences.values()) expect(list).toEqual(list.map((_, i) => i + 1));
   });
 
-  test("dates a session by the cluster's clock, and replaces it when the region has expired it", async () => {
+  test("timestamps its deduplication session with the cluster's clock, and starts a new session after SESSION_EXPIRED", async () => {
     const birthMs = ({ id }: ClientRequest) => Number.parseInt(id?.client.slice(0, 12) ?? '', 16);
     reply = () => ({ ...found, outcome: 'applied' });
     const put = { method: 'PUT', url: '/v1/kv/k', payload: 'v' } as const;
@@ -238,7 +238,7 @@ describe('writing a key', () => {
     expect(asked.at(-1)?.request.id).toMatchObject({ sequence: 1, answeredBelow: 1, retry: false });
   });
 
-  test('returns the URL of a ticket if the outcome is undecided', async () => {
+  test('returns a URL for looking up the outcome later if the write times out undecided', async () => {
     reply = ({ operation }) =>
       operation.kind === 'resolve'
         ? { ...found, outcome: 'applied' }

@@ -16,7 +16,7 @@ beforeEach(async () => {
 afterEach(() => harness.api.terminate());
 
 describe('a node that stops', () => {
-  test('fails unfinished requests with STOPPING, and returns a ticket for a write', async () => {
+  test('fails unfinished requests with STOPPING, and gives a write a ticket for looking up its outcome', async () => {
     const reading = fetch(`${url}/v1/kv/k`);
     const writing = fetch(`${url}/v1/kv/k`, { method: 'PUT', body: 'v' });
     await until('both', () => harness.requests.length === 2);

@@ -6,7 +6,7 @@ import { RollbackMemory } from './rollback-memory.ts';
 
 const entry = (bytes: number): RangeEntry => ({ key: 'k', value: new Uint8Array(bytes) }) as RangeEntry;
 
-test('rollbacks share the memory until their responses end, and a small one always proceeds', () => {
+test('concurrent rollbacks share a memory budget until their responses end, and a small rollback proceeds even if the budget is used up', () => {
   const memory = new RollbackMemory(5_000_000);
   const begin = (raw = new EventEmitter()) => memory.reserverFor({ raw: raw as ServerResponse });
   const first = new EventEmitter();

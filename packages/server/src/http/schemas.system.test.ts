@@ -42,7 +42,7 @@ it.each([
   });
 });
 
-it('stored violations keep a schema from being set unless they are allowed, and are then listed page by page', async () => {
+it('a schema that existing values violate is refused without allowExisting, and with it /v1/violations lists those values page by page', async () => {
   const admin = await secure.connect(bootstrapToken);
   const keys = [...Array.from({ length: 130 }, (_, at) => `old/a/${String(at).padStart(3, '0')}`), 'old/c/1'];
   const invalid = ['old/a/000', 'old/a/129', 'old/c/1'];
@@ -97,7 +97,7 @@ it('changing a schema and skipping it are audited', async () => {
   expect(lines).toContain('the bootstrap token: set without schemas');
 });
 
-it('a client that has not announced the code gets BAD_REQUEST', async () => {
+it('a client that has not announced support for SCHEMA_VIOLATION gets BAD_REQUEST instead', async () => {
   const earlier = await secure.connect(bootstrapToken);
   expect(await earlier.ask(setOf('app/a', '['))).toMatchObject({
     code: 'BAD_REQUEST',
@@ -105,7 +105,7 @@ it('a client that has not announced the code gets BAD_REQUEST', async () => {
   });
 });
 
-it('a retry gets the result of an attempt from before the schema', async () => {
+it('a retry of a write that was applied before a schema was set gets the original result, although the value violates the schema', async () => {
   const client = await secure.connect(bootstrapToken);
   const first = await client.ask(setOf('late/native', '['));
   const send = async (name: string, query = '') => {

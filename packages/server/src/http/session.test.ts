@@ -12,7 +12,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test('the session of a ticket carries no concurrent or later write, and holds back no acknowledgement', async () => {
+test('after a write with an undecided outcome, other HTTP writes use another deduplication session, and their results are still acknowledged', async () => {
   const harness = new HttpApiHarness(() => null);
   const put = (): Promise<unknown> => harness.call('PUT', '/v1/kv/k', { body: 'v' });
   const puts = [put(), put()];
@@ -28,7 +28,7 @@ test('the session of a ticket carries no concurrent or later write, and holds ba
   expect(others.map((id) => id?.answeredBelow)).toEqual([1, 2, 3]);
 });
 
-test('a session serves one caller, and either consistent or quorum-less writes', () => {
+test('a deduplication session is used for only one caller, and never for both consistent and quorum-less writes', () => {
   const sessions = new SessionPool({ timing: defaultTiming, clusterNowMs: () => 1, acknowledge: () => {} });
   const clientOf = (caller: string, consistent: boolean): string => {
     const write = sessions.begin({ partition: 0, caller, consistent });
@@ -40,7 +40,7 @@ test('a session serves one caller, and either consistent or quorum-less writes',
   expect(clientOf('shop', true)).toBe(first);
 });
 
-test('a large result is acknowledged once, unless a write follows', async () => {
+test('a large write result is acknowledged by a separate request only if no later write acknowledges it', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const harness = new HttpApiHarness(() => large);
   const swap = (): Promise<unknown> =>

@@ -70,7 +70,7 @@ beforeEach(() => {
 afterEach(() => harness.api.terminate());
 
 describe('reading a value', () => {
-  test.each(views)('/v1/%s reads a %s and shows its view', async (path, type, view, shown) => {
+  test.each(views)('/v1/%s reads a %s and returns its value in the field "view"', async (path, type, view, shown) => {
     harness.reply = () => answered({ view });
     const { status, body, headers } = await harness.call('GET', `/v1/${path}/a/b%20c`);
     expect([status, headers['etag']]).toEqual([200, '"5.1"']);

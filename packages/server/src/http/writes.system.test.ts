@@ -66,7 +66,7 @@ describe('a lease', () => {
     });
   });
 
-  test('rejects a key of another partition by name', async () => {
+  test('rejects a key of another partition with CROSS_PARTITION', async () => {
     const lease = await grant('l');
     const codes = new Set<unknown>();
     for (const key of 'abcdefgh') codes.add((await region.call(`PUT /v1/kv/${key}?lease=${lease}`)).body['code']);
@@ -94,7 +94,7 @@ describe('a lease', () => {
 describe('Idempotency-Key', () => {
   const once = (key: string): { headers: Record<string, string> } => ({ headers: { 'idempotency-key': key } });
 
-  test('counts once at any node, also if a retry is concurrent or needs no quorum', async () => {
+  test('makes an increment count once, even if retries are concurrent, reach other nodes or are quorum-less', async () => {
     const add = { body: { add: 1 }, ...once('one') };
     const responses = await Promise.all(['a', 'b', 'c'].map((at) => region.call('POST /v1/counter/n', { ...add, at })));
     responses.push(await region.call('POST /v1/counter/n?consistent=false&timeout=30000', add));

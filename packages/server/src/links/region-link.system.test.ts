@@ -67,7 +67,7 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
   return { links, told, heard, events: () => given! };
 }
 
-test('the link receives all other regions, including evicted ones, which must learn of their eviction when they return', () => {
+test('the inter-region link is given all other regions, including evicted ones, which must learn of their eviction when they return', () => {
   const { links, told } = fakeLink();
   links.setRegions([entry(r1, { self: true }), entry(r2), entry(r3, { evicted: true })]);
   const evicted = contactsOf(entry(r3, { evicted: true }));
@@ -134,7 +134,7 @@ test('injected cuts reach the link, and are listed until they are healed', () =>
   ]);
 });
 
-test('the replica receives the configured regions, and whether the link has a log', async () => {
+test('the replica is given the configured regions, and whether the inter-region link stores messages in a log', async () => {
   const server = await startTestServer({ regions: 'region-2=ws://127.0.0.1:1' });
   servers.push(server);
   expect(server.replicaOptions).toMatchObject({

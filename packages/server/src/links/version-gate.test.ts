@@ -79,7 +79,7 @@ test.each([
   },
 );
 
-test('the first frames and entries of a 0.3 region are delivered in order after its announcement', () => {
+test('frames and log entries from a region are held until it announces version 0.3, and are then delivered in order', () => {
   const { gate, delivered } = start();
   gate.receive(south, heartbeat());
   gate.entries(batch);
@@ -95,7 +95,7 @@ test('a 0.3 region is not rejected, also when its announcements arrive through a
   expect([rejected, delivered.length]).toEqual([[], 2 * 240 + 60]);
 });
 
-test('a stall, a burst, many partitions or a flapping link do not make a region look like 0.1', () => {
+test('a stall, a burst, many partitions or a flapping link do not cause a region to be rejected as version 0.1', () => {
   const { gate, rejected, clock, run } = start();
   for (let partition = 0; partition < 64; partition++) {
     gate.receive(south, heartbeat(partition));
@@ -120,14 +120,14 @@ test('a rejected region is accepted as soon as it is upgraded, and rejected agai
   expect(rejected).toHaveLength(2);
 });
 
-test('the broker log of a region that is down is delivered', () => {
+test('log entries that the message broker stored for a region are delivered while that region is down', () => {
   const { gate, delivered } = start();
   gate.regionDown(south);
   gate.entries(batch);
   expect(delivered).toEqual([batch]);
 });
 
-test('held entries are limited in size', () => {
+test("the log entries that are held until a region's version is known are limited in total size", () => {
   const { gate, delivered } = start();
   const half = { ...batch, bytes: new Uint8Array(heldBytesMax / 2) };
   for (let count = 0; count < 5; count++) gate.entries(half);

@@ -40,7 +40,7 @@ test('an idle node wakes up only for ticks that may have work, and counts the sk
   expect([owner.wakeUps, owner.ticks]).toEqual([3 + 20, 3 + 100]);
 });
 
-test('one busy tick postpones the idle mode', () => {
+test('a single tick with work to do postpones the switch to idle mode', () => {
   const { owner, ticker } = setUp();
   owner.rest = 5;
   vi.advanceTimersByTime(20);

@@ -36,7 +36,7 @@ describe('a restarted node', () => {
     expect(missingLinks(viewOf(peers))).toEqual(missing);
   });
 
-  test('waits for its promotion only in partitions that have too few voters', () => {
+  test('waits to be promoted from learner to voter only in partitions that have too few voters', () => {
     const view = viewOf({}, { members: 'abcd', groups: ['acd+b', 'acd+b', 'ac+b'], replication: 3 });
     expect(awaitedPromotions(view)).toEqual([0, 2]);
   });

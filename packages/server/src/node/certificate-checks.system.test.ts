@@ -74,7 +74,7 @@ const unusable: [Files, RegExp, 'warns' | 'fails'][] = [
 ];
 
 describe.each(unusable)('certificates with %j', (files, reason, alone) => {
-  test('keep a node with peers from starting', async () => {
+  test('prevent a node that has peers from starting', async () => {
     await install(files);
     await expect(load(withPeer)).rejects.toThrow(reason);
   });
@@ -100,7 +100,7 @@ describe.each(unusable)('certificates with %j', (files, reason, alone) => {
   });
 });
 
-test('a rejected renewal is loaded once it becomes usable, although its files are unchanged', async () => {
+test('a renewed certificate that was rejected as not yet valid is loaded once it becomes valid, although its files are unchanged', async () => {
   await install();
   const certificates = await load();
   const key = await install();
@@ -112,7 +112,7 @@ test('a rejected renewal is loaded once it becomes usable, although its files ar
   expect(certificates.current.key).toBe(key);
 });
 
-test('a path that cannot be inspected is logged, and does not end the node', async () => {
+test('a certificate path that can no longer be read is logged, and does not stop the node', async () => {
   await install();
   const certificates = await load();
   renameSync(join(folder, 'tls'), join(folder, 'moved'));

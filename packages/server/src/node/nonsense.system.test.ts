@@ -50,7 +50,7 @@ for (const [layout, settings] of [
   ['partitions are placed', { replication: 2 }],
 ] as const)
   test(
-    `a region serves after nonsense in every operation and a restart, if ${layout} (seed ${seed})`,
+    `a region still serves after fuzzed requests of every operation, and after a restart, if ${layout} (seed ${seed})`,
     { tags: 'replication' in settings ? [] : 'slow' },
     async () => {
       const region = await TestRegion.start(names, { partitions: 2, ...settings });

@@ -23,7 +23,7 @@ beforeEach(() => {
   };
 });
 
-test('a reload changes a limit in place, and keeps a port that needs a restart', () => {
+test('a settings reload applies a changed limit, but keeps the old value of settings that need a restart, such as a port', () => {
   const { config } = parts;
   const held = config.clientLimits;
   const next = load({

@@ -74,7 +74,7 @@ describe('one active connection per peer', () => {
     expect(a.events).toEqual(['up b', 'down b reset', 'up b']);
   });
 
-  test('a duplicate from the node with the higher name cannot replace a live connection, but a new process can', async () => {
+  test('a second connection from the node with the higher name is refused, unless it comes from a new process of that node', async () => {
     const [a, b] = [await start('a'), await start('b')];
     await connect(a, b);
     expect(await sayHello(a, b.mesh.hello)).toMatch(/^DUPLICATE: /);

@@ -9,7 +9,7 @@ import { emptyNodeFeatures } from './features.ts';
 import { listenForPeers } from './listener.ts';
 import { BootstrapCheck } from './bootstrap-check.ts';
 
-test('the bootstrap check queries a voter again after it reports that it waits for its data, regardless of which node dialed', async () => {
+test('the bootstrap check queries a voter again if that voter was waiting for its data, regardless of which node dialed', async () => {
   const words: string[] = [];
   const b = await startMeshNode('b', { features: words });
   const node = nodeId('a');

@@ -80,7 +80,7 @@ async function purge(key: string, client = admin): Promise<void> {
   expect(await client.ask({ kind: 'purge', key })).toMatchObject({ valid: true, outcome: 'applied' });
 }
 
-it('a purge by a token for one key erases its old values and their hashes, and nothing else', async () => {
+it("a purge by a token that may write only one key erases that key's old values and hashes from rollout records, and nothing else", async () => {
   const prefix = 'shop/';
   const ended = { prefix, ending: 'promotion', isArchived: true } as const;
   await store({
@@ -111,7 +111,7 @@ it('a purge by a token for one key erases its old values and their hashes, and n
   expect(await recordsOf(prefix)).toEqual(after);
 });
 
-it('a purge erases a pruned value, under each prefix of its key', async () => {
+it('a purge erases the value of a key that a rollout deleted, from the records of every prefix that contains the key', async () => {
   for (const prefix of ['pruned/', 'pruned/db/']) {
     const name = 'pruned/db/pw'.slice(prefix.length);
     await store({ prefix, id: 'r1', ending: 'promotion', changes: [{ name, from: 'hunter2', to: null }] });
@@ -134,7 +134,7 @@ it.each([
   expect(await textOf(prefix)).not.toContain('hunter2');
 });
 
-it('a purge erases an aborted candidate, also from the reasons of its failures', async () => {
+it('a purge erases the value of an aborted candidate, also where a failure message quotes it', async () => {
   const [prefix, keys] = ['aborted/', rolloutKeys('aborted/')];
   await store({ prefix, id: 'r1', changes: [{ name: 'pw', to: 'hunter2' }] });
   const instance = { name: 'web', process: 'p1', region: 'r', reason: 'cannot log in with hunter2', afterMs: 1 };
@@ -146,7 +146,7 @@ it('a purge erases an aborted candidate, also from the reasons of its failures',
   expect((await recordsOf(prefix))['events/r1/abort']).toMatch(/web failed: .+purge.+"timeMs":1/);
 });
 
-it('a purge aborts and archives an open rollout of another value, and keeps the current value', async () => {
+it("a purge aborts and archives an open rollout that would change the key, and keeps the key's current value", async () => {
   const prefix = 'open/';
   await admin.ask(setOf('open/pw', 'current'));
   const changes = [
@@ -185,7 +185,7 @@ it('a watch from an earlier cursor does not replay an erased or deleted record',
   expect(values).not.toContain('hunter2');
 });
 
-it('a purge that cannot erase the records in time does not report success, and completes after a restart', async () => {
+it('a purge that cannot erase the rollout records before its timeout does not report success, and completes after a restart', async () => {
   await store({
     prefix: 'crash/',
     id: 'r1',
@@ -231,7 +231,7 @@ describe('with two regions', { tags: 'slow' }, () => {
   });
   afterAll(() => Promise.all(regions.map((one) => one.stop())));
 
-  it('a purge that waits for all regions covers a rotation that its own region had not received', async () => {
+  it('a purge that waits for all regions also erases an old secret from a rollout that its own region had not yet received', async () => {
     await near.ask(setOf('wait/pw', 'hunter2'));
     await exchange();
     await link('cut');
@@ -247,7 +247,7 @@ describe('with two regions', { tags: 'slow' }, () => {
     for (const client of [far, near]) expect(await textOf('wait/', client)).not.toMatch(/hunter2|typo/);
   });
 
-  it('a purge reaches the records of a region that was cut off, spares later rollouts, and leaves no marker', async () => {
+  it('a purge erases the rollout records of a partitioned region once it reconnects, spares later rollouts, and then deletes its own bookkeeping record', async () => {
     const [prefix, name] = ['cut/', 'pw'];
     await near.ask(setOf('cut/pw', 'hunter2'));
     await exchange();

@@ -49,11 +49,14 @@ describe('a write of the etcd or Consul API', () => {
     return { call, respond, sent, cancelled, answers, errors };
   }
 
-  test.each([2, 60_000, 40 * 86_400_000])('is applied if the region refuses sessions before %i ms', async (ms) => {
-    const { respond, answers, errors } = setUp();
-    while (answers.length === 0) await respond(regionWith(ms));
-    expect([answers, errors]).toEqual([[applied], []]);
-  });
+  test.each([2, 60_000, 40 * 86_400_000])(
+    'is applied even if the region rejects deduplication sessions that were created before %i ms as expired',
+    async (ms) => {
+      const { respond, answers, errors } = setUp();
+      while (answers.length === 0) await respond(regionWith(ms));
+      expect([answers, errors]).toEqual([[applied], []]);
+    },
+  );
 
   test('is not repeated if an earlier attempt may have been applied', async () => {
     const { respond, sent, answers } = setUp();
@@ -69,19 +72,22 @@ describe('a write of the etcd or Consul API', () => {
   });
 });
 
-test('an HTTP write is applied although the region refuses a new session too', async () => {
+test('an HTTP write is applied even if the region also rejects its replacement session as expired', async () => {
   const harness = new HttpApiHarness(regionWith(1_700_000_060_000));
   expect(await harness.call('PUT', '/v1/kv/k', { body: 'v' })).toMatchObject({ status: 200 });
   expect(harness.codes).toEqual([]);
 });
 
-test.each(['sessionIdleMs', 'sessionIdleQuorumlessMs'])('no pooled session is used at half of %s', (setting) => {
-  let nowMs = 0;
-  const timing = { ...defaultTiming, [setting]: 2_000 };
-  const pool = new SessionPool({ timing, clusterNowMs: () => nowMs, acknowledge: () => {} });
-  for (; nowMs < 10_000; nowMs += 100) {
-    const write = pool.begin({ partition: 0, caller: '', consistent: setting === 'sessionIdleMs' });
-    expect(nowMs - createdMs(write)).toBeLessThan(1_000);
-    write.release(applied);
-  }
-});
+test.each(['sessionIdleMs', 'sessionIdleQuorumlessMs'])(
+  'a pooled deduplication session is replaced before its age reaches half of %s',
+  (setting) => {
+    let nowMs = 0;
+    const timing = { ...defaultTiming, [setting]: 2_000 };
+    const pool = new SessionPool({ timing, clusterNowMs: () => nowMs, acknowledge: () => {} });
+    for (; nowMs < 10_000; nowMs += 100) {
+      const write = pool.begin({ partition: 0, caller: '', consistent: setting === 'sessionIdleMs' });
+      expect(nowMs - createdMs(write)).toBeLessThan(1_000);
+      write.release(applied);
+    }
+  },
+);

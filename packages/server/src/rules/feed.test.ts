@@ -39,7 +39,7 @@ function start(disk: Map<string, Uint8Array>, Cache: typeof RulesCache | typeof 
 
 const [role, a, b] = [roleKey('app'), `${schemaPrefix}a`, `${schemaPrefix}b`] as const;
 
-it('a node enforces its cached rules and schemas until the state arrives, and then drops the deleted ones', () => {
+it('a restarted node enforces its cached access rules and schemas until a current snapshot arrives, and then drops the deleted ones', () => {
   const disk = new Map<string, Uint8Array>();
   start(disk).receive({ [role]: 'role', [a]: 'a', [b]: 'b' }, 'last');
   const node = start(disk);
@@ -57,7 +57,7 @@ it('a change of one schema writes no other record to the disk', () => {
   expect(node.written).toEqual(['server/schema/b']);
 });
 
-it('a node keeps only the schema records in force, one storage key each, apart from the rules that 0.4 reads', () => {
+it('a node caches only the active schemas of prefixes, under one storage key per prefix, separately from the rules that version 0.4 reads', () => {
   const [disk, shop, bank] = [new Map<string, Uint8Array>(), schemaKeys('shop/'), schemaKeys('bank/')];
   start(disk).receive({ [role]: 'role' }, 'last');
   const node = start(disk, PrefixSchemasCache);

@@ -77,7 +77,7 @@ describe('the start of a rollout whose candidate violates a schema', () => {
     expect((await region.call(`PUT /v1/kv/${encodeURIComponent(keys.start('r1'))}`, { body: bad })).status).toBe(403);
   });
 
-  it('is audited, and stored for a token with "operate"', async () => {
+  it('is refused for a writer and accepted for a token with "operate", and both attempts are audited', async () => {
     const line = { what: 'txn without schemas', keys: [key] };
     const operation = { ...txn, then: [write(bad)] };
     expect(await audited(writer, [operation])).toMatchObject([
@@ -100,7 +100,7 @@ it('the start of a rollout with a valid candidate needs no "operate", and reveal
   expect(await writer.value(keys.start('r1'))).toBe(start);
 });
 
-describe('with an audited prefix, a read of a record', () => {
+describe('with an audited prefix, a read of a rollout record', () => {
   const get = (record: string) => ({ kind: 'get', key: record, consistent: true }) as const;
   const watch = (record: string, prefix: boolean) => ({ kind: 'watch', key: record, prefix, cursor: '' }) as const;
   const list = (prefix: string) =>
@@ -120,7 +120,7 @@ describe('with an audited prefix, a read of a record', () => {
     expect(await audited(writer, [operation, operation])).toMatchObject([line, line]);
   });
 
-  it('without values is audited once for a whole fleet, and reports are not audited', async () => {
+  it('that contains no configuration values is audited once for all instances that share a token, and their status reports are not audited', async () => {
     const instance = await clientWith('instance', ['read', 'watch', 'report']);
     const operations = Array.from({ length: 20 }, (_, at) => [
       watch(keys.current, false),

@@ -88,7 +88,7 @@ afterAll(() => region.stop());
 
 describe('a token with "schema" on one prefix', () => {
   it.each(['shop-eu/', '/', 'bank/', 'bank/../shop/', 'team/', 'teams/'])(
-    'cannot change a record of %s',
+    'cannot change the schema records of the prefix %s',
     async (prefix) => {
       for (const key of Object.values(schemaKeys(prefix)) as string[])
         for (const step of [put(key, recordOf()), { kind: 'delete', key } as const])
@@ -145,7 +145,7 @@ describe('a token with "schema" on one prefix', () => {
     expect(await outcome(pipeline, { ...txn([put('shop/owned.json', '{}')]), skipSchema: true })).toMatch(/^FORBIDDEN/);
   });
 
-  it("does not use up the number of the operators' schemas", async () => {
+  it('can store schemas that do not count toward the limit on the number of operator schemas', async () => {
     const schemas = Array.from({ length: 100 }, (_, at) => schemaOf(`${at}`, null));
     const records = Array.from({ length: 21 }, (_, at) => current(`shop/many/${at}/`, ...schemas));
     expect(await outcome(pipeline, txn(records))).toBe('txn');
@@ -171,13 +171,13 @@ describe('a token with only "write"', () => {
     expect(await writer.value(key)).toBe(before);
   });
 
-  it('cannot start a violating candidate, even beside a lenient record of another rollout', async () => {
+  it('cannot start a rollout that violates the active schema, even if another rollout has proposed a more lenient schema', async () => {
     await admin.ask(txn([put(schemaKeys('shop-eu/').candidate, recordOf())]));
     expect(await outcome(writer, txn([start('shop-eu/', 'shop-eu/app.json', '{}')]))).toMatch(/SCHEMA_VIOLATION/);
   });
 });
 
-describe('a transaction', () => {
+describe('a transaction that changes the schemas of a prefix', () => {
   const [prefix, key] = ['shop/txn/', 'shop/txn/app.json'];
   const keys = schemaKeys(prefix);
   const [old, next] = [schemaOf('*.json', needs('old')), schemaOf('*.json', needs('next'))];
@@ -210,7 +210,7 @@ describe('a transaction', () => {
     );
   });
 
-  it('has put its record in force when it responds', async () => {
+  it('responds only after the new schemas are enforced', async () => {
     await pipeline.ask(txn([current(prefix, next)]));
     expect((await region.call(`PUT /v1/kv/${key}`, { body: '{"old":1}' })).status).toBe(422);
     await pipeline.ask(txn([drop]));
@@ -273,7 +273,7 @@ describe('the HTTP API', () => {
     expect((await region.call('GET /v1/violations', { token })).body).toMatchObject({ violations: [] });
   });
 
-  it('shows and checks one, and refers to the manifest for a change', async () => {
+  it("shows a prefix's schema and its violations, but refuses to change it and refers to the manifest", async () => {
     const path = `/v1/schemas/${encodeURIComponent(name)}`;
     expect((await region.call(`GET ${path}`)).body).toMatchObject({ name, prefix: 'shop/web*/', schema: needs('web') });
     expect((await region.call(`GET /v1/violations?schema=${encodeURIComponent(name)}`)).body).toMatchObject({

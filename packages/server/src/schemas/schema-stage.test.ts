@@ -124,7 +124,7 @@ it('a schema that arrives during the validation applies too', async () => {
   expect(answers.get(1)).toMatchObject({ code: 'SCHEMA_VIOLATION' });
 });
 
-it('a write that is canceled or times out during its validation is never applied, and frees the next one', async () => {
+it('a write that is canceled or times out during its validation is never applied, and does not block the next write of the key', async () => {
   const { send, finish, timers, requests, source, answers, sequences } = setUp();
   send(set('app/a', ''), { timeoutMs: 77 });
   send(set('app/a', ''));
@@ -136,7 +136,7 @@ it('a write that is canceled or times out during its validation is never applied
   expect(sequences()).toEqual([3]);
 });
 
-describe('an invalid retry', () => {
+describe('a retried write that violates a schema', () => {
   const resolved = { kind: 'key', valid: false, timeout: false, value: null, version: null } as const;
   const retrying = async (consistent = true) => {
     const node = setUp();
@@ -145,7 +145,7 @@ describe('an invalid retry', () => {
     return node;
   };
 
-  it('is refused without a ticket once the earlier attempt is fenced', async () => {
+  it('is refused with a definite error once the earlier attempt is known not to be applied', async () => {
     const { reply, answers, passed } = await retrying();
     expect([passed[0]?.operation.kind, answers.size]).toEqual(['resolve', 0]);
     await reply({ ...resolved, outcome: 'notApplied' });
@@ -158,7 +158,7 @@ describe('an invalid retry', () => {
     expect(sequences()).toEqual([1]);
   });
 
-  it('has a ticket if the outcome is unknown, as that of a quorum-less write always is', async () => {
+  it('is refused with a ticket for a later lookup if the outcome of the earlier attempt is unknown, which it always is for a quorum-less write', async () => {
     const [consistent, quorumless] = [await retrying(), await retrying(false)];
     await consistent.reply({ ...resolved, timeout: true, outcome: 'undecided' });
     for (const { answers } of [consistent, quorumless])
@@ -172,7 +172,7 @@ describe('an invalid retry', () => {
   });
 });
 
-it('only an operator can skip the schemas, and the replica never sees the field', async () => {
+it('only an operator can use skipSchema, and that field is not passed to the replica', async () => {
   const operator = setUp();
   const writer = setUp({ ...anyone, rights: () => new Rights([{ prefix: '', allow: ['read', 'write'] }]) });
   for (const { send } of [operator, writer]) send({ ...set('app/a', 'app'), skipSchema: true });

@@ -28,12 +28,12 @@ it("the operators' schemas come before those of prefixes, whatever their names",
   expect(namesOf(table, 'a/b/c.json')).toEqual(['zz', 'a/**', 'a/b/*']);
 });
 
-it('a record never matches the keys of locks, but does match their names under another prefix', () => {
+it('the schemas of a prefix never match lock keys under skerry/lock/, but do match a key such as a/skerry/lock/x', () => {
   const table = tableOf(recordOf('skerry/', '**'), recordOf('a/', '**'));
   expect([namesOf(table, 'skerry/lock/x'), namesOf(table, 'a/skerry/lock/x')]).toEqual([[], ['a/**']]);
 });
 
-it('among 2,000 records, a change and a match use only the patterns of their own prefix', () => {
+it('with schemas for 2,000 prefixes, updating or matching one prefix touches only the patterns of that prefix', () => {
   const table = tableOf(...Array.from({ length: 2_000 }, (_, at) => recordOf(`prod/${at}/`, '**')));
   table.matching('prod/7/a');
   const [add, match] = [vi.spyOn(KeyPatterns.prototype, 'add'), vi.spyOn(KeyPatterns.prototype, 'match')];
@@ -55,7 +55,7 @@ it('a valid schema is compiled once for all callers, and an invalid one on each 
   expect(texts).toEqual(['good', 'bad', 'bad']);
 });
 
-it("a prefix's schema that exceeds a limit does not hide the violation of an operator's", async () => {
+it("if a prefix's schema exceeds a validation limit, the violation of an operator's schema is still reported", async () => {
   const validate: Validator['validate'] = async (candidates) => ({
     kind: 'done',
     violations: candidates.map(({ schemas }) => {

@@ -10,7 +10,7 @@ interface Item {
 /** The first letter names the caller. */
 const item = (name: string, bytes = 0): Item => ({ name, caller: name[0], bytes });
 
-test('callers take turns, and a new caller precedes the next item of the running one', () => {
+test('FairQueue serves callers in rotation, and serves a new caller before the next item of the current caller', () => {
   const queue = new FairQueue<Item>({ countMax: 100, bytesMax: 100 });
   for (const name of ['a1', 'a2', 'a3', 'b1']) queue.add(item(name));
   const arrivals: Record<string, string[]> = { a1: ['c1', 'c2'], b1: ['b2', 'd1'] };

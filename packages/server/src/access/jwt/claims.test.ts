@@ -37,7 +37,7 @@ test.each([
   expect(mismatchOf(claims, { name, value }) === null).toBe(expected);
 });
 
-test('the index grants the roles of exactly the bindings whose conditions all match', () => {
+test('BindingIndex grants a JWT the roles of exactly those bindings whose claim conditions all match', () => {
   const [name, value] = [fc.constantFrom('a', 'b', 'c'), fc.constantFrom('1', '2', '3')];
   const conditions = fc.array(fc.record({ name, value }), { minLength: 1, maxLength: 3 });
   const tokens = fc.dictionary(name, fc.oneof(value, fc.array(value)));

@@ -78,7 +78,7 @@ test.each<[string, () => unknown]>([
   expect(caller.author).toBe('corp:a@x');
 });
 
-test("a connected caller keeps its rights when the issuer's other settings change during an outage", async () => {
+test("a connected caller keeps its rights if the issuer's client ID changes while the identity provider is down", async () => {
   const caller = await callerOf(sign());
   node.published = null;
   node.store(issuerKey('corp'), { ...corp, clientId: 'cli' });
@@ -93,8 +93,8 @@ test('a JWT that was not valid yet is accepted once its nbf time is reached', as
   expect(caller.problem()).toBeNull();
 });
 
-describe('the identity', () => {
-  test('is the same, with one rate limit, after a renewal and a change of name', async () => {
+describe('the identity of a JWT caller', () => {
+  test('stays the same, and keeps its rate limiter, when a new token has the same subject but another email address', async () => {
     const [before, after] = [await callerOf(sign()), await callerOf(sign({ email: 'b@x' }))];
     expect(callerKey(after)).toBe(callerKey(before));
     expect(after.limiter()).toBe(before.limiter());
@@ -117,7 +117,7 @@ describe('the identity', () => {
   });
 });
 
-test('a renewal takes only a valid token of the same identity, and only in time', async () => {
+test('a connection can renew its JWT only with a valid token of the same identity, and only before the old token expires', async () => {
   const caller = new RenewableCaller(await callerOf(sign()));
   const onOtherRights = vi.fn<() => void>();
   const renew = async (claims: object): Promise<void> => {
@@ -157,7 +157,7 @@ describe('signing keys', () => {
     expect(node.fetches).toBe(1);
   });
 
-  test('outlast a restart during an outage for seven days, and work again when it ends', async () => {
+  test('stay valid for seven days of a provider outage, even across a restart, and are fetched again when the outage ends', async () => {
     await callerOf(sign());
     node.issuers.stop();
     vi.setSystemTime(Date.now() + 7 * day - 60_000);

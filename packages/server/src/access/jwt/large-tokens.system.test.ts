@@ -67,14 +67,17 @@ test('every API accepts a JWT of the largest allowed size', async () => {
   expect(await outcomes(await jwtOf(16_384))).toEqual(Array(7).fill('accepted'));
 });
 
-test.each([16_390, 21_000, 60_000])('every API refuses a JWT of %i characters with the limit', async (length) => {
-  const token = await jwtOf(length);
-  const reason = new RegExp(`has ${token.length} characters, and the limit is 16384.*fewer groups`);
-  expect(await outcomes(token)).toEqual(Array(7).fill(expect.stringMatching(reason)));
-  expect((await secure.http('POST /v1/access/explain', { body: { token } })).body).toMatchObject({
-    refusal: { reason: 'size', detail: expect.stringMatching(reason) },
-  });
-});
+test.each([16_390, 21_000, 60_000])(
+  'every API refuses a JWT of %i characters, and the error states the size limit',
+  async (length) => {
+    const token = await jwtOf(length);
+    const reason = new RegExp(`has ${token.length} characters, and the limit is 16384.*fewer groups`);
+    expect(await outcomes(token)).toEqual(Array(7).fill(expect.stringMatching(reason)));
+    expect((await secure.http('POST /v1/access/explain', { body: { token } })).body).toMatchObject({
+      refusal: { reason: 'size', detail: expect.stringMatching(reason) },
+    });
+  },
+);
 
 test('every HTTP API names the limit of a token if the headers are too large to read', async () => {
   const reason = expect.stringContaining('the access token exceeds the limit of 16384 characters');

@@ -59,7 +59,7 @@ describe('an email address', () => {
     expect(await callerOf(claims)).toMatchObject({ author: `corp:${email}`, login: { roles: ['admin', 'shop'] } });
   });
 
-  test('that is not verified is named in the refusal and in the explanation', async () => {
+  test('that is not verified is given as the reason both in the refusal and by access explain', async () => {
     const claims = { email_verified: false, groups: [] };
     const why = 'the claim email is ignored, because email_verified is false';
     expect((await callerOf(claims)).problem()).toContain(why);
@@ -121,12 +121,12 @@ describe.each([
   const claims = { ...overage, groups: undefined };
   const causeAndRemedy = expect.stringMatching(/group overage.*assigned to the application.*app roles/);
 
-  test('is refused with the cause and the remedy, which the log has too', async () => {
+  test('is refused with the cause and the remedy, which are also logged', async () => {
     const caller = await callerOf({ ...claims, email: 'bob@example.com' });
     expect([caller.problem(), ...node.warnings]).toEqual([causeAndRemedy, causeAndRemedy]);
   });
 
-  test('gets the roles of other bindings, and the explanation says why its groups do not match', async () => {
+  test('gets the roles of bindings that need no group, and access explain says why the group binding does not match', async () => {
     const { login, bindings } = await explain(await sign(claims), node.table, Date.now);
     expect([login?.roles, bindings[1]?.mismatch]).toEqual([['admin'], causeAndRemedy]);
   });

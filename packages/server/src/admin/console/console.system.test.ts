@@ -58,7 +58,7 @@ describe('on the admin port', () => {
     expect(policy).toContain("default-src 'none'; script-src 'self' 'wasm-unsafe-eval';");
   });
 
-  test('the status names the last event, and events are fetched after an id', async () => {
+  test('/status identifies the last event, and /admin/events returns the events after a given ID', async () => {
     server = await startTestServer();
     const get = async (path: string): Promise<unknown> => (await fetch(`${server?.adminUrl}${path}`)).json();
     const { run, events } = (await get('/admin/events')) as { run: string; events: unknown[] };

@@ -35,7 +35,7 @@ test('a node that starts and connects to a running cluster logs only its start',
   expect(log.since(0, 5_000)).toEqual([{ id: 1, kind: 'started', subject: '', ageMs: 5_000 }]);
 });
 
-test('a failover is logged once, with the age of each step', () => {
+test('each step of a leader failover is logged as one event, with its age', () => {
   const elected = { leader: 'c', term: 2 };
   const log = logOf({}, { peers: ['c'], leader: null }, { ...elected, peers: ['c'] }, elected, elected);
   expect(log.since(1, 5_000)).toMatchObject([

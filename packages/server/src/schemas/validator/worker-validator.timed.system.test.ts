@@ -28,7 +28,7 @@ async function validate(candidates: Candidate[], caller = 'a'): Promise<(string 
 const small = candidate('a.yaml', 'type: integer', '1');
 const backtracking = candidate('a.txt', 'pattern: ^(a+)+$', `${'a'.repeat(60)}!`);
 
-test('values of all sizes and schemas keep their order, and schemas are checked', async () => {
+test('the worker validator returns results in input order for values of mixed sizes and schemas, and rejects an invalid schema', async () => {
   start();
   const numbers = Array.from({ length: 200 }, (_, i) => i);
   const candidates = numbers.map((i) => candidate('a', `maximum: ${i % 7}`, '3'.padEnd(i % 50 === 9 ? 40_000 : 1)));
