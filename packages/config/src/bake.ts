@@ -2,17 +2,21 @@ import type { Trial } from './candidates.ts';
 import type { Health } from './health.ts';
 import type { Effect } from './version.ts';
 
-/** What the health checks have shown about one trial, and which roll calls they confirm (I25). It has no I/O and no timers. */
+/**
+ * Tracks the health checks during one trial, which is an instance's run of a candidate. It decides when the candidate
+ * has baked (stayed healthy for the bake time), and which roll calls the instance confirms (I25). A roll call is a
+ * controller's request for a fresh health check, identified by a nonce. The class has no I/O and no timers.
+ */
 export class Bake {
   readonly trial: Trial;
   /** The instance was unhealthy when the trial began, and the rollout includes such instances. */
   readonly beganSick: boolean;
   readonly #health: Health;
-  /** No check has passed on the candidate since a sick beginning, so misses do not count. */
+  /** True if the instance began the trial unhealthy, and no check has passed since. Failed checks then do not count. */
   isRecovering: boolean;
   /** The changes that the application runs. Null while the candidate is not active. */
   effect: Effect | null = null;
-  /** The nonces for the report. They change only when a new one is confirmed, because each change is a write. */
+  /** The nonces of the confirmed roll calls. The list changes only to add a nonce, because each change rewrites the report. */
   confirms: readonly string[] = [];
   /** Why the trial failed on this instance. */
   failure: string | null = null;
@@ -34,7 +38,7 @@ export class Bake {
     return (this.#health.passedMs ?? Number.NEGATIVE_INFINITY) >= this.#bakedMs;
   }
 
-  /** Notes the changes that the application runs now. One that it did not run before starts the bake again. */
+  /** Records the changes that the application runs now. If any of them is new, the bake starts again. */
   run(effect: Effect, nowMs: number): void {
     const before = this.effect;
     this.effect = effect;
@@ -46,7 +50,10 @@ export class Bake {
     this.#health.restart();
   }
 
-  /** Takes the nonces of the current roll calls. A new one needs a check at once, unless the bake lasts longer anyway. */
+  /**
+   * Records the nonces of the current roll calls. A new nonce triggers a health check immediately, unless the bake time
+   * has not passed yet.
+   */
   hear(nonces: readonly string[], nowMs: number): void {
     const hasNew = nonces.some((nonce) => !this.#calls.has(nonce));
     this.#calls = new Map(nonces.map((nonce) => [nonce, this.#calls.get(nonce) ?? this.#health.begun]));

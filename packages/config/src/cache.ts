@@ -3,18 +3,18 @@ import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Binding, Raw } from './entries.ts';
 
-/** What can be kept: a value that cannot be read is never good. */
+/** A value that the cache can hold. An unreadable value is never valid, so it is never cached. */
 export type Kept = Exclude<Raw, { readonly kind: 'unreadable' }>;
 
-/** What was last found good. */
+/** The last valid configuration, as the cache holds it. */
 export interface Cached {
-  /** Wall clock of the one who saved it, milliseconds since 1970. */
+  /** When the configuration was saved, in milliseconds since the Unix epoch, by the clock of the saving process. */
   readonly savedMs: number;
   /** The region that `{region}` stood for, or null if the binding has none. */
   readonly home: string | null;
   /** By name: the key without its prefix. */
   readonly entries: ReadonlyMap<string, Kept>;
-  /** See `memory.ts`. A cache of 0.4 has none, and 0.4 ignores it. */
+  /** The encoded key versions and session tokens (see `memory.ts`). Release 0.4 neither writes nor reads this field. */
   readonly memory?: string | undefined;
 }
 
@@ -23,11 +23,11 @@ interface Payload {
   readonly savedMs: number;
   readonly home?: string;
   readonly memory?: string | undefined;
-  /** Registers in base64; all else as JSON. */
+  /** A register is stored in base64, and a value of any other type as JSON. */
   readonly entries: readonly { readonly key: string; readonly register?: string; readonly plain?: unknown }[];
 }
 
-/** The file stores each name after this text, so that it has whole keys where the binding has one key or prefix. */
+/** Returns the text that precedes each name in the file, so that a binding of one key or prefix stores whole keys. */
 function keyStartOf(binding: Binding): string {
   if ('prefixes' in binding) return '';
   return 'key' in binding ? binding.key : binding.prefix;
@@ -36,8 +36,8 @@ function keyStartOf(binding: Binding): string {
 const headOf = (body: string): string => `skerry-config 1 ${createHash('sha256').update(body).digest('hex')}`;
 
 /**
- * Writes beside the file and renames, so that a reader finds the old one or the new one, whatever crashes when; for the
- * owner alone, since configuration has secrets.
+ * Writes a temporary file and renames it, so that a reader finds either the old or the new cache, even after a crash.
+ * Only the owner may read the file, because configuration can contain secrets.
  */
 export async function writeCache(
   file: string,
@@ -72,7 +72,7 @@ export async function writeCache(
   }
 }
 
-/** null: there is none. Throws where there is one that cannot be used: damaged, or of another key or prefix. */
+/** Returns null if the file does not exist. Throws if it is damaged, or caches another key or prefix. */
 export async function readCache(file: string, binding: Binding): Promise<Cached | null> {
   let text: string;
   try {

@@ -11,14 +11,14 @@ import type { Effect, Overrides } from './version.ts';
 
 /** What has arrived of one rollout. */
 export interface RolloutView {
-  /** Null if it has not arrived yet, or is gone. */
+  /** The rollout's start record, which holds the candidate. Null if it has not arrived yet, or was deleted. */
   readonly start: RolloutStart | null;
   readonly startVersion: string;
   readonly isAborted: boolean;
   readonly isPromoted: boolean;
   /** Some instance has stored a failure, possibly this one before a restart. */
   readonly hasFailed: boolean;
-  /** Those of the latest roll calls. */
+  /** The nonces of the latest roll calls, with which controllers request a fresh health check. */
   readonly nonces: readonly string[];
 }
 
@@ -26,7 +26,7 @@ interface Change {
   readonly key: string;
   readonly bytes: Uint8Array | null;
   readonly replaces: string | null;
-  /** Its position in the rollout's start. */
+  /** The index of the change in the rollout's start record. */
   readonly index: number;
   /** What the key held when the trial began, as {@link storedBytes} returns it. */
   readonly before: Uint8Array | null | undefined;
@@ -36,18 +36,18 @@ interface Change {
 export interface Trial {
   readonly id: string;
   readonly bakeMs: number;
-  /** Only those of keys that the instance reads. */
+  /** The candidate's changes to the keys that this instance reads. */
   readonly changes: readonly Change[];
-  /** Of the whole candidate. */
+  /** The number of changes in the whole candidate, including those to keys that this instance does not read. */
   readonly changeCount: number;
   readonly includeUnhealthy: boolean;
-  /** It follows the stored overrides until the trial ends. */
+  /** The changes that no later layer hides. The field is recomputed when stored values change, until the trial ends. */
   effect: Effect;
   /** A key that the candidate must not change, because it lies outside the rollout's prefix. */
   readonly foreignKey: string | null;
   readonly startVersion: string;
   readonly selectedMs: number;
-  /** The keys whose stored value has been seen to become the candidate's or, after the promotion, a newer one. */
+  /** The keys whose stored value was seen to change to the candidate's value or, after the promotion, to a newer one. */
   readonly landed: Set<string>;
   /** When the rollout was seen to end. Null while it is open. */
   endedMs: number | null;
@@ -55,7 +55,10 @@ export interface Trial {
 
 /** How long a candidate outlasts a rollout that ended without an abort or a promotion, either of which may still be on its way. */
 export const outcomeWaitMs = 10_000;
-/** Replaces {@link outcomeWaitMs} if a promotion is likely. It also limits the wait for a key whose promotion and undo may have been missed. */
+/**
+ * Replaces {@link outcomeWaitMs} if a promotion is likely, because a key already holds the candidate's value. It also
+ * limits the wait for a promoted key that may have been written and deleted again while a watch was restarting.
+ */
 export const promotionWaitMs = 60_000;
 const finishedMax = 100;
 
@@ -73,13 +76,16 @@ export class Candidates {
   declined: string | null = null;
   /** The trial and the stored values from which its effect was last computed. */
   #assessed: readonly [Trial, revision: string] | null = null;
-  /** Promoted candidates, which hide the versions that they replace. The last one stays, because a failover can bring a deleted key back. */
+  /**
+   * The promoted candidates whose values still override older stored versions. The latest candidate is always kept,
+   * because a failover can bring back a key that it deleted.
+   */
   #promoted: Trial[] = [];
   #resets = 0;
   #losses = 0;
   /** When a watch of the stored keys last started over, which can hide changes. */
   #resetMs = Number.NEGATIVE_INFINITY;
-  /** When {@link step} must run again even without news. */
+  /** When {@link step} must run again even if no record or key changes. */
   dueMs: number = Number.POSITIVE_INFINITY;
 
   constructor(prefix: string) {
@@ -109,7 +115,10 @@ export class Candidates {
     if (this.#selected?.id !== id) this.#selected = { id, atMs: nowMs };
   }
 
-  /** The selection is gone, so its rollout has ended and was cleaned up. A trial still waits for the outcome. */
+  /**
+   * Called when the instance's selection record is deleted, which means that its rollout has ended and was cleaned up.
+   * A running trial continues until the rollout's outcome is known.
+   */
   deselect(): void {
     const id = this.#selected?.id;
     if (id !== undefined && id !== this.trial?.id && !this.#finished.has(id)) this.#decline(id);
@@ -156,7 +165,10 @@ export class Candidates {
     return { rollout: latest.id, effect: latest.effect, values, hasPromoted };
   }
 
-  /** The changed keys count with their earlier values, because the promotion's keys can arrive before its record. */
+  /**
+   * Computes the trial's effect. It compares the changed keys with the values that they had before the trial, because
+   * the promoted values can arrive before the promotion's record.
+   */
   #assess(trial: Trial, stored: Layered): void {
     if (this.#assessed?.[0] === trial && this.#assessed[1] === stored.revision) return;
     this.#assessed = [trial, stored.revision];
@@ -199,7 +211,8 @@ export class Candidates {
       landed: new Set(),
       endedMs: null,
     };
-    // A key that is missing, or that should be missing, has no version to tell lag from a hotfix. The instance waits in both cases.
+    // A missing key has no version, and neither has the predecessor of a new key. For such keys, replication lag cannot
+    // be told from a hotfix (a direct write during the rollout), so the instance waits instead of declining.
     const positions = trial.changes.map((change) => locate(change, trial, stored));
     if (positions.every((position) => position === 'replaced' || position === 'equal')) this.trial = trial;
     const isHotfixed = ({ replaces, before }: Change, at: number): boolean =>

@@ -50,7 +50,7 @@ export class Config<T> {
   readonly #problemListeners = new Set<(problem: ConfigProblem) => void>();
   #good: (Valid<T> & { readonly origin: 'store' | 'cache'; readonly savedMs: number; readonly digest: string }) | null =
     null;
-  /** Why what is in the store is not what `value` has. */
+  /** Why `value` may differ from the values in the cluster, or null. */
   #problem: ConfigProblem | null = null;
   readonly #layers: Layers;
   readonly #runtime: Runtime;
@@ -165,7 +165,8 @@ export class Config<T> {
     signal?.throwIfAborted();
     const onAbort = (): void => this.#ended.abort();
     signal?.addEventListener('abort', onAbort, { once: true });
-    // This precedes the timeout, so that the client's home region is known when the cached values are checked against it.
+    // The cache is read before the timeout starts, so that a slow disk does not use up the time to connect. The
+    // client's home region is then known when the cached values are checked against it.
     if (this.#cache !== null) {
       // A cache that cannot be read is reported only when its values are needed.
       const cached = await this.#cache.read().catch(() => null);
@@ -176,7 +177,7 @@ export class Config<T> {
       this.#following = this.#follow(source, resolve);
       void this.#following.then(resolve);
       void passed(this.#runtime, startTimeoutMs, late.signal)
-        // The timeout is about the cluster. A decryption that has begun has a limit of its own.
+        // The timeout limits only the wait for the cluster. A running decryption has its own time limit.
         .then(() => decrypt && this.#judging)
         .then(() => resolve());
     });
@@ -201,7 +202,7 @@ export class Config<T> {
     return this.#good !== null;
   }
 
-  /** Reads the store until it is closed. `settled`: what is there has been looked at for the first time. */
+  /** Follows the stored values until `close()`. Calls `settled` once the first state from the cluster has been handled. */
   async #follow(source: ConfigSource, settled: () => void): Promise<void> {
     const { signal } = this.#ended;
     const instance = this.#instance;
@@ -237,7 +238,7 @@ export class Config<T> {
     // An earlier state may have scheduled its retry while this one was waiting.
     this.#cancelRetry();
     if (this.#good === null && (!isTrusted || isBehind)) await this.#takeCached();
-    // A cache without a memory has no versions to compare with.
+    // A cache from 0.4 has no key versions to compare, so it stays in use until a trusted state arrives.
     if (!isTrusted && this.#good?.origin === 'cache' && !this.#isCacheEmpty) {
       this.#reportBehind(`${region} ${isBehind ? 'may lack data' : 'has no values'}; keeping the cached configuration`);
       return false;
@@ -282,7 +283,7 @@ export class Config<T> {
     const isNew = before === null || before.plaintextDigest !== valid.plaintextDigest;
     const { value } = isNew ? valid : before;
     this.#good = { ...valid, value, origin: 'store', savedMs: Date.now(), digest };
-    // What a listener throws is its own failure, and not one of the store.
+    // Listeners run in microtasks, so that an exception in a listener is not mistaken for a failure of the watch.
     if (isNew) for (const listener of this.#changeListeners) queueMicrotask(() => listener(value));
   }
 
@@ -294,7 +295,7 @@ export class Config<T> {
       if ('value' in result) return result;
       if (version.rollout === null && (result.isFinal || !signal.aborted)) this.#reportInvalid(result);
       refusal = version.rollout === null || signal.aborted ? null : result;
-      // The reason is shown on other people's screens, and the errors of JSON.parse quote the value.
+      // The reason appears in the rollout's status, so it must not include the value, which JSON.parse errors quote.
       const reason = reasonOf(result).replace(/Unexpected token .*? is not valid JSON/gs, 'not valid JSON');
       throw result.isFinal ? new FinalFailure(reason) : new Error(reason);
     };
@@ -333,7 +334,7 @@ export class Config<T> {
     if (cache === null) return;
     try {
       const cached = await cache.read();
-      // The store may have come meanwhile.
+      // Values from the cluster may have arrived while the file was being read.
       if (cached === null || this.#good !== null) return;
       const home = this.#layers.region;
       if (home !== null && cached.home !== home)
@@ -372,7 +373,7 @@ export class Config<T> {
   }
 }
 
-/** A check failed because of the values alone. */
+/** A check failure that depends only on the values, so that a retry would fail too. */
 class FinalFailure extends Error {}
 
 const revealHint = '; revealIssues() returns the details';

@@ -37,7 +37,7 @@ export class DamageWatch {
     return description;
   }
 
-  /** A repair is worth mentioning until another version is activated. */
+  /** Forgets the last repair when another version is activated, so that the status no longer mentions it. */
   onActivated({ digest }: Version): void {
     if (this.#last?.digest !== digest) this.#last = null;
   }

@@ -2,10 +2,10 @@ import { equalBytes, readText, utf8Decode } from '@skerry/base';
 import type { View } from '@skerry/client';
 import type { ConfigIssue } from './schema.ts';
 
-/** A value before it is looked at. */
+/** A stored value before it is parsed and validated. */
 export type Raw =
   | { readonly kind: 'register'; readonly bytes: Uint8Array }
-  /** JSON: what a value of another type shows. */
+  /** A value of any type other than a register, converted to JSON. */
   | { readonly kind: 'plain'; readonly value: unknown }
   | { readonly kind: 'unreadable'; readonly why: string };
 
@@ -65,13 +65,16 @@ function withoutBigints(value: unknown): unknown {
 }
 
 export interface Assembled {
-  /** For the schema: the value of the key (undefined if it is missing), or an object by key without the prefix. */
+  /** The schema's input: the key's value (undefined if it is missing), or an object of the values under the prefix. */
   readonly input: unknown;
-  /** What could not even be read. */
+  /** The issues of values that could not be read or parsed. */
   readonly issues: readonly ConfigIssue[];
 }
 
-/** `entries` are keyed by name, which is empty for a single key. `asGiven` may change a value if `format` is text. */
+/**
+ * Parses the entries into the input of a schema. `entries` are keyed by name, which is empty for a single key. If
+ * `format` is `text`, each value passes through `asGiven`, which may change it.
+ */
 export function assemble(
   { binding, format }: { readonly binding: Binding; readonly format: Format },
   entries: ReadonlyMap<string, Raw>,
@@ -104,7 +107,7 @@ const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** Parses JSON. As in a document, an integer that a `number` would round becomes a decimal string. */
 function parseJson(text: string): unknown {
-  // First, so that an error refers to the stored text.
+  // The original text is parsed first, so that a syntax error refers to the text as it is stored.
   const value: unknown = JSON.parse(text);
   const exact = text.replace(stringOrNumber, (token) =>
     /^-?\d{16,}$/.test(token) && isRounded(BigInt(token)) ? `"${token}"` : token,

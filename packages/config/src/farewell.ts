@@ -13,7 +13,7 @@ export interface NoticeWrite {
   readonly client: Pick<Client, 'set' | 'lease' | 'connection'>;
   readonly runtime: Runtime;
   readonly key: string;
-  /** The notice waits for this, so that it cannot hide a failure that is not stored yet. */
+  /** The stop notice is written after this resolves, so that a clean stop cannot hide a failure that is not stored yet. */
   readonly after: Promise<void>;
   readonly onError: (error: unknown) => void;
 }
@@ -40,7 +40,7 @@ export async function storeNotice(notice: StopNotice, write: NoticeWrite): Promi
 
 /** Resolves with true if the region has confirmed the revoke within `limitMs`. */
 export async function revokeWithin(lease: Lease, runtime: Runtime, limitMs: number): Promise<boolean> {
-  // A revoke also returns, without a confirmation, when the lease runs out.
+  // `revoke()` also resolves when the lease expires, so it proves a revocation only if the lease outlasts the wait.
   const outlastsWait = lease.remainingMs > 2 * limitMs;
   let isRevoked = false;
   const revoking = lease.revoke().then(() => (isRevoked = outlastsWait));

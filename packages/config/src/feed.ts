@@ -3,7 +3,7 @@ import type { Client, Coverage, WatchedChange, WholeBatch } from '@skerry/client
 /** The parts of a client that an instance reads through. A client of 0.4 has no `watchWhole`, and `home` is needed only for `{region}`. */
 export type Watcher = Pick<Client, 'watch'> & Partial<Pick<Client, 'watchWhole'>> & { readonly home?: string };
 
-/** A batch of a whole watch. A plain watch has no token of its own, so its coverage is `unknown`. */
+/** A batch from `watchWhole` or from a plain `watch`. A plain watch has no session token, so its coverage is `unknown`. */
 export interface FeedBatch extends Omit<WholeBatch, 'coverage'> {
   readonly coverage: Coverage | 'unknown';
 }

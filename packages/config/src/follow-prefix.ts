@@ -42,7 +42,7 @@ class Follower implements PrefixFollower {
   /** The client whose watch has delivered the prefix and has not failed since. */
   #client: InstanceClient | null = null;
   #contactMs: number | null = null;
-  /** The instance has the stored values, or knows how its own differ from them. */
+  /** True once the instance has the stored values, or knows how the values that it holds differ from them. */
   #mayRegister = false;
   #behindMessage: string | null = null;
 
@@ -153,7 +153,7 @@ class Follower implements PrefixFollower {
 
   async #take(state: Layered): Promise<void> {
     const { gap, isBehind, isTrusted, region } = state;
-    // Initial values without a memory have no versions to compare with.
+    // Initial values without `memory` have no key versions to compare, so they stay until a trusted state arrives.
     const isDoubted = !isTrusted && (this.#options.initial?.size ?? 0) > 0;
     const doubt = isDoubted ? `${region} has no keys under ${this.#options.prefix}; keeping the earlier values` : null;
     this.#noteBehind(gap ?? (isBehind ? `${region} may lack data` : doubt));

@@ -12,7 +12,7 @@ interface HealthOwner {
 /** How often a check that cannot wait for its interval is attempted while the instance is busy. */
 const busyRetryMs = 100;
 
-/** Without a reason, each abort would create an exception with a stack trace, which costs more than a typical check. */
+/** A shared abort reason. By default, each abort creates an exception, whose stack trace costs more than a typical check. */
 const checkEnded = new DOMException('This operation was aborted', 'AbortError');
 
 /** Runs the health check at its interval, and counts misses. */
@@ -32,7 +32,7 @@ export class Health {
   #cancel: () => void = () => {};
   /** When the last check that passed began. Null if none has passed since the restart. */
   passedMs: number | null = null;
-  /** Why the checks fail. It does not change until one passes, because each change would be a write. */
+  /** Why the health checks fail. The first reason stays until a check passes, because each change rewrites the report. */
   reason: string | null = null;
 
   constructor(options: RolloutOptions, owner: HealthOwner) {

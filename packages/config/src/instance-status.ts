@@ -3,14 +3,14 @@ import type { Bake } from './bake.ts';
 import type { InstanceStatus } from './instance-types.ts';
 import type { Version } from './version.ts';
 
-/* Turns what an instance knows into its status, and into the part of its report that is about a rollout. */
+/* Derives an instance's status, and the rollout fields of its report, from the state of the instance. */
 
 export interface Facts {
   /** The active version, or a candidate whose activation is slow. */
   readonly version: Version | null;
   /** The bake of the latest trial, which may have ended. */
   readonly bake: Bake | null;
-  /** That trial has not ended. */
+  /** True if the trial of `bake` has not ended. */
   readonly isTrialOpen: boolean;
   /** The rollout whose candidate the application runs or is leaving, unless it is promoted. */
   readonly unpromoted: string | null;

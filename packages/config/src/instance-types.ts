@@ -57,7 +57,10 @@ export interface InstanceStatus {
   readonly state: 'baking' | 'healthy' | 'unhealthy';
   /** Why the instance is unhealthy, or null. */
   readonly reason: string | null;
-  /** What an operator should know although it is no failure: the instance holds values that its region lacks, or has repaired this version. */
+  /**
+   * A notice for operators that is not a failure: the instance holds values that its region lacks, or has repaired this
+   * version.
+   */
   readonly note: string | null;
 }
 
@@ -143,8 +146,9 @@ export interface FollowPrefixOptions extends RolloutOptions {
    */
   readonly keep?: ((version: PrefixVersion) => void | Promise<void>) | undefined;
   /**
-   * Takes back a candidate when there is no good stored version to return to. Only a rollout that includes unhealthy instances runs
-   * a candidate there. Afterwards no version is active, and the instance is unhealthy. A failure is retried with a backoff.
+   * Removes the active candidate from the application when there is no good stored version to return to. This happens
+   * only in a rollout that includes unhealthy instances. Afterwards no version is active, and the instance is
+   * unhealthy. A failure is retried with a backoff.
    */
   readonly withdraw?: (() => void | Promise<void>) | undefined;
   /**

@@ -19,11 +19,11 @@ export interface Steps<T> extends VerifyOptions {
   /** `known` has the results of the versions that the instance still holds. */
   readonly check: (version: Version, known: readonly T[], signal: AbortSignal) => Promise<T>;
   readonly activate: (version: Version, checked: T, signal: AbortSignal) => void | Promise<void>;
-  /** The version is stored and good. It is active, or the one to return to from the active candidate. */
+  /** Saves a stored version that has passed its check: the active one, or the one to return to from a candidate. */
   readonly keep: (version: Version, checked: T) => void | Promise<void>;
-  /** Takes back a candidate when there is no good version to return to. */
+  /** Removes the active candidate from the application when there is no good stored version to return to. */
   readonly withdraw?: (() => void | Promise<void>) | undefined;
-  /** Whether a check that threw this depends only on the values, so that repeating it is useless. */
+  /** Returns true if this error of `check` depends only on the values, so that a retry would fail too. */
   readonly isCheckFinal: (error: unknown) => boolean;
   /** Only the application itself closes the instance, so a stop is clean whatever the health checks say. */
   readonly isStopAlwaysClean: boolean;
@@ -37,12 +37,12 @@ interface Checked<T> {
 }
 
 const nameBytesMax = 255;
-/** A candidate whose activation takes longer is reported before that ends. */
+/** If the activation of a candidate takes longer than this, the report names the candidate before the activation ends. */
 const slowActivationMs = 1_000;
 
 /**
- * Keeps comparing the version that an application should run with the one that it does run, and takes the next step toward it. It
- * also watches the application's health, and reports both.
+ * A reconciliation loop: it compares the version that the application should run with the version that it does run, and
+ * takes the next step to close the gap. It also runs the health checks, and reports the version and the health.
  */
 export class Instance<T> {
   readonly #runtime: Runtime;
@@ -144,7 +144,10 @@ export class Instance<T> {
     await this.#working;
   }
 
-  /** Runs `follow`, which supplies the stored keys, and is registered from its call of `register` until it ends. */
+  /**
+   * Runs `follow`, which supplies the stored keys. The instance is registered from when `follow` calls `register` until
+   * `follow` ends.
+   */
   async during(client: InstanceClient, follow: (register: () => void) => Promise<void>): Promise<void> {
     const over = new AbortController();
     let reporting: Promise<void> | undefined;
@@ -159,7 +162,7 @@ export class Instance<T> {
     }
   }
 
-  /** Nobody would watch over a candidate any more, so the application returns from it. */
+  /** Stops the instance. The application first returns to stored values, because nothing would supervise a candidate. */
   async close(): Promise<void> {
     const bake = this.#running;
     const isSuspect = !!bake?.effect?.indexes.length && (bake.isRecovering || this.#health.hasMissed);
@@ -212,12 +215,12 @@ export class Instance<T> {
     this.#working = null;
   }
 
-  /** Brings everything up to date that needs no step. */
+  /** Updates all state that can change without running one of the application's steps. */
   #decide(): void {
     this.#reporter.verify();
     const wanted = this.#choose();
     const { trial } = this.#candidates;
-    // The status is still about the version that was wanted before the trial.
+    // `status` still describes the version from before the trial, so it tells whether the trial begins unhealthy.
     if (trial !== null && trial !== this.#bake?.trial)
       this.#bake = new Bake(trial, this.#health, this.status.state !== 'healthy');
     this.#wanted = wanted;
@@ -251,12 +254,12 @@ export class Instance<T> {
   #whyNot({ trial: { foreignKey, effect }, beganSick }: Bake): string | null {
     if (foreignKey !== null) return `the candidate changes ${JSON.stringify(foreignKey)}, outside its prefix`;
     if (this.#good === null && !beganSick) return 'the instance has no good stored version to return to';
-    // The candidate changes nothing here, so it is not the reason why the stored values fail.
+    // The candidate changes no value of this instance, so a failure comes from the stored values and does not count.
     if (beganSick && effect.indexes.length === 0) return null;
     return this.#running === null ? this.#retries.reasonOf('check', this.#wanted?.digest) : this.failure;
   }
 
-  /** Notes what the active version has become: a baking candidate, or the one to return to. */
+  /** Records the current role of the active version: a candidate that is baking, or the good version to return to. */
   #recognize(): void {
     if (this.#isActivating) return;
     const { trial } = this.#candidates;
@@ -268,7 +271,7 @@ export class Instance<T> {
       else if (trial === null && good?.version.digest === this.#active.version.digest) this.#active = good;
       const { rollout } = this.#active.version;
       this.#isOnCandidate = rollout !== null && !this.#candidates.isPromoted(rollout);
-      // A version that was kept for the next candidate is newer than the stored one that is still active.
+      // An outdated stored version that is still active must not replace a newer one that was kept for a candidate.
       if (!this.#isOnCandidate && (isWanted || rollout !== null)) this.#good = this.#active;
     }
     if (trial === null) return;
@@ -292,7 +295,10 @@ export class Instance<T> {
     return this.#stepToStandby() ?? this.#stepToWanted() ?? this.#stepToKeep() ?? this.#stepToVerify();
   }
 
-  /** Under a candidate, a new stored version becomes the one to return to, before the application sees any of its values. */
+  /**
+   * While a candidate runs, checks and keeps each new stored version as the version to return to. This happens before
+   * the application sees any of the new values.
+   */
   #stepToStandby(): Promise<void> | null {
     const version = this.#hidden;
     if (version === null || this.#good === null || !this.#mayKeep(version)) return null;
@@ -306,7 +312,7 @@ export class Instance<T> {
     const known = wanted && this.#checkedAs(wanted);
     const isRefused = this.#retries.reasonOf('check', wanted?.digest) !== null;
     const isStuck = this.#retries.reasonOf('activate', wanted?.digest) !== null;
-    // The application does not stay on a dropped candidate, or on half a version, while the wanted one is being retried.
+    // While the wanted version is being retried, the application must not stay on a dropped or half-activated candidate.
     const needsGood = known === null ? wanted === null || isRefused : isStuck && this.#isOnCandidate;
     const fallback = needsGood ? this.#stepBack() : null;
     if (fallback !== null || wanted === null) return fallback;
@@ -428,7 +434,10 @@ export class Instance<T> {
     this.#steps.onProblem({ kind: 'repair', message: description });
   }
 
-  /** A failed candidate is never retried. A step on stored values is, and is reported when its reason changes. */
+  /**
+   * Handles a failed step. A failure of the candidate ends its trial. A step on stored values is retried unless the
+   * failure is final, and is reported only when its reason changes.
+   */
   #onFailure(step: Exclude<Step, 'withdraw'>, { digest, rollout }: Version, error: unknown): void {
     const reason = messageOf(error);
     if (rollout === this.#candidates.trial?.id) return this.#fail(reason);
@@ -449,7 +458,7 @@ export class Instance<T> {
     return `${reason} ${passedMs === null} ${bake?.isBaked} ${bake?.isRecovering} ${bake?.confirms.join()}`;
   }
 
-  /** The return to stored values does not wait for the record of the failure. */
+  /** Ends the trial as failed. The return to stored values starts without waiting for the failure to be stored. */
   #fail(reason: string): void {
     const bake = this.#bake;
     if (bake?.trial !== this.#candidates.trial) return;

@@ -20,7 +20,7 @@ export async function judge<T>(terms: Terms<T>, entries: ReadonlyMap<string, Raw
   let first: readonly ConfigIssue[] | null = null;
   for (;;) {
     const { input, issues } = assemble(terms, entries, (key, text) => {
-      // The mark is white space to JavaScript.
+      // `trim()` also removes a byte-order mark, which JavaScript counts as whitespace.
       const within = text.trim();
       if (within !== text) wrapped.add(key);
       return bare.has(key) ? within : text;
@@ -45,7 +45,7 @@ async function ask<T>(schema: StandardSchema<T>, input: unknown): Promise<Verdic
     if (result.issues === undefined) return { value: result.value };
     return { issues: result.issues.map((issue) => issueOf(issue, input)) };
   } catch (error) {
-    // A schema may throw where it should return; what it refuses is not good either way.
+    // Some schemas throw instead of returning issues. The value is invalid in both cases.
     return { issues: [{ path: [], message: error instanceof Error ? error.message : String(error) }] };
   }
 }

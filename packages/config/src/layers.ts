@@ -9,7 +9,7 @@ const regionPlaceholder = '{region}';
 const homeCheckMs = 1_000;
 /** A restore writes its keys in many steps, so the state of a replaced cluster is taken once it has not changed for this long. */
 const settleMs = 3_000;
-/** Ends that wait for a prefix that never stops changing. */
+/** The longest wait for a replaced cluster to settle, in case its prefix never stops changing. */
 const settleMsMax = 60_000;
 
 /** Validates the options `key` and `prefix`. */
@@ -34,7 +34,10 @@ export interface Following {
   readonly signal: AbortSignal;
   /** Called for each complete version, one call at a time. */
   readonly onState: (state: Layered) => Promise<void>;
-  /** Called when a node has responded, but lacks values of which the instance has only the versions. */
+  /**
+   * Called when the watches have responded, but there is no complete version. For example, the instance has lost its
+   * copy of a value, and the node has only an older one.
+   */
   readonly onIncomplete?: (gap: string | null) => void;
   /** Runs before a state of these keys or prefixes is used, and fails the watch by throwing. */
   readonly verify?: (targets: readonly string[], signal: AbortSignal) => Promise<void>;
@@ -45,7 +48,7 @@ export class Layers {
   readonly #templates: readonly string[];
   readonly #isPrefix: boolean;
   readonly #owner: LayersOwner;
-  /** It outlives the watches, so that values do not go back after a reconnect. */
+  /** The merged state of the watches. It outlives them, so that no key reverts to an older value after a reconnect. */
   #versions: StoredVersions | null = null;
   /** The memory of an earlier process. Set it before the first call of {@link follow}. */
   memory: Memory | null = null;
@@ -110,7 +113,10 @@ export class Layers {
     return this.#versions;
   }
 
-  /** Runs one watch for each group of targets. Resolves with true if there are several, and their node has been upgraded. */
+  /**
+   * Runs one watch for each group of targets. Resolves with true if there are several watches, and their node has been
+   * upgraded so that one watch can replace them.
+   */
   async #watch(client: Watcher, groups: readonly (readonly string[])[], following: Following): Promise<boolean> {
     const versions = this.#versions as StoredVersions;
     const { runtime } = this.#owner;

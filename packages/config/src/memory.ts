@@ -5,9 +5,10 @@ import { lostValue, type Knowledge } from './store-state.ts';
 import { entriesOf, versionOf, type Version } from './version.ts';
 
 /*
- * The memory is what an instance saves beside its values, so that a restart does not make it go back (I24). It is compressed JSON
- * in base64. It repeats only the values that the saved ones do not contain: those that a later layer hides, and those of other
- * types than a register, which the agent saves as JSON.
+ * The *memory* is the metadata that an instance saves with its values: session tokens, and the versions of keys and
+ * deletes. It keeps a restarted instance from reverting to older values (I24). It is compressed JSON in base64. It
+ * includes a value only if the saved values lack it: a value that a later layer hides, or one that is not a register,
+ * which the agent saves as JSON.
  */
 
 export interface Memory {
@@ -20,7 +21,7 @@ export interface Memory {
 interface SavedLayer {
   readonly target: string;
   readonly names: readonly string[];
-  /** In the order of `names`. */
+  /** The version of each key, in the order of `names`. */
   readonly versions: readonly string[];
   /** Registers are in base64. */
   readonly values: readonly (readonly [name: string, value: string | Raw])[];
@@ -38,7 +39,7 @@ interface Saved {
   readonly decrypts?: readonly string[];
 }
 
-/** `version` has the values that are saved beside the memory: the layers, merged with `decrypts`. */
+/** Encodes a memory. `version` has the values that are saved with it, which are the layers merged according to `decrypts`. */
 export function encodeMemory({ tokens, layers }: Memory, version: Version, decrypts: readonly string[]): string {
   const savedLayers = layers.map(([target, { held, deleted, forgotten }]): SavedLayer => {
     const entries = Array.from(held, ([key, entry]) => ({ name: key.slice(target.length), ...entry }));

@@ -36,7 +36,10 @@ export class PrefixVersions {
     return (await this.#decrypter?.open(version.entries, all, signal)) ?? noSecrets;
   }
 
-  /** Decrypts what the initial version lacks, since it is used without a check. The secrets of other versions are complete. */
+  /**
+   * Decrypts the values of the initial version whose plaintext is missing. Other versions are fully decrypted during
+   * their check, but the initial version is activated without one.
+   */
   async complete(version: Version, secrets: Secrets, signal: AbortSignal): Promise<Secrets> {
     if (secrets !== this.initialSecrets) return secrets;
     const complete = this.#completed.get(secrets) ?? (await this.decrypt(version, [secrets], signal));

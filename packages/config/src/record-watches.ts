@@ -44,7 +44,7 @@ export async function watchRollout(
     for await (const { held } of statesOf(keys.failure(id, ''), true, watch)) {
       hasFailed = [...held.values()].some((entry) => readInstanceFailure(bytesOf(entry)) !== null);
       tell();
-      // When a whole fleet fails, each instance would otherwise receive every failure.
+      // The watch ends at the first failure, so that each instance does not receive every failure of a whole fleet.
       if (hasFailed) return;
     }
   };

@@ -21,27 +21,33 @@ export interface Registrant {
   readonly runtime: Runtime;
   readonly candidates: Candidates;
   readonly report: () => Omit<InstanceReport, 'name' | 'process' | 'region'>;
-  /** `candidates` has received news. */
+  /** Called after a change of a rollout's records has been passed to `candidates`. */
   readonly onRecords: () => void;
   /** Called immediately when the registration ends, for whatever reason. */
   readonly onUnregistered: () => void;
   readonly onError: (error: unknown) => void;
 }
 
-/** What the registrations of one instance pass on to each other. The fields are those of a report. */
+/** The report fields that carry over from one registration of an instance to the next. */
 export interface Lineage {
   sinceMs: number | null;
   earlier: readonly string[];
 }
 
-/** `moved`: the instance belongs in another region. `lost`: it had a lease. `refused`: it had none. */
+/**
+ * Why a registration ended. `moved`: the instance must register in another region. `lost`: the registration ended after
+ * it had obtained a lease. `refused`: it never obtained a lease.
+ */
 export type Ending = 'moved' | 'lost' | 'refused';
 
 const earlierMax = 4;
 /** The client has no event for a failover that a library could listen to. */
 const regionCheckMs = 1_000;
 
-/** One process ID with its lease, its report and its watches of records. Their number does not depend on the size of the fleet. */
+/**
+ * One registration of an instance: a process ID with its lease, its report and its watches of rollout records. The
+ * number of watches does not depend on the size of the fleet.
+ */
 export class Registration {
   readonly process: string;
   /** The home region. */
@@ -109,7 +115,7 @@ export class Registration {
     if (this.#lease?.held === false || this.#client.home !== this.region) return this.#end();
     const serving = servingRegionOf(this.#client);
     if (serving === null || serving === (this.#via ?? this.region)) return;
-    // The client returns to its home although the other region still works, so a trial can continue there.
+    // The client is back in its home region. The failover region still works, so a rollout in progress continues there.
     if (serving === this.region && this.#owner.candidates.engagement !== null) return;
     this.#hasMoved = true;
     if (serving === this.region) this.leave();
@@ -143,7 +149,7 @@ export class Registration {
   async #register(): Promise<void> {
     const { keys, candidates, runtime } = this.#owner;
     const { signal } = this.#ended;
-    // The watches come first, so that an instance that could not learn of its selection never offers itself.
+    // The watches start before the first report, so that no controller selects an instance that cannot see its selection.
     await Promise.all([
       this.#watchKey(keys.current, (value) => {
         candidates.current = readCurrentRollout(value)?.id ?? null;
@@ -184,7 +190,7 @@ export class Registration {
       this.#written = null;
       this.#hasReported = true;
       try {
-        // The first report's version tells the time, so `sinceMs` is no reason for a write.
+        // `sinceMs` is left out of the comparison above, because the first report's version already gives that time.
         const { sinceMs } = this.#lineage;
         const value = sinceMs === null ? text : JSON.stringify({ ...report, sinceMs } satisfies InstanceReport);
         const response = await this.#served.set(lease.key, value, { lease: lease.id, failover: false, signal });
@@ -212,7 +218,10 @@ export class Registration {
     };
   }
 
-  /** The client gives up a lease before the region does, and the report must not remain as evidence meanwhile. */
+  /**
+   * Stores the stop notice, if any, and revokes the lease. The client considers a lease lost before the region expires
+   * it, and controllers must not rely on the report in between.
+   */
   async #withdraw(lease: Lease): Promise<void> {
     const { name, keys, runtime, onError } = this.#owner;
     const { process, region } = this;
@@ -221,7 +230,7 @@ export class Registration {
       const write = { client: this.#served, runtime, key: keys.stopped(process), after, onError };
       await storeNotice({ name, process, region, rollout }, write);
     }
-    // After a failover, the region is known to be unreachable. A notice has already waited for a missing connection.
+    // The revoke is not awaited if the region is unreachable: after a failover, or if the stop notice found no connection.
     const isHopeless = this.#notice === null ? this.#hasMoved : this.#served.connection === null;
     const isRevoked = await revokeWithin(lease, runtime, isHopeless ? 0 : farewellMs);
     if (!isRevoked && this.#hasReported) this.#lineage.earlier = [...this.#lineage.earlier, process].slice(-earlierMax);

@@ -17,7 +17,7 @@ export class Reporter {
   #registration: Registration | null = null;
   /** The failures that are not stored yet, by key. */
   readonly #failures = new Map<string, InstanceFailure>();
-  /** Starts to store them, while there is a client. */
+  /** Starts to store the pending failures. It does nothing while there is no client. */
   #flush: () => void = () => {};
   /** Resolves when the failures so far are stored, or the client is gone. */
   #stored: Promise<void> = Promise.resolve();
@@ -43,7 +43,7 @@ export class Reporter {
       if (ending === 'moved') continue;
       const isRepeated = ending === 'lost' && runtime.nowMs() - lostMs < repeatedLossMs;
       if (ending === 'lost') lostMs = runtime.nowMs();
-      // A whole fleet loses its leases together.
+      // The delay has jitter, because all instances of a fleet tend to lose their leases at the same time.
       const jitterMs = (isRepeated ? spreadMs : backoffMs(retries)) * randomFloat(runtime.random);
       await passed(runtime, backoffMs(retries) + jitterMs, signal);
     }

@@ -29,7 +29,10 @@ export interface ConfigIssue {
   readonly message: string;
 }
 
-/** `input` is what the schema was asked about: characters in it that nobody sees are named, for they are why `on` is not `on`. */
+/**
+ * Converts a schema's issue. If the rejected string in `input` contains invisible characters, the message names them,
+ * because they explain why a value that looks right was rejected.
+ */
 export function issueOf({ message, path = [] }: SchemaIssue, input: unknown): ConfigIssue {
   const steps = path.map((step) => String(typeof step === 'object' ? step.key : step));
   const refused = steps.reduce<unknown>(
@@ -42,11 +45,14 @@ export function issueOf({ message, path = [] }: SchemaIssue, input: unknown): Co
 }
 
 const controls = /[\p{Cc}\u2028\u2029]/gu;
-/** Controls, marks of no width or of direction, and spaces that are none of the keyboard; white space where it stands at an end. */
+/** Matches invisible characters: control and format characters, non-breaking and wide spaces, and outer whitespace. */
 const unseenCharacters = /^\s+|\s+$|[\p{Cf}\u00a0\u3000]|(?![\t\r\n])\p{Cc}/gu;
 const unseenShownMax = 3;
 
-/** `\n at its end, \u200b at character 3`; the value itself may be a secret, and is not shown. */
+/**
+ * Describes the invisible characters, as in `\n at its end, \u200b at character 3`. The text may be a secret, so it is
+ * not quoted.
+ */
 function unseenIn(text: string): string {
   return [...text.matchAll(unseenCharacters)]
     .slice(0, unseenShownMax)
@@ -63,7 +69,7 @@ function escaped(character: string): string {
   return short ?? `\\u${(character.codePointAt(0) ?? 0).toString(16).padStart(4, '0')}`;
 }
 
-/** `db.port: expected a number; mode: …` */
+/** Joins the issues into one line, as in `db.port: expected a number; mode: …`. */
 export function describeIssues(issues: readonly ConfigIssue[]): string {
   return issues.map(({ path, message }) => (path.length === 0 ? message : `${path.join('.')}: ${message}`)).join('; ');
 }

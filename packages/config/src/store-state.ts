@@ -8,13 +8,13 @@ export interface Entry {
   readonly version: string;
 }
 
-/** What an instance knows of one key or prefix. It never goes back, and outlasts watches and processes. */
+/** The newest state of one key or prefix that an instance has seen. It never regresses, and survives reconnects and restarts. */
 export interface Knowledge {
   /** The newest value of each key. */
   readonly held: ReadonlyMap<string, Entry>;
   /** The versions of the latest deletes, by key. */
   readonly deleted: ReadonlyMap<string, string>;
-  /** The highest version that was dropped from `deleted`. An unknown key that is no newer may be one of those. */
+  /** The highest version that was dropped from `deleted`. An unknown key at or below this version may have been deleted. */
   readonly forgotten: string;
 }
 
@@ -47,7 +47,7 @@ export class StoreState {
   state: LayerState;
   /** Counts the changes of the knowledge. */
   revision = 0;
-  /** False until the knowledge comes from a node or an earlier process. An empty one then says nothing about the keys. */
+  /** False until a node or an earlier process has supplied a state. Until then, an empty `state` says nothing about the keys. */
   isKnown: boolean;
   #shown = new Map<string, Shown>();
   #stateCount = 0;
@@ -71,11 +71,11 @@ export class StoreState {
     }
     this.#shown = shown;
     if (batch.isState) this.#stateCount++;
-    // Without values of its own, the instance has nothing that a doubtful state could be mixed into.
+    // A doubtful state is normally not merged with held values. An instance that holds none can accept it as partial.
     this.#merge(batch.coverage === 'doubtful' && !this.isKnown ? { ...batch, coverage: 'partial' } : batch);
   }
 
-  /** Gives up everything that the node does not show. */
+  /** Replaces the held state with the node's state, and so discards every value and delete that the node lacks. */
   adopt(): void {
     this.state = { ...this.state, ...noKnowledge };
     this.#merge({ coverage: 'complete', isBehind: false });
@@ -93,7 +93,7 @@ export class StoreState {
     for (const key of new Set([...held.keys(), ...this.#shown.keys()])) {
       const version = deleted.get(key);
       const mine: Shown | undefined = held.get(key) ?? (version === undefined ? undefined : { raw: null, version });
-      // A node that has everything shows no trace of a key whose tombstone was collected.
+      // If a node with complete data does not list a key, the key was deleted and its tombstone was collected.
       const theirs = this.#shown.get(key) ?? { raw: null, version: lacksData ? '' : (mine?.version ?? '') };
       if (mine?.version === theirs.version && isSameRaw(mine.raw, theirs.raw)) {
         // Sharing the value saves memory, and the comparison of its bytes in each later merge.
@@ -143,7 +143,7 @@ function wins(theirs: Shown, mine: Shown, coverage: FeedBatch['coverage']): bool
       // A merge can change a counter or a set without changing its version, so an equal version may still be older.
       return order > 0 || (order === 0 && mine.raw === lostValue);
     case 'doubtful':
-      // Later changes must not be mixed into values that are about to be given up.
+      // The held values may turn out to be lost and be discarded, so the node's later changes are not mixed into them.
       return false;
     case 'unrelated':
     case 'replaced':

@@ -18,7 +18,10 @@ export interface Layered {
   readonly region: string;
   /** Says which values the instance holds although its region lacks them. Null if there are none. */
   readonly gap: string | null;
-  /** Values without a memory, as 0.4 saved them, may be replaced: a state that was neither behind nor empty has arrived. */
+  /**
+   * True if this state may replace saved values. Values that 0.4 saved have no key versions to compare, so they may be
+   * replaced only after a state has arrived that is neither behind nor empty.
+   */
   readonly isTrusted: boolean;
   /** Changes whenever the memory is worth saving. */
   readonly revision: string;
@@ -31,7 +34,7 @@ export function readsOf({ layers, isPrefix, decrypts }: Layered): InstanceReport
   return layers.map(([key]) => ({ key, prefix: isPrefix, ...(decrypts.length > 0 && { decrypts }) }));
 }
 
-/** Something that the instance did, and its operator should know. */
+/** An event that operators should know of: the instance discarded lost values (`reset`), or all keys were deleted (`empty`). */
 export interface Notice {
   readonly kind: 'reset' | 'empty';
   readonly message: string;
@@ -97,7 +100,7 @@ export class StoredVersions {
     return this.#views.every(({ latest }) => latest?.coverage === 'replaced') && (hasValues || !holdsValues);
   }
 
-  /** What still applies after a change of the home region. */
+  /** Returns the memory for `targets` after the home region has changed. Targets that were already watched keep their state. */
   memoryFor(targets: readonly string[]): Memory {
     const known = (target: string): Knowledge => this.#states.get(target)?.state ?? noKnowledge;
     return { tokens: this.tokens, layers: targets.map((target) => [target, known(target)]) };
@@ -131,7 +134,7 @@ export class StoredVersions {
   /** Null while there is no complete version. */
   current(): Layered | null {
     const batches = this.#views.map(({ latest }) => latest);
-    // Defaults without their overrides are a configuration that nobody stored.
+    // Every layer must have arrived, because defaults without their overrides are a configuration that nobody stored.
     if (!batches.every((batch) => batch !== null) || ![...this.#states.values()].every(({ isKnown }) => isKnown))
       return null;
     const layers = this.#layers();
@@ -176,7 +179,7 @@ export class StoredVersions {
   #versionOf(entries: Version['entries'], layers: Layered['layers']): Version {
     const stored = versionOf(entries);
     let memory: string | undefined;
-    // A later token covers these values too, so it is read only when the memory is saved.
+    // The session tokens are read only when the memory is saved, because later tokens cover these values too.
     return {
       ...stored,
       memory: () => (memory ??= encodeMemory({ tokens: this.tokens, layers }, stored, this.#decrypts)),

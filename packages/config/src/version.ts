@@ -4,7 +4,7 @@ import type { Raw } from './entries.ts';
 
 /** The changes of a candidate that take effect after an instance's layers. */
 export interface Effect {
-  /** Their positions in the rollout's start. */
+  /** The indexes of the changes in the rollout's start record. */
   readonly indexes: readonly number[];
   /** The field `runs` of a report. */
   readonly encoded: string | undefined;
@@ -18,7 +18,7 @@ export interface Version {
   readonly digest: string;
   /** The rollout, if some entries are not the stored ones. */
   readonly rollout: string | null;
-  /** Present if `rollout` is. */
+  /** The candidate's effect. It is present if `rollout` is not null. */
   readonly effect?: Effect;
   /** The text to save with stored values (see `memory.ts`). It is empty for a candidate. */
   readonly memory: () => string;
