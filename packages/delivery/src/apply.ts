@@ -114,7 +114,10 @@ async function writeParts(
   return result;
 }
 
-/** An earlier apply may have written the values, and then timed out while it waited for other regions. */
+/**
+ * Returns the result of an apply that has nothing to write. It still waits for the requested regions, because an
+ * earlier apply may have written the values and then timed out while it waited for them.
+ */
 async function confirmUnchanged(db: Store, call: CallOptions): Promise<ApplyResult> {
   const unchanged = { valid: true, timeout: false, outcome: 'unchanged', written: 0, total: 0 } as const;
   if ((call.regions ?? 1) === 1) return unchanged;

@@ -54,7 +54,7 @@ export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): 
   if (written.length === 0 && isRecorded && plan.schemas === undefined) {
     const { commit } = decisions;
     if (commit === undefined || !isNews(commit, plan.record?.commit)) return null;
-    // The attribution stays that of the last change, by which an undo knows that no apply has followed its promotion.
+    // The record keeps the author, message and time of the last change. An undo compares them to detect a later apply.
     return { prefix, changes: [], record: { ...(plan.record ?? by), commit, hashes }, recordVersion };
   }
   const changes = written.map(({ key, file, stored }) => ({
@@ -63,7 +63,7 @@ export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): 
     version: stored?.version ?? null,
     ...(stored?.flags !== undefined && { flags: stored.flags }),
   }));
-  // An apply without a commit keeps the earlier one, so that a late pipeline is still refused.
+  // An apply without a commit keeps the recorded one, so that a pipeline with an older commit is still refused.
   const commit = decisions.commit ?? asModified(plan.record?.commit);
   const schemas = plan.schemas && { schemas: schemaWrite(prefix, plan.schemas) };
   return { prefix, changes, ...schemas, record: { ...by, ...(commit && { commit }), hashes }, recordVersion };
@@ -121,9 +121,10 @@ export function transactionOf({ prefix, changes, schemas, record, recordVersion 
 }
 
 /**
- * Splits a change set into parts that each fit one transaction. The record of a part describes exactly the parts up to it, so an
- * interrupted run leaves no drift. Each part but the first needs the `recordVersion` that its predecessor produced. The first part has
- * the schemas, because the files of all parts pass those, and perhaps not the old ones.
+ * Splits a change set into parts that each fit one transaction. The apply record of each part describes exactly the
+ * parts written so far, so an interrupted run leaves no drift. Each part but the first needs the `recordVersion` that
+ * its predecessor produced. The first part writes the new schemas, because the files of all parts satisfy the new
+ * schemas but may violate the old ones.
  */
 export function splitChangeSet(whole: ChangeSet, previous: ApplyRecord | null, limits: Limits): ChangeSet[] {
   const { prefix, record, schemas } = whole;

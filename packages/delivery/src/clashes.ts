@@ -33,7 +33,10 @@ export function findClashes(plan: Plan, drift?: Decisions['drift']): Problem[] {
   return [...clashes.values(), ...findTwins(files, remedies)];
 }
 
-/** `remedies` has the keys that stay without a file. Each problem has the decrypted name as its key. */
+/**
+ * Finds the keys that would have the same name after decryption, and reports each clash under that name. `remedies`
+ * maps each key that stays without a file to the advice on how to remove it.
+ */
 function findTwins(files: ReadonlySet<string>, remedies: ReadonlyMap<string, string>): Problem[] {
   const twins = new Map<string, Problem>();
   for (const encrypted of [...files, ...remedies.keys()].filter((key) => encryptionOf(key) !== null)) {

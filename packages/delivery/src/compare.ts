@@ -11,7 +11,10 @@ export interface Snapshot extends Pick<
   readonly stored: ReadonlyMap<string, StoredValue>;
 }
 
-/** Decides what an apply would do with each key. The result has no secrecy, attribution or problems yet, which need the cluster. */
+/**
+ * Decides what an apply would do with each key. The caller fills in `secret`, `changedBy` and `problems`, which need
+ * requests to the cluster.
+ */
 export function compare(files: Files, { stored, ...state }: Snapshot, mayPrune: (path: string) => boolean): Plan {
   const recorded = state.record?.hashes ?? new Map<string, string>();
   const entries: PlanEntry[] = [];

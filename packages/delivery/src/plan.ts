@@ -19,8 +19,8 @@ export interface PlanOptions extends CallOptions {
   /** True of the paths that were left out of `files`. Their keys are never pruned. */
   readonly isExcluded?: (path: string) => boolean;
   /**
-   * The schemas that the prefix should have. The caller then checks the files against them, and the node only against the operators'
-   * schemas. By default, the stored ones stay and apply.
+   * The schemas that the prefix should have. If this is set, the caller must check the files against these schemas, and
+   * the node checks them only against the operators' schemas. By default, the stored schemas stay in force.
    */
   readonly schemas?: readonly PrefixSchema[];
   /** Called with the number of keys that the current step has finished. */
@@ -43,7 +43,7 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
   });
   const compared = compare(files, snapshot, (path) => prune && isExcluded?.(path) !== true);
   const { schemas: wanted } = options;
-  // The schemas are read after the apply record, so the condition on that record also covers another apply's schemas.
+  // The schemas are read after the apply record. If another apply changes them, the condition on that record fails.
   const [{ problems, secrets, withSchema }, authors, schemas] = await Promise.all([
     validate(db, compared.entries, options),
     attributeDrift(db, compared, options),

@@ -84,7 +84,7 @@ export function readContent(path: string, bytesMax: number): Content | string {
   }
 }
 
-/** `allowBytes` says how to allow such a file. */
+/** Describes a file that is not UTF-8. `allowBytes` names the flag or option that allows such files. */
 export function encodingProblem([first, second]: Uint8Array, allowBytes: string): string {
   const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
   return `${isUtf16 ? 'saved as UTF-16' : 'not UTF-8'} (save it as UTF-8, or ${allowBytes} to store it as it is)`;

@@ -76,7 +76,10 @@ export function decodeRecord(value: Uint8Array): ApplyRecord | null {
   return { ...by, ...(commit && { commit }), hashes: new Map(entries) };
 }
 
-/** Any token that may write the prefix can store a record, and its hashes become arguments of git. */
+/**
+ * Validates the commit of a stored record. Its hashes become arguments of git, and any token that may write the prefix
+ * can store a record.
+ */
 function commitIn(value: unknown): Commit | null {
   if (!isObject(value)) return null;
   const { hash, subject, timeMs, parents, modified } = value;

@@ -41,7 +41,10 @@ export async function readRecord(db: Store, prefix: string, call: CallOptions): 
   return inTime(response, prefix, call);
 }
 
-/** The node refuses a nested record in any case, also one that this token cannot see. A plan reports the visible ones early. */
+/**
+ * Throws if a managed prefix contains this prefix or lies inside it. This check only reports the problem early: the
+ * node refuses a nested apply record in any case, even if this token cannot see the other record.
+ */
 async function requireNotNested(db: Store, { prefix, call }: SnapshotOptions): Promise<void> {
   const starts = [recordsUnder('apply', prefix), ...prefixesAbove(prefix).map((above) => recordKey('apply', above))];
   const pages = await Promise.all(starts.map((start) => db.list(start, { ...call, keysOnly: true, limit: 2 })));

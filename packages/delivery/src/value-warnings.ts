@@ -16,7 +16,7 @@ export interface WarnedValue {
   readonly format?: PlainFormat | null | undefined;
 }
 
-/** Further warnings of one prefix are only counted by file. */
+/** After this many warnings for one prefix, further files with warnings are only counted. */
 const prefixWarningsMax = 100;
 
 /** Many targets can share a file, and a plan may be printed twice. */

@@ -25,16 +25,16 @@ export function isManifestPath(path: string): boolean {
 export interface FoundFile {
   /** The path to display, which starts with the directory as the caller gave it. */
   readonly name: string;
-  /** What is to be read: where a link leads. */
+  /** The path to read. For a symbolic link, it is the link's target. */
   readonly path: string;
   readonly key: string;
 }
 
-/** What a walk comes upon. */
+/** One result of a walk: a file, an entry that cannot be used (`skipped`), or an excluded entry (`leftOut`). */
 export type Found = { readonly file: FoundFile } | { readonly skipped: Skipped } | { readonly leftOut: Skipped };
 
 export interface WalkOptions {
-  /** Put before the path of each file. */
+  /** The text that precedes the path of each file in its key. */
   readonly prefix: string;
   /**
    * Whether to exclude a path, which is relative to the walked directory. The path of a subdirectory ends in a slash.
@@ -47,7 +47,7 @@ export interface WalkOptions {
 }
 
 const keyBytesMax = 1_024;
-/** They hold all that was ever in the files, and often a password for the remote repository. */
+/** Version control directories hold every earlier version of the files, and often a password for the remote repository. */
 const historyNames: ReadonlySet<string> = new Set(['.git', '.hg', '.svn']);
 const historyReason = 'version control data (use --with-history to include it)';
 /** Kubernetes mounts a ConfigMap as links, `mode -> ..data/mode`, `..data -> ..2026_12_22`, to change all of it at once. */
@@ -80,7 +80,7 @@ interface Place {
   readonly path: string;
   /** The real paths of the directories through which this one was reached, including its own. */
   readonly above: readonly string[];
-  /** One of these was a link. */
+  /** True if one of the directories in `above` was reached through a symbolic link. */
   readonly linked: boolean;
 }
 
@@ -120,7 +120,7 @@ function* visitEntry(
     return;
   }
   const { path, kind } = target;
-  // Also what a link leads to there.
+  // A symbolic link that leads into a version control directory is left out too.
   if (!options.withHistory && nodePath().relative(walk.root, path).split(nodePath().sep).some(isHistoryName)) {
     yield { leftOut: { name: shown, reason: historyReason } };
     return;

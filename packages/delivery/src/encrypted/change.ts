@@ -21,7 +21,10 @@ export interface NameChanges {
   readonly removedCount: number;
 }
 
-/** It does not say which values changed, because `sops` also encrypts unchanged values again on some edits. */
+/**
+ * Describes the change of an encrypted file. It does not say which values changed, because `sops` also re-encrypts
+ * unchanged values on some edits.
+ */
 export interface EncryptedChange {
   readonly format: EncryptionFormat;
   /** Null if the key does not exist. */

@@ -5,8 +5,9 @@ import type { Plan } from '../plan-types.ts';
 import { encryptionOfValues, plainTwinsOf } from './names.ts';
 
 /**
- * Prepares a plan for printing. It sets `encryption` on the entries that are encrypted by their name or by a schema, and `secret` on
- * those and on their plain twins. `schemas` are those of the plan's target.
+ * Prepares a plan for printing. It sets `encryption` on the entries whose name or schema requires encryption. It sets
+ * `secret` on those entries and on their plain forms, such as `db.yaml` for `db.sops.yaml`. `schemas` are the schemas
+ * of the plan's target.
  */
 export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = []): Plan {
   const { prefix, unchanged, unmanagedKeys = [] } = plan;

@@ -23,8 +23,9 @@ export function encryptionOfValues(
 }
 
 /**
- * The plain names of the encrypted keys, such as `db.yaml` for `db.sops.yaml`. A key with such a name probably holds the same secret,
- * so its values are secret too. Otherwise the change that first encrypts a file would print the file that it deletes.
+ * Returns the plain names of the encrypted keys, such as `db.yaml` for `db.sops.yaml`. A key with such a name probably
+ * holds the same secret, so its values are hidden too. If they were not, the plan that first encrypts a file would
+ * print the plain file that it deletes.
  */
 export function plainTwinsOf(keys: readonly string[]): Set<string> {
   return new Set(keys.filter((key) => encryptionOf(key) !== null).map((key) => decryptedName(key)));

@@ -7,7 +7,7 @@ import {
 } from './change.ts';
 import { encryptionNames } from './names.ts';
 
-/** A line that replaces those of a diff. Its text is not escaped. */
+/** A line that is shown in place of the diff of an encrypted file. Its text is not escaped. */
 export interface EncryptedLine {
   readonly kind: 'note' | 'added' | 'removed';
   readonly text: string;

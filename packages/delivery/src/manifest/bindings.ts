@@ -3,7 +3,7 @@ import { directoryPath, type Checkout } from './checkout.ts';
 import { nearest } from './nearest.ts';
 import { substitute, variableOf, type Template, type Variables } from './templates.ts';
 
-/** Directories that link to their parent would otherwise multiply the matches with each variable. */
+/** Limits the matches of one path. With directories that link to their parent, each variable multiplies the matches. */
 const matchesMax = 50_000;
 
 interface Match {
@@ -17,7 +17,10 @@ export function canBind({ text }: Template): boolean {
   return text.split('/').every((segment) => !segment.includes('{') || variableOf(segment) !== null);
 }
 
-/** Returns the values of the variables for each directory that matches the path, or null if a mistake hides some of them. */
+/**
+ * Returns the values of the variables for each directory that matches the path. Returns null if a reported mistake,
+ * such as an unreadable directory, leaves the list incomplete.
+ */
 export function bindVariables(template: Template, checkout: Checkout): readonly Variables[] | null {
   let matches: readonly Match[] = [{ path: '', variables: {} }];
   let isComplete = true;
@@ -60,7 +63,7 @@ export function checkDirectories(template: Template, bindings: readonly Variable
     if (found.kind === 'file') template.place.refuse(`${path.slice(0, -1)} is a file, but "from" takes directories`);
     exists ||= found.kind !== 'missing';
   }
-  // The path may serve only the targets of another entry so far, which shows that it is spelled correctly.
+  // A path that matches no directory for this entry's targets is still spelled correctly if it matches for other values.
   if (exists || (canBind(template) && bindVariables(template, checkout)?.length !== 0)) return;
   template.place.refuse(`${template.text} matches no directory; ${remedyFor(template, checkout)}`);
 }

@@ -2,7 +2,10 @@ import { readProblem, utf8Decode } from '@skerry/base';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import { isHistoryName } from '../walk.ts';
 
-/** What a path of the manifest leads to. `path` is a real path, and `reason` continues a sentence that starts with the written one. */
+/**
+ * The result of resolving a path of the manifest. `path` is the real path. `reason` continues a sentence that starts
+ * with the path as it was written.
+ */
 export type Resolved =
   | { readonly kind: 'directory' | 'file'; readonly path: string }
   | { readonly kind: 'missing' }

@@ -18,9 +18,9 @@ export interface Outline {
   readonly prefix: string;
   readonly entry: Entry;
   readonly variables: Variables;
-  /** The index of the entry with which it runs. */
+  /** The target's place in the order of the run, as an index into the manifest's `targets`. */
   position: number;
-  /** The position of the generated target that it replaces, or else that of its own entry. */
+  /** The position of the generated target that this target replaces, or else the position of its own entry. */
   readonly generatedAt: number;
 }
 
@@ -41,7 +41,7 @@ export function expand(manifest: Manifest, checkout: Checkout): Expansion {
   const generated = generators.map((entry) => generate(entry, checkout));
   const byPrefix = new Map<string, Outline>();
   for (const outline of generated.flat()) add(byPrefix, outline);
-  // While an entry gives no targets, a variable that seems unknown may be one of its own.
+  // If an entry yielded no targets, its variables are not known, so other entries' variables cannot be checked.
   const isComplete = entries.length === sections.length && generated.every((outlines) => outlines.length > 0);
   for (const entry of entries) {
     if (entry.prefix.names.length + lastPath(entry).names.length > 0) continue;
@@ -131,7 +131,10 @@ function refuseNested(byPrefix: ReadonlyMap<string, Outline>): void {
   }
 }
 
-/** Moves a replacement to the position of the target that it replaces if, say, its staging would otherwise run after its production. */
+/**
+ * Keeps targets with the same variables in their generated order. An entry that replaces a generated target moves to
+ * that target's position if it would change the order, such as a service's staging running after its production.
+ */
 function keepOrder(outlines: readonly Outline[]): void {
   const groups = new Map<string, Outline[]>();
   for (const outline of outlines.filter(({ variables }) => Object.keys(variables).length > 0)) {

@@ -2,10 +2,10 @@ import { sopsTypeOf, type ValueFormat, type Violation } from '@skerry/protocol';
 import { tellingExtensionOf, JobRunner, runWithin, type JobValue, type TimeLimits } from '@skerry/schemas';
 import { nodeCrypto } from '../node-modules.ts';
 
-/** A node's defaults, with more time for the check itself, because the machine of a pipeline may be slower. */
+/** A node's default limits, but with a higher `workMs`, because a CI machine may be slower than a node. */
 const defaultLimits: TimeLimits = { compileMs: 10_000, parseMs: 10_000, workMs: 2_000 };
 
-/** A time limit starts a thread, which takes longer than parsing a value of this size. */
+/** Values up to this size are parsed without a time limit. A limit starts a thread, which takes longer than the parse. */
 const smallValueBytesMax = 4_096;
 
 const timedOutWork = { compileMs: 'compiling the schema', parseMs: 'parsing the value', workMs: 'checking a value' };

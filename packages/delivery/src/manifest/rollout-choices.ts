@@ -43,7 +43,7 @@ export function rolloutOf(entry: SharedSection, { manifest, flags, mistakes }: S
 /** Options such as `bake` promise a staged rollout, so a manifest that has them must have stages somewhere. */
 export function requireStages(manifest: Manifest): void {
   const places = [manifest, ...(manifest.targets ?? [])].flatMap((each) => (each?.rollout ? [each.rollout] : []));
-  // An option with a mistake is absent from its section. It may be the stages, and has been reported already.
+  // An invalid or misspelled option is missing from its section. It may be `stages`, and was already reported.
   const isIntact = (each: RolloutSection): boolean =>
     isRecord(each.place.value) && Object.keys(each.place.value).every((name) => name in each);
   if (places.some((each) => each.stages !== undefined || !isIntact(each))) return;

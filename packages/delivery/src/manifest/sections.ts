@@ -5,7 +5,7 @@ import { refuseType, type JsonSchema, type OptionType } from './option-types.ts'
 
 export interface Option<T> {
   readonly type: OptionType<T>;
-  /** Editors show it. */
+  /** The option's description in the JSON Schema, which editors show. */
   readonly about: string;
   readonly required?: true;
 }

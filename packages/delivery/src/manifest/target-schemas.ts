@@ -31,7 +31,7 @@ interface Rules {
   readonly unchecked: readonly Template[];
   /** The paths of the target's files. */
   readonly paths: readonly string[];
-  /** The variables that any entry binds. Others have been reported as unknown. */
+  /** The variables that some entry binds. Any other variable has already been reported as unknown. */
   readonly known: ReadonlySet<string>;
 }
 

@@ -1,7 +1,7 @@
 import { decodeValue, ParseError, parseYaml, type ParsedDocument } from '@skerry/schemas';
 import { Place, type Mistakes } from './mistakes.ts';
 
-/** Each repair parses the text again. */
+/** Limits how often missing quotes are added, because each such repair parses the whole text again. */
 const repairsMax = 20;
 
 /** Quoted text, a comment, or an unquoted word that may contain variables. */

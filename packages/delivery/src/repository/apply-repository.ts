@@ -64,7 +64,8 @@ export async function runEntries(
     };
     const result = refusal ?? (await applyTarget(planned, fail));
     if (result.state === 'failed') fail();
-    // The newer run may have skipped a target because of this run's rollout, so one record speaks for all.
+    // A run with a newer commit may have skipped other targets because this run's rollout was open. Their records do
+    // not show the newer commit, so one target that has it stops the whole run.
     if (result.reason === 'older-commit')
       stop ??= { reason: 'older-commit', message: `${target.prefix} has received a newer commit` };
     if (refusal === null && (result.state === 'skipped' || result.state === 'held'))

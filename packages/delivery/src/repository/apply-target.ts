@@ -30,7 +30,7 @@ export interface Run {
 
 type Event = TargetEvent extends infer One ? (One extends TargetEvent ? Omit<One, 'prefix'> : never) : never;
 
-/** Another pipeline can change a target between the plan and its turn, but not again and again. */
+/** Limits the attempts to apply a target that another pipeline changes after it was planned. */
 const attemptsMax = 3;
 
 export function resultOf(prefix: string, state: TargetState, rest: Partial<TargetResult> = {}): TargetResult {
@@ -148,7 +148,7 @@ export class TargetApplier {
     const id = await startRollout(this.#run.db, this.#planned.plan, {
       ...optionsFor(this.#planned, this.#options),
       settings,
-      // A refusal names the gaps itself.
+      // With `untested: refuse`, the error message already lists the untested keys and instances.
       onGaps: (gaps) => settings.untested === 'refuse' || this.#report({ kind: 'gaps', gaps }),
     });
     return this.#control(id);

@@ -17,13 +17,16 @@ export type RepositoryClient = Store & RolloutClient;
 
 /** Options for {@link planRepository}. A deadline applies to each request. */
 export interface RepositoryPlanOptions extends CallOptions {
-  /** Also warns about what would refuse or skip an apply. An apply finds that itself. The default is true. */
+  /**
+   * Adds warnings about conditions that would make an apply refuse or skip a target. An apply checks these conditions
+   * itself, and so does not need the warnings. The default is true.
+   */
   readonly predict?: boolean;
   /** Called with the number of targets that are planned. */
   readonly onProgress?: (count: number) => void;
 }
 
-/** A plan waits for round trips rather than for work, so many targets are read at once. Their files must fit the client's buffer. */
+/** Planning mostly waits for round trips, so many targets are read concurrently. Their files must fit the client's buffer. */
 export const concurrentReads = { limit: 128, bytesMax: 16_777_216 } as const;
 
 /** Plans all selected targets. It writes nothing, and needs `read` on their prefixes. */

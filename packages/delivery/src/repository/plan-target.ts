@@ -85,7 +85,10 @@ export function storedViolations(target: Target, { entries, schemas }: Plan, act
   );
 }
 
-/** The same for the keys that no apply wrote. Nobody has asked the node about them, so they may be secret. */
+/**
+ * Like `storedViolations`, for the keys that no apply wrote. The plan did not ask the node whether they are secret, so
+ * they are treated as secret.
+ */
 async function unmanagedViolations(
   db: Store,
   target: Target,

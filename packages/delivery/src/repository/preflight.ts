@@ -68,7 +68,10 @@ export async function preflight(
   });
 }
 
-/** The node authorizes and checks both branches of a transaction, and this one never runs its writes. */
+/**
+ * Tests the right to write without writing. The node authorizes and validates both branches of a transaction, and the
+ * `else` branch of a transaction without conditions never runs.
+ */
 async function requireWritable(store: RolloutStore, [first]: readonly ChangeSet[]): Promise<void> {
   if (first === undefined) return;
   const { prefix, schemas } = first;

@@ -41,7 +41,7 @@ export async function planRemoval(
   if (planned.record === null && planned.schemas === undefined)
     throw new DeliveryError('BAD_PREFIX', `${prefix} has no apply record, so there is nothing to remove`);
   const applied = options.allowOlder === true ? undefined : planned.record?.commit;
-  // An outdated checkout lacks the directory of a new service.
+  // In an outdated checkout, a newly added service looks like a deleted one, and must not be removed.
   if (applied !== undefined && (await (await readCheckout(repository))?.orderOf(applied)) === 'older')
     throw new DeliveryError(
       'OLDER_COMMIT',

@@ -39,7 +39,10 @@ export interface Target {
   /** Sorted by pattern. */
   readonly schemas: readonly TargetSchema[];
   readonly rollout: RolloutChoices;
-  /** Files that cannot be read or stored, or that must be encrypted but are not, and names that clash. It has no violations. */
+  /**
+   * Files that cannot be read or stored, files that must be encrypted but are not, and names that clash. Schema
+   * violations are not included.
+   */
   readonly problems: readonly Problem[];
   /** The paths of executable files. The store keeps no modes. */
   readonly executables: readonly string[];

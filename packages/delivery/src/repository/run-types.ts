@@ -20,8 +20,8 @@ export interface TargetCheck {
 }
 
 /**
- * How the commit of the checkout relates to the one in an apply record. `diverged` is newer by its time, although its whole history lacks
- * the applied commit. `unknown` means that one of them is missing.
+ * How the checkout's commit relates to the commit in an apply record. `diverged`: the checkout's commit is not older by
+ * its time, but its complete history lacks the applied commit. `unknown`: one of the two commits is missing.
  */
 export type CommitOrder = 'same' | 'newer' | 'diverged' | 'older' | 'unknown';
 

@@ -22,12 +22,12 @@ export interface TakeoverOptions {
 }
 
 interface Way {
-  /** The condition under which no rollout has started since. */
+  /** A transaction condition that holds only while no further rollout has started. */
   readonly unchanged: TxnCompare;
   readonly aborted: StartRecord | null;
 }
 
-/** A plain apply also accepts a part of a client, which then cannot end a rollout. */
+/** A direct apply also accepts a client with only some methods. Such a client cannot abort a rollout. */
 function isRolloutClient(db: Pick<Client, 'get'>): db is RolloutClient {
   return 'entries' in db && 'runtime' in db;
 }
@@ -52,7 +52,7 @@ async function abortOpen(
   store: RolloutStore,
   { abortOpen: isEmergency, onAborted }: TakeoverOptions,
 ): Promise<StartRecord | null> {
-  // The probe brings in a heartbeat from another region. An emergency waits for no other region.
+  // The probe waits for other regions' writes, which may include a controller's heartbeat. `abortOpen` skips this wait.
   const reachable = isEmergency === true ? null : await store.probe();
   const nowMs = isEmergency === true ? 0 : await store.probedMs();
   const records = await store.read();

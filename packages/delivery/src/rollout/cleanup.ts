@@ -17,10 +17,11 @@ const archivesBytesMax = 512 * 1_024;
 export async function cleanUp(store: RolloutStore): Promise<void> {
   if ((await store.regions())?.some(({ state }) => state === 'down') === true) return;
   const before = await store.read({ withReports: false });
-  // After these steps, every region has all of each ending in `before`, and this region has any ending that was concurrent with one.
+  // After these steps, every region has all records of each abort and promotion in `before`. This region also has any
+  // abort or promotion that was concurrent with one of them.
   if (!(await store.catchUp('all')) || !(await store.spread()) || !(await store.catchUp('all'))) return;
   const after = await store.read();
-  // The controller of a start that lost may have died before it could abort.
+  // Of two concurrent rollouts, one is superseded. Its controller may have died before it could write the abort.
   for (const id of before.startedIds)
     if (id !== after.currentId && !after.hasEnded(id)) await writeAbort(store, id, superseded);
   const finished = finishedIds(before, after);
@@ -57,7 +58,10 @@ async function archive(store: RolloutStore, records: RolloutRecords, id: string)
   records.take(store.keys.archive(id), { value, version: '' });
 }
 
-/** An instance that still runs the last promoted candidate is waiting for its keys, and needs the start until they arrive. */
+/**
+ * Returns the ended rollouts whose start record can be archived. The last promoted rollout does not qualify while an
+ * instance still runs its candidate: that instance needs the start record until the promoted keys reach it.
+ */
 export function finishedIds(before: RolloutRecords, after: RolloutRecords): string[] {
   const running = new Set(after.instances.map(({ rollout }) => rollout));
   const last = after.lastPromotedId;
@@ -86,7 +90,10 @@ export function obsoleteKeys(before: RolloutRecords, after: RolloutRecords): str
   return [...[...before.stored.keys()].filter(isObsolete), ...selections];
 }
 
-/** The records that show or undo an ended rollout: always those of the last promotion and the last rollout, and more while they are small. */
+/**
+ * Returns the keys of the records that are kept to show or undo ended rollouts. The last promotion and the last rollout
+ * always keep their records. Older rollouts keep theirs up to a total of `archivesBytesMax`.
+ */
 function keptValues(records: RolloutRecords): Set<string> {
   const { keys, lastPromotedId } = records;
   const kept = new Set<string>();

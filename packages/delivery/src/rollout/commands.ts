@@ -147,7 +147,7 @@ async function confirm(
   }
 }
 
-/** What rules out a promotion without waiting for anything. */
+/** Returns the refusal if the current records already rule out a promotion, and otherwise null. */
 function findShortfall(situation: Situation): RolloutRefusal | null {
   const { records, start, members } = situation;
   const { healthy, selected, pending, gone } = tallyOf(members);

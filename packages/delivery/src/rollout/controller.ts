@@ -19,10 +19,14 @@ import { chooseStage, namesakesOf } from './selection.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
 
 /**
- * `stage`: it has begun. `tally`: its instances have changed. `added`: instances have joined it, usually to replace ones that stopped.
- * `gate`: the gate is running. `passed`: the stage is complete.
- * `namesakes`: instances share a name, so the next stage waits until the reports of restarted ones have expired.
- * `shared`: another controller has a heartbeat. If it is alive, either one can advance the rollout.
+ * A progress report of a controller. `event` is one of:
+ * - `stage`: a stage has begun.
+ * - `tally`: the counts of the stage's instances have changed.
+ * - `added`: instances have joined the stage, usually to replace ones that stopped.
+ * - `gate`: the gate is running.
+ * - `passed`: the stage is complete.
+ * - `namesakes`: instances share a name, so the next stage waits until the reports of restarted ones have expired.
+ * - `shared`: another controller has a heartbeat. If it is alive, either controller can advance the rollout.
  */
 export interface RolloutProgress extends Tally {
   readonly event: 'stage' | 'tally' | 'added' | 'gate' | 'passed' | 'namesakes' | 'shared';
@@ -75,11 +79,11 @@ class Controller {
   readonly #start: StartRecord;
   readonly #options: RunOptions;
   readonly #observer: StageObserver;
-  /** The processes whose reports have outlasted a wait for namesakes. */
+  /** The processes that share a name with another, and for which the controller has already waited one lease TTL. */
   readonly #proven = new Set<string>();
   #tally: Tally = { selected: 0, healthy: 0, pending: 0, gone: 0, stopped: 0 };
   #proof: Proof | undefined;
-  /** The changes that the instances of the gate's last run had baked. Null without a gate. */
+  /** The changes that instances had baked when the gate last ran. Null without a gate. */
   #gated: Indexes | null = null;
 
   constructor(store: RolloutStore, start: StartRecord, options: RunOptions) {
@@ -142,7 +146,10 @@ class Controller {
     }
   }
 
-  /** Runs the gate and the roll call. The gate runs again if an instance has joined since with a key that it has not seen. */
+  /**
+   * Runs the gate, and then the roll call, in which the instances confirm their health. The gate runs again if an
+   * instance has joined meanwhile that runs a changed key which the gate has not covered.
+   */
   async #pass(baked: Evidence, number: number): Promise<Evidence> {
     const [{ gate }, observer] = [this.#options, this.#observer];
     for (let evidence = baked; ;) {
@@ -200,7 +207,8 @@ class Controller {
     this.#report('gate', verdict.tally);
     const healthy = members.filter(({ state }) => state === 'healthy');
     const names = healthy.map(({ name }) => name);
-    // A stage that has nothing to bake ends as it begins, and would leave the gate no time to query.
+    // The gate gets the start time of the last stage that added a healthy instance. A stage that adds none ends
+    // immediately, which would leave the gate an empty time range to query.
     const baked = healthy.reduce((latest, { selection }) => Math.max(latest, selection?.stage ?? 0), 0) || stage;
     const stageStartMs = timeOfVersion(records.version(records.keys.stage(id, baked)) ?? '');
     const stop = new AbortController();

@@ -13,11 +13,11 @@ export interface Patience extends Pick<RolloutSettings, 'bakeMs' | 'deadlineMs'>
 }
 
 interface Clock {
-  /** When its deadline began. */
+  /** When the time for the member's deadline began to run. */
   sinceMs: number;
-  /** `renewed`: it has baked once, and then got a second deadline to bake again, for example after a repair of its files. */
+  /** `renewed`: the member has baked once, and got a second deadline to bake again, for example after a repair of its files. */
   phase: 'first' | 'baked' | 'renewed';
-  /** When it was first seen to have stopped or vanished. */
+  /** When the member was first seen to have stopped or vanished. */
   leftMs: number | null;
 }
 

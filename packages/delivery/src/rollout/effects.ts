@@ -17,7 +17,10 @@ export type Changes = Pick<StartRecord, 'id' | 'changes'>;
 
 const layersByReport = new WeakMap<InstanceReport, string>();
 
-/** Equal for instances that read the same layers. A fleet has few different ones, so all work on keys is done once for each. */
+/**
+ * Returns a cache key that is equal for instances that read the same layers. A fleet has few distinct sets of layers,
+ * so effects are computed once per set instead of once per instance.
+ */
 function layersOf(report: InstanceReport): string {
   let layers = layersByReport.get(report);
   if (layers === undefined) layersByReport.set(report, (layers = JSON.stringify(report.reads)));
@@ -76,7 +79,7 @@ export class Effects {
     return memo(this.#decoded, runs, () => decodeIndexes(runs, this.#changes.length));
   }
 
-  /** The changes that an instance says it runs. Null unless it runs the candidate and is of 0.5. */
+  /** The changes that an instance reports running. Null if it does not run the candidate, or is older than 0.5. */
   reported(report: InstanceReport): Indexes | null {
     return report.rollout === this.#start.id && report.hasCheck !== undefined ? this.decode(report.runs) : null;
   }

@@ -8,11 +8,11 @@ export interface Tally {
   /** The instances that count, which are neither stopped nor unaffected. */
   readonly selected: number;
   readonly healthy: number;
-  /** They have not applied the candidate, or are baking. */
+  /** The instances that have not applied the candidate, or are still baking it. */
   readonly pending: number;
-  /** Their reports have expired, or their regions are lost. */
+  /** The instances whose reports have expired, or whose regions are unreachable. */
   readonly gone: number;
-  /** They have stopped cleanly, and do not count. */
+  /** The instances that have stopped cleanly. They are not part of `selected`. */
   readonly stopped: number;
 }
 
@@ -23,8 +23,8 @@ export interface Fault {
 }
 
 /**
- * `failed` rests on a report. `missing` rests on silence, which the lag of a region can also explain. `unconfirmed`: all instances have
- * baked, but some have not responded to the roll call.
+ * `failed`: an instance has reported a failure. `missing`: instances are silent or gone, which replication lag can also
+ * explain. `unconfirmed`: all instances have baked, but some have not responded to the roll call.
  */
 export type Verdict = { readonly tally: Tally } & (
   | { readonly kind: 'passed' | 'unconfirmed' | 'waiting' }
@@ -32,7 +32,7 @@ export type Verdict = { readonly tally: Tally } & (
 );
 
 export interface EvidenceInput {
-  /** Whether the time for a member in its present state is over. By default, none is. */
+  /** Returns true if a member has exceeded the time limit of its current state. By default, no member has. */
   readonly isOverdue?: (member: Member) => boolean;
   /** The roll call that the instances must have confirmed. */
   readonly nonce?: string | undefined;
@@ -52,7 +52,7 @@ export function tallyOf(members: readonly Member[]): Tally {
   };
 }
 
-/** However many may disappear, one instance must remain to give evidence. */
+/** Returns how many selected instances may disappear. Whatever `tolerate` says, one must remain to test the candidate. */
 export function toleratedIn({ tolerate }: RolloutSettings, selected: number): number {
   return Math.max(0, Math.min(amountOf(tolerate, selected, Math.floor), selected - 1));
 }
@@ -76,7 +76,10 @@ export function weighEvidence(situation: Situation, { isOverdue = () => false, n
   return { kind: silent.length > 0 ? 'unconfirmed' : 'passed', tally };
 }
 
-/** A report outlives its process by up to the lease's TTL, so it is no sign of life. An instance of 0.4 has nothing better. */
+/**
+ * True if a healthy member has not confirmed the roll call. Its report alone does not prove that it is alive, because a
+ * report outlives its process by up to the lease's TTL. An instance of 0.4 cannot confirm, so its report must do.
+ */
 function isSilent({ state, report }: Member, nonce: string | undefined): boolean {
   if (nonce === undefined || state !== 'healthy' || report?.hasCheck === undefined) return false;
   return report.confirms?.includes(nonce) !== true;
@@ -118,7 +121,7 @@ function findDeparture(
     const isOver = members.every((member) => member.state !== 'stopped' || isOverdue(member));
     return isOver ? { code: 'too-many-stops', reason } : null;
   }
-  // A report that has just vanished may be followed by its notice, so only overdue members count.
+  // A stop notice may arrive shortly after the report has vanished, so only overdue members count as gone.
   const gone = members.filter((member) => ['vanished', 'lost'].includes(member.state) && isOverdue(member));
   if (gone.length <= tolerated) return null;
   const vanished = gone.find(({ state }) => state === 'vanished');

@@ -6,7 +6,7 @@ import { sleep, type RolloutStore } from './store.ts';
 
 /** A reader sees the changes of this interval together, so that its cost does not grow with the number of reports. */
 const batchMs = 100;
-/** Each look at a fleet costs time for every instance, so the interval grows with a fleet of more than a thousand. */
+/** Evaluating a batch takes time for each instance, so the interval grows in fleets of more than a thousand instances. */
 const batchMsPerInstance = 0.1;
 
 /** Follows the records of a prefix, and the stored values of some of its keys. */

@@ -30,7 +30,10 @@ export interface ControllerKeys extends RolloutKeys {
   applyRecordWithSchemas(id: string): string;
   /** Exists once the promotion was undone. */
   undone(id: string): string;
-  /** Rewritten to find the regions that confirm a new write. It differs from `legacyProbe`, which reveals a controller of 0.4. */
+  /**
+   * The key that a controller rewrites to find the regions that confirm a new write. It is separate from `legacyProbe`,
+   * because a write to that key identifies a controller of 0.4.
+   */
   readonly probe: string;
 }
 
@@ -56,11 +59,11 @@ export interface Change extends CandidateChange {
 
 export interface StartRecord extends RolloutStart, RolloutSettings {
   readonly changes: readonly Change[];
-  /** The region that stored the start. Its keys cannot be older than the versions that the candidate replaces. */
+  /** The region that stored the start record. That region has at least the key versions that the candidate replaces. */
   readonly region: string | null;
   /** The version of the apply record that the promotion replaces. */
   readonly recordVersion: string | null;
-  /** Present if the promotion replaces the schemas of the prefix. It has the version of their record. */
+  /** Present if the promotion replaces the schemas of the prefix. `replaces` is the version of the stored schema record. */
   readonly schemas?: { readonly replaces: string | null };
   readonly message: string | null;
 }
@@ -71,15 +74,15 @@ export interface SummaryRecord extends Attribution {
 }
 
 export interface StageRecord {
-  /** From 1. */
+  /** The number of the stage, starting at 1. */
   readonly number: number;
-  /** The instances of this stage and all earlier ones, so that the record suffices in a region that lacks those. */
+  /** The instances of this stage and all earlier ones, so that a region does not need the earlier stages' records. */
   readonly processes: readonly string[];
   /** The number of instances among which the stage chose. */
   readonly total: number;
   /** The regions that have affected instances, but did not confirm a write. */
   readonly leftOut: readonly string[];
-  /** Those of `processes` that had stopped cleanly or were not affected when the stage began. The stage does not replace them. */
+  /** The processes that had stopped cleanly or were unaffected when the stage began. The stage does not replace them. */
   readonly retired?: readonly string[];
 }
 
@@ -88,17 +91,17 @@ export function stageSize({ processes, retired = [] }: StageRecord): number {
   return processes.length - retired.length;
 }
 
-/** It names the instance, because the report is gone when the instance has disappeared. */
+/** Selects one instance for a rollout. It repeats the instance's name, because the report disappears with the instance. */
 export interface SelectionRecord extends RolloutSelection {
   readonly name?: string;
   readonly region?: string;
   /** The changes that the instance was expected to run, as in its report. */
   readonly runs?: string;
-  /** The process whose place it takes. */
+  /** The process that this instance replaces in the stage. */
   readonly replaces?: string;
-  /** It was unhealthy when it was selected. */
+  /** The instance was unhealthy when it was selected. */
   readonly unhealthy?: true;
-  /** It has stopped cleanly. The controller copies that from a notice that will expire. */
+  /** The instance has stopped cleanly. The controller copies this fact from the stop notice, which will expire. */
   readonly stopped?: true;
 }
 
@@ -116,19 +119,22 @@ export interface AbortRecord extends RolloutAbort {
   /** The stage that was running; 0 before the first. */
   readonly stage?: number;
   readonly instance?: FailedInstance;
-  /** A controller of 0.4 writes none. */
+  /** The machine-readable reason. A controller of 0.4 does not record it. */
   readonly code?: AbortReason;
 }
 
 export interface PromotionRecord extends RolloutPromotion {
-  /** A controller of 0.4 does not record this. */
+  /** True if an operator forced the promotion. A controller of 0.4 does not record this. */
   readonly forced?: boolean;
   /** The changed keys that an instance would run, and that none had confirmed. */
   readonly untested?: readonly string[];
 }
 
 export interface HoldRecord {
-  /** The changes that the gate's instances ran, as `encodeIndexes` writes them. Absent if it saw all, or if there is no gate. */
+  /**
+   * The changes that instances were running when the gate ran, as `encodeIndexes` writes them. Absent if the gate
+   * covered all changes, or if there is no gate.
+   */
   readonly gated?: string;
 }
 

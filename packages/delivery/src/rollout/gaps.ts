@@ -46,7 +46,7 @@ export function confirmedChanges({ members }: Situation, effects: Effects): Set<
   );
 }
 
-/** The confirmed keys that no instance ran when the gate passed, because theirs joined the stage later. */
+/** Returns the confirmed keys that the gate did not cover, because the instances that run them joined after it ran. */
 export function ungatedKeys(situation: Situation, effects: Effects, gated: Indexes): string[] {
   const confirmed = confirmedChanges(situation, effects);
   return situation.start.changes
@@ -95,7 +95,7 @@ interface Exposure {
   readonly indexes: Indexes;
 }
 
-/** Every instance that would run a change. A member that is gone counts, because the change may be the reason. */
+/** Yields every instance that would run a change. This includes vanished members, which the change may have crashed. */
 function* exposures({ records, reachable, members }: Situation, { effects, outsiders }: Survey): Generator<Exposure> {
   const { prefix, instances } = records;
   const corrected = effects.correctedBy(instances);

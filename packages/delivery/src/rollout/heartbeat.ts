@@ -3,7 +3,10 @@ import { SkerryError, type Lease } from '@skerry/client';
 import { reportLeaseMs, type RolloutAttendance } from '@skerry/protocol';
 import { sleep, type RolloutStore } from './store.ts';
 
-/** Shows that a controller attends to a rollout. It never delays the controller, which meets and reports the same failures. */
+/**
+ * Keeps a leased record that shows that a controller is running the rollout. Its failures never delay the controller,
+ * whose own calls run into the same failures and report them.
+ */
 export class Heartbeat {
   readonly #store: RolloutStore;
   readonly #id: string;

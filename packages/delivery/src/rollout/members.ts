@@ -3,9 +3,14 @@ import type { SelectionRecord, StartRecord } from './formats.ts';
 import type { RolloutRecords } from './records.ts';
 
 /**
- * - `pending`: it has not applied the candidate, or is baking.
- * - `vanished`: its report is gone or superseded, without a notice. `lost`: its region is unreachable.
- * - `stopped`: it has stopped cleanly. `unaffected`: it reports that its layers hide all changes. Neither of these counts.
+ * The state of a selected instance.
+ * - `pending`: it has not applied the candidate, or is still baking it.
+ * - `vanished`: its report is gone or superseded, and there is no stop notice.
+ * - `lost`: its region is unreachable.
+ * - `stopped`: it has stopped cleanly.
+ * - `unaffected`: it reports that its layers hide all changes.
+ *
+ * Stopped and unaffected members are called *retired*, and do not count toward the stage.
  */
 export type MemberState = 'healthy' | 'pending' | 'unhealthy' | 'vanished' | 'lost' | 'stopped' | 'unaffected';
 
@@ -64,13 +69,13 @@ function stateOf(report: InstanceReport | undefined, id: string, reachable: Reac
   return state === 'healthy' ? state : 'pending';
 }
 
-/** The members that have retired since the current stage began. */
+/** The members that have retired (stopped cleanly, or reported being unaffected) since the current stage began. */
 export function retiredInStage({ records, start, members }: Situation): Member[] {
   const earlier = new Set(records.lastStage(start)?.retired);
   return members.filter((member) => isRetired(member) && !earlier.has(member.process));
 }
 
-/** Those of them whose place no other instance has taken. */
+/** The members that have retired in the current stage, and have not been replaced yet. */
 export function vacanciesOf(situation: Situation): Member[] {
   const replaced = new Set(situation.members.map(({ selection }) => selection?.replaces));
   return retiredInStage(situation).filter(({ process }) => !replaced.has(process));

@@ -27,9 +27,10 @@ export interface ObserverOptions {
 }
 
 /**
- * Watches over the current stage, keeps it staffed, and throws {@link Stop} when it fails.
+ * Monitors the current stage, replaces its retired instances, and throws {@link Stop} when the stage fails.
  *
- * The feed only says when to look. Every step forward rests on a fresh read, and so does every abort for silence.
+ * The watch (`feed`) only tells the observer when to read. Before a rollout advances, or is aborted because instances
+ * are silent, the observer reads the records again.
  */
 export class StageObserver {
   readonly feed: RolloutFeed;
@@ -103,7 +104,7 @@ export class StageObserver {
         verdict.kind === 'passed' && members.length === baked.members.length;
       const { seen, hasStalled } = await this.#awaitResponses(nonce);
       if (!isPassed(seen)) continue;
-      // The first confirmations grow old while the call waits for a straggler, or for a dead instance's lease.
+      // A wait for a slow instance or an expiring lease makes the first confirmations stale, so the roll call is repeated.
       if (hasStalled && (!wasStalled || seen.verdict.tally.gone > baked.verdict.tally.gone)) {
         wasStalled = true;
         continue;
@@ -129,7 +130,7 @@ export class StageObserver {
     }
   }
 
-  /** Waits briefly for news, and acts on it. Returns null if the feed is not up to date. */
+  /** Waits briefly for a change of the records, and acts on it. Returns null if the feed is not up to date. */
   async look(nonce?: string): Promise<Evidence | null> {
     await this.feed.changed(this.#store.confirmMs / 10);
     if (!this.feed.isLoaded || this.#isFeedCatchingUp) return null;
@@ -178,7 +179,7 @@ export class StageObserver {
     return this.#store.db.runtime.nowMs();
   }
 
-  /** Returns null if the feed needs a fresh read to be understood. */
+  /** Evaluates the stage from the feed alone. Returns null if the decision needs a fresh read. */
   #glance(nonce: string | undefined): Evidence | null {
     const [{ records, storedKeys }, start] = [this.feed, this.#start];
     if (records.open?.id !== start.id || records.lastStage(start)?.number !== this.stage.number) return null;
@@ -209,7 +210,10 @@ export class StageObserver {
     return { ...situation, effects: this.#effects, verdict: isEarly ? { ...verdict, kind: 'waiting' } : verdict };
   }
 
-  /** A stage does not shrink while a replacement may be starting, or a change that keeps stopping an instance would pass in between. */
+  /**
+   * True if a replacement for a stopped member may still be starting. The stage waits for it, because a change that
+   * keeps stopping its instance could otherwise pass between two restarts.
+   */
   #expectsReplacement(situation: Situation): boolean {
     const { records } = situation;
     const probedMs = timeOfVersion(records.version(records.keys.probe) ?? '');
@@ -220,7 +224,7 @@ export class StageObserver {
         this.#deadlines.absentMs(member, this.nowMs),
         notice === null ? 0 : probedMs - timeOfVersion(notice),
       );
-      // A supervisor delays a repeated restart.
+      // If a replacement has stopped too, the wait is longer, because supervisors delay repeated restarts.
       const waitMs = member.selection?.replaces === undefined ? this.#startMsMax : this.#start.deadlineMs;
       return member.state === 'stopped' && ageMs < waitMs;
     });
@@ -254,7 +258,10 @@ export class StageObserver {
     return missing;
   }
 
-  /** Returns the nonce. Instances of 0.4 cannot respond, so a stage that has no others writes no call. */
+  /**
+   * Writes a roll call, which asks the members to confirm their health, and returns its nonce. Instances of 0.4 cannot
+   * respond, so nothing is written if the stage has only such instances.
+   */
   async #callRoll({ members }: Situation): Promise<string> {
     const [store, { id }] = [this.#store, this.#start];
     const call: RollCall = { nonce: randomHex(store.db.runtime.random, 4) };

@@ -11,11 +11,11 @@ import { sleep, type RolloutStore } from './store.ts';
 
 /** What became of the selected instances after an abort, by name. */
 export interface Aftermath {
-  /** They have reported since that they are healthy on stored values. */
+  /** The instances that have reported since the abort that they are healthy on stored values. */
   readonly returned: readonly string[];
-  /** They are unhealthy, or still run the candidate. */
+  /** The instances that are unhealthy, or still run the candidate. */
   readonly stuck: readonly { readonly name: string; readonly reason: string }[];
-  /** They have disappeared, are unreachable, or have not reported yet. */
+  /** The instances that have disappeared, are unreachable, or have not reported yet. */
   readonly unknown: readonly string[];
   /** The unreachable regions of selected instances, which may not have received the abort. */
   readonly cutOff: readonly string[];
@@ -34,7 +34,7 @@ export interface RolloutOutcome extends RolloutSummary, Proof, Aftermath {
 
 interface Ending {
   readonly proof?: Proof | undefined;
-  /** Records that a feed keeps up to date. They say when a read of the whole fleet's reports is worth repeating. */
+  /** Records that a watch keeps up to date. They show when it is worth reading the whole fleet's reports again. */
   readonly followed?: RolloutRecords;
 }
 
@@ -108,7 +108,10 @@ async function settle(
   return records;
 }
 
-/** Another process can clean up meanwhile, which deletes the records that name the selected instances. */
+/**
+ * Copies the stages, selections and stop notices that `records` lacks from `earlier`. A cleanup by another process may
+ * have deleted them, and they identify the selected instances.
+ */
 function withRoster(records: RolloutRecords, earlier: RolloutRecords): RolloutRecords {
   if (records === earlier) return records;
   const { keys } = records;
@@ -118,7 +121,7 @@ function withRoster(records: RolloutRecords, earlier: RolloutRecords): RolloutRe
   return records;
 }
 
-/** `isFinal`: waiting would not tell more. */
+/** The state of one selected instance after an abort. `isFinal` is true if waiting longer would not change it. */
 type Fate = { readonly name: string; readonly isFinal: boolean } & (
   | { readonly kind: 'returned' | 'unknown' }
   | { readonly kind: 'stuck'; readonly reason: string }
@@ -131,7 +134,8 @@ function fatesOf({ records, start, members, reachable }: Situation): Fate[] {
     if (report === undefined || !isReachable(report, reachable)) return { name, kind: 'unknown', isFinal: true };
     const { state, rollout, declines, hasCheck } = report;
     if (rollout === start.id) return { name, kind: 'stuck', reason: 'it still runs the change', isFinal: false };
-    // Otherwise the report may be from before the candidate, whose reload can hang or kill the process.
+    // A report proves a return only if it declines this rollout, or comes from a later registration. Any other report
+    // may predate the candidate, whose reload can hang or kill the process. Reports of 0.4 are taken as they are.
     const isCurrent = hasCheck === undefined || declines === start.id || own === undefined;
     if (!isCurrent || state === 'baking') return { name, kind: 'unknown', isFinal: false };
     if (state === 'healthy') return { name, kind: 'returned', isFinal: true };

@@ -62,8 +62,8 @@ export async function readLastRollout(source: Source, prefix: string, context: R
   const keys = controllerKeys(prefix);
   const id = readCurrentRollout((await get(source, keys.current))?.value ?? null)?.id;
   if (id === undefined) return { state: 'none' };
-  // A controller writes its heartbeat before its attendance, and the end before it drops the heartbeat. Reads in this order therefore
-  // never mistake a controller that is starting or finishing for a dead one.
+  // A controller writes its heartbeat before its attendance record, and ends the rollout before it drops the heartbeat.
+  // Reading in the order below therefore never mistakes a starting or finishing controller for a dead one.
   const attendance = await get(source, keys.attendance(id));
   const hasHeartbeat =
     context.hasHeartbeat(id) ||
@@ -93,7 +93,7 @@ export async function readLastRollout(source: Source, prefix: string, context: R
   return { state: 'open', id, held, unattended, stage: Math.max(0, ...stages) || null, summary };
 }
 
-/** Stops at the selections, which come last, and of which each instance has its own. */
+/** Lists the versions of a prefix's rollout records. It stops at the selections, which sort last and grow with the fleet. */
 async function listVersions(source: Source, prefix: string): Promise<Versions> {
   const [under, versions] = [recordKey('rollout', prefix), new Map<string, string>()];
   for (let after: string | null = ''; after !== null && after < `${under}selection/`;) {
@@ -124,8 +124,9 @@ async function get(
 }
 
 /**
- * Stands in for a start, which holds up to 512 KiB of values. A start of 0.4 promises no heartbeat, but `isUnattended` also recognizes a
- * controller of 0.4 by the probe that it writes before each stage.
+ * Returns a placeholder for the start record, which is not read because it holds up to 512 KiB of values. The
+ * placeholder claims a heartbeat, which a controller of 0.4 does not have. This is safe, because `isUnattended` also
+ * recognizes such a controller by the probe that it writes before each stage.
  */
 function emptyStart(id: string): Uint8Array {
   return utf8Encode(JSON.stringify({ id, changes: [], bakeMs: 0, hasHeartbeat: true } satisfies RolloutStart));

@@ -172,7 +172,7 @@ function decodeLastApply(value: Uint8Array): LastApply | null {
 }
 
 export interface InstanceCounts {
-  /** The registered instances, including those below. Superseded reports do not count. */
+  /** All registered instances, including the ones that the other fields count. Superseded reports do not count. */
   readonly instances: number;
   readonly baking: number;
   /** Includes the instances that have not yet recovered on a candidate. */

@@ -18,7 +18,7 @@ import { sleep, type RolloutCallOptions, type RolloutClient } from './store.ts';
  * The state of all prefixes, at a cost that suits a page which stays open all day.
  *
  * Two watches deliver the apply records and the reports. The records of rollouts cannot be watched, because they contain candidates and
- * earlier values. A periodic scan lists their keys instead, and a prefix is read by itself only while something happens to it. Both have a
+ * earlier values. A periodic scan lists their keys instead, and a prefix is read individually only while something happens to it. Both have a
  * budget for each tick, so more prefixes make a scan longer, but do not raise the rate of requests.
  *
  * A transaction could read many prefixes in one request. However, it would lock their keys, and could thereby delay an abort.
@@ -53,9 +53,9 @@ export interface EndedOverview {
   readonly id: string;
   /** When it reached this state, in milliseconds since the Unix epoch. */
   readonly timeMs: number;
-  /** It was aborted, and the apply record has not been written since, not even to record a newer commit. */
+  /** True if the rollout was aborted, and the apply record has not been written since, not even for a newer commit. */
   readonly isUnresolved: boolean;
-  /** Why it was aborted. It is read only while the abort is unresolved, and is null until then. */
+  /** Why the rollout was aborted. The reason is fetched only while `isUnresolved` is true, and is null until it arrives. */
   readonly reason: string | null;
 }
 
@@ -68,7 +68,7 @@ export interface OverviewOptions extends RolloutCallOptions {
 
 /** The intervals, in ticks. Those of open rollouts, scans and listings grow with their cost. */
 const every = { regions: 4, open: 4, perOpen: 0.5, scan: 20, perScannedPage: 5, listing: 10, perListedRecord: 0.02 };
-/** The most pages that one tick scans, and the most prefixes that it reads by themselves. */
+/** The most pages that one tick scans, and the most prefixes that it reads individually. */
 const perTick = { pages: 8, prefixes: 16 };
 
 /**
@@ -110,13 +110,13 @@ export async function readOverview(db: RolloutClient, options: OverviewOptions =
   }
 }
 
-/** A prefix that a scan has listed, or that was read by itself. */
+/** A prefix that a scan has listed, or that was read individually. */
 interface Known {
   /** False if the token may watch the prefix, but not read it. */
   isReadable: boolean;
   /** Null until it has been read. */
   last: LastRollout | null;
-  /** The {@link Reports.activity} before the prefix was last read by itself. */
+  /** The {@link Reports.activity} before the prefix was last read individually. */
   activity: string;
   /** The number of the last scan during which the prefix was listed or read. */
   scan: number;
@@ -130,7 +130,7 @@ class Follower {
   readonly #stop = new AbortController();
   readonly #mirrors: { readonly apply: Mirror<AppliedState>; readonly report: Mirror<Reports> };
   readonly #known = new Map<string, Known>();
-  /** The prefixes that wait to be read by themselves, the longest waiting first. */
+  /** The prefixes that wait to be read individually, the longest waiting first. */
   readonly #queue = new Set<string>();
   /** The scan that is under way. */
   #scan: { readonly pages: AsyncGenerator<ScanPage, void, undefined>; pageCount: number } | null = null;
@@ -159,7 +159,7 @@ class Follower {
     signal?.addEventListener('abort', () => this.close(), { once: true, signal: this.#stop.signal });
   }
 
-  /** Some prefixes wait to be read by themselves. */
+  /** Some prefixes wait to be read individually. */
   get isBusy(): boolean {
     return this.#queue.size > 0;
   }
@@ -171,7 +171,7 @@ class Follower {
   /** Makes the reads that are due. */
   async tick(): Promise<Overview> {
     this.#tick++;
-    // One scan is cheaper than reading many new prefixes by themselves.
+    // One scan is cheaper than reading many new prefixes individually.
     if (this.#unlisted().filter((prefix) => !this.#queue.has(prefix)).length > perTick.prefixes) this.#due.scan = 0;
     await this.#continueScan();
     if (!this.#isSupported) return { isSupported: false, isComplete: true, prefixes: [] };
@@ -198,7 +198,7 @@ class Follower {
     return new Promise((resolve) => {
       let isFirst = true;
       const onState = (): void => {
-        // A later state can follow a change of the token's rights.
+        // A watch sends its state again when the token's rights change, so any state but the first restarts the scan.
         if (!isFirst) [this.#scan, this.#due.scan, this.#hasScanned] = [null, 0, false];
         isFirst = false;
         resolve();
@@ -291,7 +291,8 @@ class Follower {
         last?.state === 'aborted' && last.reason === undefined && !this.#hasApplyAfter(prefix, last.version);
       if (reports.activity !== activity || (isOpenDue && isInUse) || lacksReason) this.#queue.add(prefix);
     }
-    // The next scan finds many new prefixes at once. Those that even a scan has just missed may be forbidden.
+    // Many new prefixes are left to the next scan. A prefix that a scan has just missed may be forbidden, and is read
+    // individually to find out.
     const unlisted = this.#unlisted();
     if (unlisted.length <= perTick.prefixes || this.#scanEndTick === this.#tick)
       for (const prefix of unlisted) this.#queue.add(prefix);

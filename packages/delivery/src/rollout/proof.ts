@@ -3,16 +3,16 @@ import type { Situation } from './members.ts';
 import type { RolloutStore } from './store.ts';
 import { readChanged, readOutsiders, readSurvey } from './survey.ts';
 
-/** What a promotion or a hold rests on. */
+/** The evidence on which a rollout is promoted or held. */
 export interface Proof {
   /** The number of instances that had baked the candidate, and were healthy at the end. */
   readonly healthy: number;
-  /** The changed keys that none of them ran. This includes the keys that no instance would run, unlike `gaps`. */
+  /** The changed keys that no healthy instance ran. Unlike `gaps`, this includes keys that no instance would run. */
   readonly untested: readonly string[];
   readonly gaps: Gaps;
-  /** The names of those that have no health check, so that only their schema, check and reload were tested. */
+  /** The names of the healthy instances that have no health check, so that only their schema, check and reload were tested. */
   readonly unchecked: readonly string[];
-  /** The names of those that run 0.4. They cannot confirm their health, so their reports can be up to 15 s old. */
+  /** The names of the healthy instances that run 0.4. They cannot confirm their health, so their reports can be 15 s old. */
   readonly unconfirmed: readonly string[];
 }
 

@@ -180,7 +180,10 @@ export class RolloutRecords {
     return [...this.#failures].filter(([key]) => key.startsWith(under)).map(([, failure]) => failure);
   }
 
-  /** Replacements have only a selection. Controllers in two regions can write the same stage differently. One record wins, but the selections of both stand. */
+  /**
+   * Returns the processes that the rollout has selected. The stage record alone is not enough: it omits replacements,
+   * and if controllers in two regions write the same stage, one stage record wins while the selections of both remain.
+   */
   selected(start: StartRecord): Set<string> {
     const processes = new Set(this.lastStage(start)?.processes);
     for (const [process, { id }] of this.selections) if (id === start.id) processes.add(process);

@@ -25,9 +25,9 @@ export interface Offer {
 export interface Choices {
   /** The instances that the candidate affects, whether or not they can be selected. */
   readonly affected: readonly Offer[];
-  /** Those of them that a stage may add. */
+  /** The affected instances that a stage may add. */
   readonly eligible: readonly Offer[];
-  /** Those whose first health check has not passed yet. They are usually eligible a moment later. */
+  /** The unselected, affected instances whose first health check has not passed yet. They usually become eligible soon. */
   readonly starting: readonly Offer[];
   /** The changes that no present member runs. Choosing an offer removes its changes. */
   readonly uncovered: Set<number>;
@@ -162,7 +162,7 @@ export function chooseAdditions(situation: Situation, effects: Effects): Map<str
   return additions;
 }
 
-/** Some member runs every change, which is the usual case. It spares a look at the whole fleet. */
+/** True if a single member runs every change. This is the usual case, and saves examining the whole fleet. */
 export function isCovered({ start, members }: Situation, effects: Effects): boolean {
   return members.some(({ state, report }) => {
     if (report === undefined || (state !== 'healthy' && state !== 'pending')) return false;

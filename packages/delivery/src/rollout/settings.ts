@@ -6,7 +6,7 @@ export type Amount = { readonly count: number } | { readonly percent: number };
 /** An amount is the total that runs the candidate after the stage. A region adds its instances to the earlier stages. */
 export type Stage = Amount | { readonly region: string };
 
-/** How a rollout proceeds. They are stored with its start, so that any controller can continue it. */
+/** The settings of a rollout. They are stored in its start record, so that any controller can continue the rollout. */
 export interface RolloutSettings {
   readonly stages: readonly Stage[];
   readonly bakeMs: number;

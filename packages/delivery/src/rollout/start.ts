@@ -52,11 +52,12 @@ export async function startRollout(db: RolloutClient, plan: Plan, options: Start
   const problem = settingsProblem(settings) ?? sizeProblem(candidate, start);
   if (problem !== null) throw new RolloutRefusal('invalid', problem);
   const { unchanged, aborted } = await makeWay(db, prefix, options);
-  // The instances of the aborted rollout can be selected again once they are back.
+  // Wait for the aborted rollout's instances to return to stored values, so that they can be selected again.
   if (aborted !== null) await conclude(store, aborted);
   await checkStages(store, start, options);
   const record = applyRecordKey(prefix);
-  // The node checks the nesting of prefixes in both branches, so this finds a refusal before any instance has run the candidate.
+  // This `else` branch never runs, but the node still refuses it if the prefix is nested with another managed prefix.
+  // The rollout then fails now, instead of at its promotion.
   if (recordVersion === null) await store.write({ else: [{ set: record, value: candidate.record }] });
   const conditions = [unchanged, { key: record, version: recordVersion }];
   for (const { key, version } of changes) conditions.push({ key, version });

@@ -46,9 +46,12 @@ export interface RolloutSummary extends Attribution {
   readonly failure: FailedInstance | null;
   /** The keys that its promotion named as untested. */
   readonly untested: readonly string[];
-  /** Its changes are still kept, so `rolloutChanges` returns them. */
+  /** True if the rollout's changes are still kept, so that `rolloutChanges` returns them. */
   readonly hasChanges: boolean;
-  /** It was promoted and not undone, and the list of what it replaced is still kept. An undo can be refused for other reasons. */
+  /**
+   * True if the rollout was promoted and not undone, and its undo record is still kept. An undo can still be refused
+   * for other reasons.
+   */
   readonly canUndo: boolean;
 }
 
@@ -86,7 +89,7 @@ export interface OpenRollout {
   readonly untested: readonly string[];
   /** What will stay untested, even after the remaining stages. */
   readonly gaps: Gaps;
-  /** It is not held, and its controller has stopped. */
+  /** True if the rollout is not held, and its controller has stopped. */
   readonly unattended: boolean;
   /** Why a write of one of its keys keeps the rollout from being promoted, or null. */
   readonly hotfix: string | null;
@@ -98,11 +101,11 @@ export interface InstanceGroup {
   readonly state: InstanceReport['state'];
   /** The rollout whose candidate they run, or null for stored values. */
   readonly rollout: string | null;
-  /** They are known only through an unreachable region, so the other fields are their last reports, and may be outdated. */
+  /** True if the instances are known only through an unreachable region. The other fields may then be outdated. */
   readonly unknown: boolean;
   /** The region that serves them while their home is unreachable, or null. */
   readonly via: string | null;
-  /** `hasCheck` tells whether the instance has a health check. It is null for one of 0.4, which cannot confirm its health on request. */
+  /** `hasCheck` tells whether an instance has a health check. It is null for release 0.4, which cannot confirm its health. */
   readonly instances: readonly (Pick<InstanceReport, 'name' | 'process' | 'reason'> & {
     readonly hasCheck: boolean | null;
   })[];

@@ -37,7 +37,7 @@ export type RolloutClient = Pick<
 export type RolloutCallOptions = Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'>;
 
 export interface RolloutOptions extends RolloutCallOptions {
-  /** Who acts, for the records. */
+  /** The author to name in the rollout's records. */
   readonly author?: string | null;
   /** The time for the records, in milliseconds since the Unix epoch. No write depends on it. The default is `Date.now`. */
   readonly wallClock?: () => number;
@@ -47,7 +47,7 @@ export interface RolloutOptions extends RolloutCallOptions {
   readonly skipSchema?: boolean | undefined;
 }
 
-/** The client limits its open calls. */
+/** Reads are issued in groups of this size, because the client limits the number of calls in flight. */
 const concurrentReadsMax = 500;
 const refusedKeyCodes: ReadonlySet<string> = new Set(['FORBIDDEN', 'BAD_REQUEST', 'KEY_TOO_LONG']);
 
@@ -83,7 +83,7 @@ export class RolloutStore {
     return version === null ? null : { value, version };
   }
 
-  /** Without `withReports`, it leaves out the reports of the instances, which are most of the bytes. */
+  /** Reads the records of the prefix. `withReports: false` omits the instances' reports, which are most of the bytes. */
   async read({ withReports = true }: { readonly withReports?: boolean } = {}): Promise<RolloutRecords> {
     const records = new RolloutRecords(this.prefix);
     // A listing omits forbidden keys, whereas a get reports the missing right.
@@ -187,7 +187,10 @@ export class RolloutStore {
     return regions.flatMap(({ region, state }) => (state !== 'down' && confirmed.includes(region) ? region : []));
   }
 
-  /** The same with a number of regions. A number up to that of the voters counts only voters. */
+  /**
+   * Like `#catchUpWhileUp`, but waits for a number of regions. Non-voting regions count only if that number exceeds the
+   * number of voting regions.
+   */
   async #catchUpByCount(confirmed: readonly string[], regions: readonly RegionStatus[]): Promise<readonly string[]> {
     const nonVoters = regions.flatMap(({ region, nonVoting }): string[] => (nonVoting === true ? [region] : []));
     const isBeyondVoters = confirmed.length > regions.length - nonVoters.length;
@@ -200,7 +203,7 @@ export class RolloutStore {
     return timeOfVersion((await this.get(this.keys.probe))?.version ?? '');
   }
 
-  /** Waits until this region has the writes of so many regions. Returns false if that takes too long. */
+  /** Waits until this region has the writes of as many regions as `regions` asks for. Returns false on a timeout. */
   async catchUp(regions: RegionCount): Promise<boolean> {
     // A listing waits for every partition, and a get only for that of its key.
     const page = await this.db.list(this.keys.current, { ...this.#bounded(regions), keysOnly: true, limit: 1 });
@@ -222,7 +225,10 @@ export class RolloutStore {
   }
 }
 
-/** The value of `regions` that waits for those that are up. With non-voters, a number might count only the voters. */
+/**
+ * Returns the `regions` option that waits for all regions that are up. If there are non-voting regions, it is
+ * `reachable`, because a number might count only the voting ones.
+ */
 export function countOfUp(regions: readonly RegionStatus[]): RegionCount {
   if (regions.some(({ nonVoting }) => nonVoting === true)) return 'reachable';
   const up = regions.filter(({ state }) => state !== 'down').length;

@@ -53,7 +53,7 @@ interface Undo {
   readonly hasLaterApply: boolean;
 }
 
-/** A controller of 0.4 read its clock twice, for the apply record and then for the summary. */
+/** How much later than its apply record a rollout's summary may be dated. A controller of 0.4 read the clock for each. */
 const startMsMax = 60_000;
 /** No value has this hash, so a key that is recorded with it is drift. */
 const prunedHash = 'pruned';
@@ -164,7 +164,7 @@ function laterApplyText(
   { applied, promotedVersion }: { readonly applied: NonNullable<Undo['applied']>; readonly promotedVersion: string },
 ): string {
   const { author, message, timeMs, version } = applied;
-  // The record's own time is from before the first write, but from another clock than the history's.
+  // `timeMs` precedes the apply's first write, but comes from the client's clock, so the store's timestamps bound it.
   const beforeMs = Math.max(Math.min(timeMs, timeOfVersion(version) - 1), timeOfVersion(promotedVersion));
   const by = `${author === null ? '' : ` by ${author}`}${message === null ? '' : ` (${JSON.stringify(message)})`}`;
   const [word, before] = [shellWord(prefix), new Date(beforeMs).toISOString()];
