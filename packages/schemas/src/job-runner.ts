@@ -75,7 +75,7 @@ export class JobRunner {
         if (compilation.kind === 'compiled') compilation.schema.clearCache();
     };
     const outcome = runWithin(job.limits.workMs, () => {
-      // An earlier attempt may have been interrupted.
+      // An earlier attempt may have been interrupted before it cleared the caches.
       clearCaches();
       const violations = [...syntaxViolations];
       for (const { name, format, schemaId } of value.checks) {

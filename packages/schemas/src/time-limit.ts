@@ -19,11 +19,11 @@ export interface Stopwatch {
   readonly runFor: <Result>(wallMs: number, work: () => Result) => Result | typeof timedOut;
 }
 
-/** An attempt gets this much more wall time than its CPU limit should need, so that it usually decides. */
+/** The first attempt's wall time, as a multiple of the CPU limit. The margin lets most work finish or time out in one attempt. */
 const firstMargin = 1.2;
-/** The share of the CPU varies on a busy machine. */
+/** A retry gets this multiple of its estimated wall time, because the process's CPU share varies on a busy machine. */
 const retryMargin = 2;
-/** A paused process uses no CPU time, which says little about the share that it gets afterwards. */
+/** Caps the estimated slowdown. A paused process uses no CPU time, which says little about its later CPU share. */
 const slowdownMax = 20;
 
 /** How long a node spends on work with this CPU limit before it asks the caller to retry. */

@@ -62,7 +62,10 @@ export function schemaViolations(
   return violations.length === 0 ? violations : withNotes(violations, documents[0]?.notes?.() ?? []);
 }
 
-/** Adds to each violation the note about its line. The first one may instead get a note that explains no violation's own line. */
+/**
+ * Appends to each violation the note about its line. If the first violation has no such note, it may get a note from a
+ * line without violations, provided that the note can explain other lines.
+ */
 function withNotes(violations: readonly Violation[], notes: readonly Note[]): Violation[] {
   const lines = new Set(violations.map(({ line }) => line));
   return violations.map((violation, at) => {

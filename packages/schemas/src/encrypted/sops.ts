@@ -123,7 +123,10 @@ class SopsReader {
     }
   }
 
-  /** The settings that are not empty. Two MACs remain when a merge conflict is resolved by keeping both sides. */
+  /**
+   * Returns the settings that are not empty. It refuses duplicates, such as the two MACs that remain when a merge
+   * conflict is resolved by keeping both sides.
+   */
   #settings({ children }: Branch): Map<unknown, string> {
     const settings = new Map<unknown, string>();
     for (const entry of children) {

@@ -112,7 +112,7 @@ export class CompiledSchema implements Evaluator {
       messages: false,
       addUsedSchema: false,
     });
-    // The constructor always enables this bookkeeping, which `rejectedMembers` replaces.
+    // Ajv's constructor always enables the tracking of evaluated members, which `rejectedMembers` replaces.
     ajv.opts.unevaluated = false;
     for (const definition of [...valueKeywords, ...this.#unitKeywords()])
       ajv.removeKeyword(definition.keyword as string).addKeyword(definition);

@@ -14,7 +14,7 @@ export const findingsMax = 10;
 export function findingsOf(schema: CompiledSchema, value: unknown, secret: boolean): readonly Finding[] {
   if (schema.matches(0, value)) return [];
   const findings = new Explainer(schema, secret).explain(0, value);
-  // The verdict must not depend on the explanation.
+  // An invalid value must have at least one finding, even if the explainer finds none.
   return findings.length > 0 ? findings : [{ path: [], rule: 'false', text: 'does not match the schema' }];
 }
 
@@ -45,7 +45,7 @@ class Explainer {
   #collect(unit: number, value: unknown): readonly Finding[] {
     const findings = new Map<string, Finding>();
     for (const error of this.#schema.errorsOf(unit, value)) {
-      // The keyword around a probe has an error of its own, and the error of `if` only repeats those of `then` or `else`.
+      // These errors are redundant: the keyword that contains a `probe` has its own error, and so do `then` and `else`.
       if (error.keyword === 'probe' || error.keyword === 'if') continue;
       for (const finding of withPathPrefix(pathOf(error, value), this.#describe(error))) {
         findings.set(JSON.stringify([finding.path, finding.text]), finding);

@@ -49,7 +49,10 @@ function evaluatesItem(evaluator: Evaluator, { contains, containsEvaluates }: Ke
   return contains !== undefined && containsEvaluates === true && evaluator.matches(contains.probe, item);
 }
 
-/** Rules that must match are included without a check. If one fails, the value is invalid anyway. */
+/**
+ * Returns the subschemas that apply to `value` itself. Mandatory ones, such as those of `allOf`, are included without
+ * being evaluated: if one of them fails, the value is invalid anyway.
+ */
 function appliedInPlace(evaluator: Evaluator, rules: Keywords, value: object): Rules[] {
   const { unit, allOf = [], anyOf = [], oneOf = [], dependentSchemas = {} } = rules;
   const units = [...anyOf, ...oneOf].filter((each) => evaluator.matches(each, value));

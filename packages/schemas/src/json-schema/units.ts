@@ -208,7 +208,7 @@ function assertionsOf({ schema, path, draft }: ObjectSubschema): Keywords {
     rules['numericType'] = types;
     delete rules['type'];
   }
-  // Ajv needs a `number` as the limit of a count, which no value can reach if it is this large.
+  // Ajv needs a `number` in keywords such as `maxItems`. Rounding is harmless, because no count can be this large.
   for (const [keyword, limit] of Object.entries(rules))
     if (typeof limit === 'bigint' && /^(?:min|max)[A-Z]/.test(keyword)) rules[keyword] = Number(limit);
   if (typeof schema['pattern'] === 'string') checkPattern(schema['pattern'], [...path, 'pattern']);

@@ -64,7 +64,10 @@ function numericKeyword(keyword: string, holds: (value: Numeric, operand: Numeri
 /** The arrays that {@link forMetaSchema} has copied, by their copies. */
 const exactItems = new WeakMap<object, readonly unknown[]>();
 
-/** Ajv compiles the meta-schemas itself, and does not take a `bigint` for a number. This returns a value that has none. */
+/**
+ * Converts each `bigint` in a schema to a `number`, for the check against its meta-schema. Ajv compiles the
+ * meta-schemas itself, and does not accept a `bigint` as a number.
+ */
 export function forMetaSchema(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value);
   if (typeof value !== 'object' || value === null) return value;

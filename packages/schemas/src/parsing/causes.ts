@@ -89,7 +89,7 @@ const rules: Readonly<Record<Syntax, readonly Rule[]>> = {
   ],
 };
 
-/** Signs that the text is not yet a file of any format. */
+/** Leftovers of other tools, which make a text invalid in any format, each with its hint. */
 const leftovers: readonly (readonly [RegExp, string])[] = [
   [/^(?:<{7}|>{7})(?: |\r?$)/m, 'it has the markers of a merge conflict; resolve the conflict'],
   [/^```/m, 'it has a code fence of Markdown; remove it'],
@@ -165,7 +165,7 @@ function afterJsonValue(text: string, offset: number): Cause | null {
     : null;
 }
 
-/** One value ends a line, and another starts the next. */
+/** Detects a missing comma: one value ends a line, and another value starts the next line. */
 function missingComma(text: string, offset: number): Cause | null {
   const before = text.slice(0, offset).trimEnd();
   const isBetweenValues = /["\]}\del]/.test(before.slice(-1)) && /["[{\dtfn-]/.test(text.charAt(offset));
@@ -174,7 +174,10 @@ function missingComma(text: string, offset: number): Cause | null {
     : null;
 }
 
-/** Go and Python accept such lines, but YAML and the parsers of Node.js do not. */
+/**
+ * Detects a quoted or bracketed value that continues on a line with too little indentation. The parsers of Go and
+ * Python accept such lines, but the YAML specification and the parsers of Node.js do not.
+ */
 function unindentedContinuation({ detail, offset }: ParseError): Cause | null {
   const hint = 'a quote or bracket is still open; close it, or indent its following lines further than its key';
   return offset !== null && /^Missing closing|sufficiently indented/.test(detail ?? '') ? { offset, hint } : null;
@@ -185,7 +188,10 @@ function oddSpaceAt(text: string, offset: number): Cause | null {
   return oddSpace.test(character) ? { offset, hint: `it has ${oddSpaceName(character)}; use ordinary spaces` } : null;
 }
 
-/** YAML often notices the consequence on another line. */
+/**
+ * Finds a character that only looks like YAML syntax. A structural one counts on any line, because the parser often
+ * reports the resulting error on another line.
+ */
 function yamlLookalike(text: string, offset: number): Cause | null {
   const [start, end] = [text.lastIndexOf('\n', offset - 1), text.indexOf('\n', offset)];
   for (const each of yamlLookalikes(text))

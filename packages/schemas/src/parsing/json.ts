@@ -14,7 +14,7 @@ import { exactNumber, type Numeric } from './numbers.ts';
 
 type OnNumber = (source: string, path: Path, offset: number) => void;
 
-/** `isValue` refuses a number beyond the range of a 64-bit float, as Go does. */
+/** Parses JSON. With `isValue`, a number beyond the range of a 64-bit float is refused, as it is in Go. */
 export function parseJson(text: string, { isValue = false }: { readonly isValue?: boolean } = {}): ParsedDocument {
   const root = [parseJsonSyntax(text)];
   const large: { readonly path: Path; readonly exact: Numeric }[] = [];

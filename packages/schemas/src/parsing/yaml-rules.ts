@@ -5,8 +5,8 @@ import { timestampKind } from './yaml-scalars.ts';
 import { yamlTokens } from './yaml-tokens.ts';
 
 /*
- * What the library accepts, but the YAML parsers of applications refuse. These rules apply to values, and not to schemas, because a schema
- * that an earlier release stored must still compile.
+ * These rules refuse YAML that the `yaml` library accepts, but the parsers of applications do not. They apply to values
+ * and not to schemas, because a schema that an earlier release stored must still compile.
  */
 
 export const standardTag = 'tag:yaml.org,2002:';

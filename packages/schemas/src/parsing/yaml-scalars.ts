@@ -1,7 +1,7 @@
 import { dateExists, timesExist } from './dates.ts';
 import { exactNumber, type Numeric } from './numbers.ts';
 
-/* How the two versions of YAML read a scalar without quotes. They agree on null, infinity and NaN, which are left out here. */
+/* Reads an unquoted scalar as YAML 1.1 or 1.2 does. Null, infinity and NaN are omitted, because both versions agree on them. */
 
 /** A string is the text as it was written. */
 export type Reading = string | boolean | Numeric;

@@ -184,7 +184,7 @@ class Converter {
     throw new ParseError('has a scalar that does not fit its tag', { line: this.#line(node), detail: quoted(source) });
   }
 
-  /** The library rounds large integers, and reads too much as a number in YAML 1.1. */
+  /** Corrects a number from the `yaml` library, which rounds large integers and, in YAML 1.1, reads some strings as numbers. */
   #number({ source, tag }: Scalar.Parsed, value: number): unknown {
     if (/\.(?:inf|nan)$/i.test(source)) return value;
     if (!this.#isYaml11) return Math.abs(value) > Number.MAX_SAFE_INTEGER ? exactNumber(source) : value;

@@ -1,4 +1,7 @@
-/* Finds what a valid value should avoid, because the parsers of some applications refuse it or read something else. It also runs in a browser. */
+/*
+ * Finds syntax that is valid but not portable: the parsers of some applications refuse it, or read a different value.
+ * This module must also run in a browser.
+ */
 import { utf8Decode, withoutMark } from '@skerry/base';
 import type { PlainFormat } from '@skerry/protocol';
 import { apparentFormat, withCause } from '../parsing/causes.ts';
@@ -11,11 +14,11 @@ import { tomlHazards } from './toml.ts';
 import { yamlHazards } from './yaml.ts';
 
 export interface ValueWarning {
-  /** From 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
   /** The problem and its remedy. It may quote the value. */
   readonly message: string;
-  /** The same for a secret value, of which it quotes nothing. */
+  /** The message to show if the value is secret. It never quotes the value. */
   readonly secretMessage: string;
 }
 
