@@ -1,6 +1,6 @@
 import { watch, type FSWatcher } from 'node:fs';
 
-/** Watches are a limited resource that the application needs too. */
+/** The most directories to watch. The operating system limits file watches, and the application needs some too. */
 const directoriesMax = 1_000;
 
 /**

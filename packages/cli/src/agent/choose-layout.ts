@@ -8,7 +8,10 @@ import { LinkLayout } from './link-layout.ts';
 import type { TreeContext } from './version-tree.ts';
 import { VolumeLayout } from './volume-layout.ts';
 
-/** Returns the layout that `path` has or should get. Throws if that would change a layout, or replace somebody's files. */
+/**
+ * Returns the layout that `path` has or should get. Throws if the agent would have to change an existing layout, or
+ * replace files that no agent created.
+ */
 export function chooseLayout(path: string, wanted: LayoutName | undefined, context: TreeContext): Layout {
   const layouts = { link: new LinkLayout(path, context), volume: new VolumeLayout(path, context) };
   if (lstatOrNull(path) === null) return layouts[wanted ?? 'link'];
@@ -28,7 +31,7 @@ export function chooseLayout(path: string, wanted: LayoutName | undefined, conte
   const inside = `use a path inside it, such as ${join(path, 'current')}`;
   if (wanted === 'link')
     return refuse('is a directory, but --layout link makes --dir a symbolic link', `Use --layout volume, or ${inside}`);
-  // The root of an ext4 file system is never quite empty.
+  // The root of an ext4 file system contains `lost+found` even when it is otherwise empty.
   const names = readdirSync(path).filter((name) => name !== 'lost+found');
   if (names.includes('..data')) return refuse('is a volume that another program manages', 'Choose another --dir');
   if (names.length === 0 || wanted === 'volume') return layouts.volume;

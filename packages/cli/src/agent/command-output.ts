@@ -3,13 +3,13 @@ import type { Log } from './log.ts';
 
 /** Decides where the output of the agent's commands goes. A command that reads a secret may print it. */
 export class CommandOutput implements OutputPolicy {
-  /** A version that a command can read, or that the application may still be running, has decrypted files. */
+  /** True if decrypted files are part of a version that a command can read, or that the application may still run. */
   hasSecrets = false;
   readonly onOutput: OutputPolicy['onOutput'];
 
   /** `log` is null without `--log-command-output`. */
   constructor(log: Log | null) {
-    // Health checks and retries would repeat the same output.
+    // Only changed output is logged, because health checks and retries would repeat the same text.
     const latest = new Map<string, string>();
     this.onOutput =
       log &&

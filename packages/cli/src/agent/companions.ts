@@ -1,8 +1,9 @@
-// Small shell processes that accompany the agent's commands, because they have work to do after the agent has died.
+// Companions are small shell processes that run alongside the agent's commands. They outlive the agent, so that they
+// can kill a command or drain its output after the agent has died.
 import { spawn, type ChildProcess, type IOType } from 'node:child_process';
 import type { Socket } from 'node:net';
 
-/** Watches over the process group of a command. The function that it returns is called when the shell has exited. */
+/** Starts to supervise a command's process group. The caller calls the returned function when the shell has exited. */
 export type Guard = (group: number) => () => Promise<void> | void;
 
 /** Finds the standard utilities even if the agent was started without a `PATH`. */
@@ -25,8 +26,9 @@ export function startCompanion(
 }
 
 /**
- * Starts a process that copies its input to its output while the agent reads that, and discards the input afterwards.
- * A daemon that inherits the input can therefore always write. The relay exits when the last writer has gone.
+ * Starts a relay: a process that copies its input to the agent, and discards the input once the agent stops reading. A
+ * daemon that inherits the relay's input can therefore always write to it. The relay exits when the last writer has
+ * closed the input.
  */
 export function startRelay(): ChildProcess {
   const relay = startCompanion('cat; exec cat >/dev/null', ['pipe', 'pipe', 'ignore']);

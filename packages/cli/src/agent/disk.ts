@@ -47,8 +47,8 @@ const nudgeIntervalMs = 1_000;
 
 async function sync(path: string): Promise<void> {
   const descriptor = fs.openSync(path, 'r');
-  // Among thousands of calls, a condition variable of glibc can lose a wake-up, and the call then waits in the queue of an idle
-  // thread pool. The next call wakes the pool, but an agent that waits here would never make one.
+  // On rare occasions, a condition variable of glibc loses a wake-up, and the `fsync` then stays in the queue of an
+  // idle thread pool. Any later call wakes the pool. An agent that waits here would make none, so this timer does.
   const nudge = setInterval(() => fs.access('/', () => {}), nudgeIntervalMs);
   try {
     await fsync(descriptor);
@@ -75,7 +75,7 @@ export function isDiskFull(error: unknown): boolean {
   return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
-/** Runs a step that has an alternative. Returns false if the step lacked disk space. */
+/** Runs a step for which the caller has a fallback. Returns false instead of throwing if the disk is full. */
 export function unlessDiskFull(step: () => void): boolean {
   try {
     step();
@@ -86,7 +86,7 @@ export function unlessDiskFull(step: () => void): boolean {
   }
 }
 
-/** To the agent, an entry that it cannot reach is as damaged as a missing one. */
+/** Returns null if the read fails for any reason, because the agent treats an unreadable entry like a missing one. */
 function orNull<T>(read: () => T | undefined): T | null {
   try {
     return read() ?? null;

@@ -67,7 +67,10 @@ export function digestOf(files: FileSet, salt = ''): string {
   return hash.digest('hex').slice(0, 32);
 }
 
-/** The files that contain an absolute path, or a path below it. A longer name that starts or ends alike does not count. */
+/**
+ * Returns the files whose content mentions the absolute path `path`, or a path below it. For `/srv/app`, neither
+ * `/srv/app2` nor `/mnt/srv/app` counts.
+ */
 export function filesNaming(files: FileSet, path: string): string[] {
   const needle = Buffer.from(path);
   const isNameByte = (byte: number | undefined): boolean => /[\w.-]/.test(String.fromCharCode(byte ?? 0));

@@ -7,7 +7,7 @@ import { killWithAgent, startRelay, type Guard } from './companions.ts';
 
 /** Where the output of a command goes. Without either destination, it is discarded. */
 export interface OutputPolicy {
-  /** The reason of a failure ends with the last lines of the output. */
+  /** If true, the error message of a failed command ends with the last lines of its output. */
   readonly isQuoted: boolean;
   /** Receives the name of each command that has ended, and the end of its output as one line. */
   readonly onOutput: ((name: string, text: string) => void) | null;
@@ -34,12 +34,15 @@ const quoting: OutputPolicy = { isQuoted: true, onOutput: null };
 const outputCharactersMax = 600;
 const outputLinesMax = 5;
 const loggedCharactersMax = 8_000;
-/** Far more than any value decrypts to, unless YAML aliases multiply it. */
+/** The limit on a filter's output. A decrypted value is far smaller, unless YAML aliases multiply its size. */
 const filterBytesMax = 64 * 1_024 * 1_024;
 /** How long to wait for the output of a failed command. A process that left the group can hold the pipes open. */
 const drainMs = 500;
 
-/** The shell waits for one line, so that no command runs before its guard knows of it. If the agent dies, it exits. */
+/**
+ * The shell waits for one line from the agent, so that no command starts before its guard knows the process group. If
+ * the agent dies before it sends the line, the shell exits.
+ */
 const gatedShell = 'read -r _ && exec /bin/sh -c "$1" </dev/null';
 /** Node's pipes are sockets, which a program cannot open as `/dev/stdin`, so `cat` provides a real pipe. */
 const gatedFilter = 'read -r _ && command -p cat | /bin/sh -c "exec $1"';

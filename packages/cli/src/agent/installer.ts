@@ -24,7 +24,7 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   /** Null without `--reload`. */
   readonly reloader: Pick<Reloader, 'prepare' | 'awaitEarlier' | 'run'> | null;
   readonly log: Log;
-  /** Called after a repair that the follower does not learn of. */
+  /** Called after a repair that the installer makes by itself, and that `followPrefix` therefore does not report. */
   readonly onRepair: (message: string) => void;
 }
 
@@ -53,11 +53,14 @@ export class Installer {
     this.home = needsHome(options.layers) ? (options.home ?? directory.record?.home ?? null) : null;
   }
 
-  /** Takes over from an earlier process. Activating `initial` ends a candidate, and completes a pending reload. */
+  /**
+   * Takes over the directory from an earlier agent process. When the follower then activates the returned `initial`
+   * values, they replace any candidate left behind, and a pending reload runs.
+   */
   async start(): Promise<Inheritance> {
     const directory = this.#directory;
     const { reloader, log, decrypts, output } = this.#options;
-    // The version of an earlier process may be a candidate with secrets, which no record describes.
+    // The earlier process may have left a candidate in use. No record describes it, so it may contain secrets.
     const mayBeCandidate = decrypts.length > 0 && directory.current !== (directory.record?.version ?? null);
     output.hasSecrets = mayBeCandidate || directory.record?.secrets !== undefined;
     if ((await reloader?.awaitEarlier()) === true) await this.#requireReload();
@@ -65,7 +68,7 @@ export class Installer {
       await this.withdraw().catch(({ message }: Error) =>
         log('problem', `cannot withdraw the candidate: ${message}`, { kind: 'activate' }),
       );
-    // The mark of a pending reload may have been deleted together with the record.
+    // If the record was deleted, the `reload-pending` file may have been deleted too, so a reload is assumed to be due.
     const isStateLost = directory.current !== null && directory.record === null;
     if (isStateLost) await this.#requireReload();
     if (isStateLost)
@@ -86,7 +89,8 @@ export class Installer {
       if (initial !== null) {
         this.#options.onRepair(`restoring the version on disk: ${problem}`);
         const initialPlaintext = directory.readPlaintext();
-        // The activation has to decrypt a file, which may fail for as long as a key service is down.
+        // The activation has to decrypt a file, which fails for as long as a key service is down. The link must not
+        // stay on a candidate meanwhile.
         if (initialPlaintext.size < (record?.secrets?.files.length ?? 0)) await this.#returnToRecorded();
         return { initial, initialPlaintext, memory };
       }
@@ -113,7 +117,7 @@ export class Installer {
     try {
       await runHook(check, { name: 'check', env: { ...env, SKERRY_DIR: path }, timeoutMs, signal, output });
     } catch (error) {
-      // Stored values stay staged, because their check is retried, unless they have secrets.
+      // Stored values stay staged for the retry of their check. A candidate or a version with secrets is removed.
       if (rollout !== null || decrypted !== undefined) await this.#directory.unstage();
       throw error;
     }
@@ -127,7 +131,8 @@ export class Installer {
     output.hasSecrets ||= decrypted !== undefined;
     const before = directory.current;
     const isFirst = before === null && directory.record === null;
-    // The follower verifies only an active version, and none is active while its reload is being retried.
+    // The follower verifies only the active version, and no version is active while a failed reload is being retried.
+    // This step therefore looks for damage itself.
     const damage = this.#hasReloadFailed ? await directory.damage() : null;
     if (damage !== null) this.#options.onRepair(damage);
     this.#hasReloadFailed = false;
@@ -141,7 +146,8 @@ export class Installer {
     }
     if (directory.current !== before)
       log('switched', `switched to ${describeVersion(digest, rollout)}`, { version: digest, rollout });
-    // A run of --once without --reload leaves the reload to the next agent, unless no application can have read the files yet.
+    // A run with --once and without --reload leaves the reload pending for the next agent. The first version needs no
+    // reload, because no application can have read earlier files.
     if (reloader === null && isFirst) directory.state.markReloaded();
     await this.#reload({ version: digest });
     output.hasSecrets = decrypted !== undefined || directory.record?.secrets !== undefined;
@@ -151,7 +157,10 @@ export class Installer {
     await this.#directory.save(this.#valid(version), this.#originOf(version));
   }
 
-  /** Takes back a candidate although no stored version has been good. Without a recorded version, `--dir` is left without files. */
+  /**
+   * Removes the active candidate when the follower has no good stored version to activate. The link returns to the
+   * recorded version. If there is none, `--dir` is left without files.
+   */
   async withdraw(): Promise<void> {
     const directory = this.#directory;
     const { log } = this.#options;
@@ -160,13 +169,13 @@ export class Installer {
     await directory.withdraw();
     if (directory.current === null)
       log('switched', 'removed the candidate; there is no good stored version to return to');
-    // The application may reject what is left. The next activation reloads again.
+    // The application may reject the remaining files, so a failed reload is only logged. The next activation reloads.
     await this.#reload({}).catch(({ message }: Error) => log('problem', message, { kind: 'activate' }));
   }
 
   /** Describes the damage of the active version, which `activate` then repairs, or returns null. */
   async verify(): Promise<string | null> {
-    // A version that passed its check can be withdrawn before its activation.
+    // A staged version may never be activated, even if it passed its check. Its decrypted files must not stay on disk.
     if (this.#directory.hasStaged) await this.discardPlaintext();
     const damage = await this.#directory.damage();
     if (damage === null) await this.#maintainReturn();
@@ -193,7 +202,10 @@ export class Installer {
     log('reloaded', 'reloaded', fields);
   }
 
-  /** Without the mark on disk, the reload is lost only if this process dies before it. */
+  /**
+   * Marks a reload as pending. A failure to write the mark is ignored: this process still remembers the reload, which
+   * is lost only if the process dies before running it.
+   */
   async #requireReload(): Promise<void> {
     await this.#directory.state.markReloadPending().catch(() => {});
   }
@@ -213,7 +225,10 @@ export class Installer {
     }
   }
 
-  /** The active version is intact, so a failure here is no reason to activate it again. The next call retries. */
+  /**
+   * Repairs the stored version to which the agent would return from a candidate. A failure is only logged, because the
+   * active version is intact and need not be activated again. The next call retries.
+   */
   async #maintainReturn(): Promise<void> {
     const { log, onRepair } = this.#options;
     try {
@@ -249,7 +264,10 @@ export class Installer {
     return content;
   }
 
-  /** An agent that lacks the flag takes the file away from its application when the file is first encrypted. */
+  /**
+   * Warns if an encrypted file replaces its plain form, and the agent lacks the flag to decrypt it. The application
+   * then loses the plain file.
+   */
   #warnOfCiphertext(files: FileSet): void {
     const before = new Set(this.#directory.record?.paths);
     const path = [...files.keys()].find((one) => before.has(decryptedName(one)) && !files.has(decryptedName(one)));

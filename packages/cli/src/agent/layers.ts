@@ -23,7 +23,7 @@ export function splitLayers(text: string): string[] {
   return text.split(',').map((layer) => layer.trim().replace(/(?<=[^/])\/+$/, ''));
 }
 
-/** Completes the sentence "It ...", or returns null if the layers are valid. */
+/** Returns why the value of `--layers` is invalid, as a clause without a subject, or null if it is valid. */
 export function layersProblem(layers: readonly string[]): string | null {
   for (const [index, layer] of layers.entries()) {
     const name = JSON.stringify(layer);

@@ -75,7 +75,7 @@ export class SpareLinks {
     const stats = lstatOrNull(to);
     if (stats?.isDirectory() === true) disk.rename(to, uniqueName(displaced));
     try {
-      // The name must not vanish even for a moment, because some watchers stop at that event.
+      // A file is saved with a hard link instead of a rename. Some file watchers stop if its name vanishes even briefly.
       if (stats?.isFile() === true) disk.link(to, displaced);
     } catch {
       // Only the first file of each name is kept, and only if the file system permits.

@@ -52,7 +52,7 @@ export class LinkLayout implements Layout {
     await this.#disk.sync(dirname(this.path));
   }
 
-  /** The link shows the whole version. */
+  /** Does nothing, because `--dir` is itself the link and so shows all files of the version. */
   async expose(): Promise<void> {}
 
   async exposureDamage(): Promise<null> {

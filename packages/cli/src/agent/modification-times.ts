@@ -55,7 +55,8 @@ export class ModificationTimes {
       try {
         this.#disk.setMtime(next.pathOf(path), time);
       } catch (error) {
-        // A copy-on-write file system needs space even for this, so the version to return to got its times in advance.
+        // On a full copy-on-write file system, even setting a time fails. The error is harmless if the file's time is
+        // already late enough, which is why the version to return to gets its times in advance.
         if (own.mtimeMs / 1_000 < Math.floor(seenTime) + 1) throw error;
       }
     });

@@ -53,7 +53,7 @@ export class Permissions {
         this.#disk.chgrp(path, parent.gid);
         this.#disk.chmod(path, this.#directoryMode | setgid);
       } catch (error) {
-        // Only a member of the group can do this.
+        // Only a member of the parent's group may assign that group. Other users leave the directory as it is.
         if ((error as NodeJS.ErrnoException).code !== 'EPERM') throw error;
       }
       stats = lstatSync(path);
@@ -62,8 +62,8 @@ export class Permissions {
   }
 
   /**
-   * Lets the readers of a wider `--mode` enter the parent of the state directory. It does so only while both directories have the
-   * same owner and mode, as they do if an agent created both.
+   * Widens the mode of the state directory's parent, so that the users whom a wider `--mode` admits can enter it. The
+   * parent is changed only if both directories have the same owner and mode, as they do if an agent created both.
    */
   widenParentOf(path: string): void {
     const [own, parent] = [lstatSync(path), statSync(dirname(path))];

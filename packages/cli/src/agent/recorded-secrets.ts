@@ -13,7 +13,7 @@ export interface RecordedSecrets {
    * appears in logs and reports, and a weak password can be guessed from a digest without a salt.
    */
   readonly salt: string;
-  /** The digest of all stored values, which is the one that the spare copy has. */
+  /** The digest of all stored values, before decryption. The spare copy has the same digest. */
   readonly valuesDigest: string;
   /** `name` is the stored name, `ciphertext` is in base64, and `hash` is that of the plaintext. */
   readonly files: readonly { readonly name: string; readonly ciphertext: string; readonly hash: string }[];
@@ -63,7 +63,7 @@ export function intactPlaintext({ salt, files }: RecordedSecrets, read: (path: s
   );
 }
 
-/** Whether an agent that decrypts `formats` would decrypt exactly those of the recorded files that were decrypted. */
+/** True if an agent that decrypts `formats` would decrypt the same files as the agent that wrote the record. */
 export function isDecryptedAlike(
   { paths, secrets }: { readonly paths: readonly string[]; readonly secrets?: RecordedSecrets | undefined },
   formats: readonly string[],

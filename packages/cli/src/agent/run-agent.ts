@@ -38,7 +38,10 @@ export interface AgentOptions
   readonly signal: AbortSignal;
 }
 
-/** These problems are events, so a repetition is a new one. The other kinds repeat with each retry. */
+/**
+ * Problems of these kinds are separate events, so each is logged. Other kinds recur with each retry, and are logged
+ * only when their message changes.
+ */
 const eventKinds: ReadonlySet<InstanceProblem['kind']> = new Set(['candidate', 'repair', 'reset', 'empty']);
 const withoutInit =
   'warning: as process 1, the agent cannot reap the children of commands that time out; start it with an init, as in: tini -s -- skerry agent';
@@ -47,8 +50,9 @@ const pollMs = 50;
 const silenceMsMax = 3_000;
 const contactCheckMs = 500;
 /**
- * A supervisor signals the agent, its commands and the application at almost the same time, but in no fixed order. The agent therefore
- * holds back a candidate's failed step or first miss this long. If its own signal arrives meanwhile, the stop is clean.
+ * A supervisor signals the agent, its commands and the application at almost the same time, but in no fixed order. The
+ * agent therefore waits this long before it reports a candidate's failed step or first failed health check. If the
+ * agent's own signal arrives meanwhile, the rollout sees a clean stop instead of a failure.
  */
 const signalSkewMs = 200;
 
@@ -124,7 +128,10 @@ class Agent {
     log('stopped', 'stopped');
   }
 
-  /** Another service may write the identity later, and an agent that still has its files does not need it, so this is no error. */
+  /**
+   * Warns if the age identity file is unreadable. This is not an error, because another service may write the file
+   * later, and an agent that still has its decrypted files does not need it.
+   */
   async #warnOfIdentity(): Promise<void> {
     const { ageIdentity, log } = this.#options;
     if (ageIdentity === null) return;
@@ -155,8 +162,9 @@ class Agent {
   }
 
   /**
-   * A first version without files is usually a mistyped prefix or a node that lost its data. It must not let an init container pass,
-   * or replace files of which no memory is left.
+   * Checks a version. An empty first version usually means a mistyped prefix, or a node that lost its data. It is
+   * refused with `--once`, so that an init container fails. It is also refused if it would replace files whose key
+   * versions (the follower's `memory`) are unknown.
    */
   async #check(version: PrefixVersion, signal: AbortSignal, { initial, memory }: Inheritance): Promise<void> {
     const { onceTimeoutMs, log } = this.#options;
@@ -259,7 +267,7 @@ class Agent {
     do {
       const reason = await Promise.race([follower.synced, delay(pollMs, undefined, { signal, ref: false })]);
       if (reason === null) return;
-      // The follower would retry a failed check.
+      // `synced` may stay pending while the follower retries a failed check, so the reported problem ends the wait too.
       const failure = reason ?? this.#problems.get('check')?.message;
       if (failure !== undefined) throw new CliError(failure, exitCode.refused);
     } while (this.#isInStep || (performance.now() < deadlineMs && !isDenied()));

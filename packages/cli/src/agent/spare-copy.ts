@@ -4,15 +4,16 @@ import { decryptedName } from '@skerry/protocol';
 import { contentOrNull, lstatOrNull, removeTree, type Disk } from './disk.ts';
 import { digestOf, type FileSet } from './file-set.ts';
 
-/** The log is written again from its start once it exceeds twice the size of the files by this much. */
+/** The log is rewritten once it is larger than twice the size of the files plus this many bytes. */
 const slackBytes = 64 * 1_024;
 
 /**
- * A private copy of the stored values, never decrypted, from which an agent restores those that were damaged while it was not running. The versions
- * cannot serve for that, because they share their files through hard links.
+ * A private copy of the stored values, which is never decrypted. The agent uses it to restore files that were damaged
+ * while the agent was not running. Other version directories cannot serve as a backup, because versions share their
+ * files through hard links.
  *
- * The copy is a log of changes, so that one changed file costs only its own bytes. It is optional, and is not synced: a copy counts
- * only if it has the digest of the recorded version.
+ * The copy is a log of changes, so that one changed file costs only its own bytes. It is optional and is not synced, so
+ * the agent uses it only if it has the digest of the recorded version.
  */
 export class SpareCopy {
   readonly #path: string;
@@ -64,13 +65,13 @@ export class SpareCopy {
       }
       return { files, bytes: content.length };
     } catch {
-      // No file has this size, so the next update replaces the log.
+      // The log is damaged. A size of -1 matches no file, so the next update rewrites the log.
       return { files, bytes: -1 };
     }
   }
 }
 
-/** The log may still hold an unencrypted predecessor of such a file. */
+/** True if `after` adds an encrypted file. The log must then be rewritten, because it may hold that file's plain form. */
 function gainsEncryptedFile(before: FileSet, after: FileSet): boolean {
   return [...after.keys()].some((path) => !before.has(path) && decryptedName(path) !== path);
 }

@@ -48,7 +48,7 @@ export class StateDirectory {
       mkdirSync(dirname(this.#layout.path), { recursive: true });
       if (parent === this.#layout.path) permissions.ensureDirectory(parent);
     }
-    // The modes of a directory that another agent uses must stay as they are, so only an unusable one is corrected before the lock.
+    // Another agent may be using the directory, so its mode is corrected before locking only if it is unusable.
     const stats = lstatOrNull(this.path);
     if (stats?.isDirectory() !== true || (stats.mode & 0o700) !== 0o700) permissions.ensureDirectory(this.path);
     this.ensureLock();
@@ -59,7 +59,10 @@ export class StateDirectory {
     this.#isReloadPending ||= this.#has(pendingName);
   }
 
-  /** An agent that restarts on a full disk must still leave its candidate, so it runs without the lock if no other agent has it. */
+  /**
+   * Takes the lock. If the disk is too full to write it, and no other agent holds it, the agent continues without it:
+   * an agent that restarts on a full disk must still be able to switch away from a candidate.
+   */
   ensureLock(): void {
     if (this.#holdsLock()) return;
     this.close();

@@ -14,7 +14,7 @@ export interface StoredRecord {
   readonly home: string | null;
   /** The paths are listed, because a check or the application may add files to a version. */
   readonly paths: readonly string[];
-  /** The follower's memory of these values. Empty in a directory of version 0.4. */
+  /** The `PrefixVersion.memory` of these values: their key versions and session tokens. Empty if 0.4 wrote the record. */
   readonly memory: string;
   /** The latest modification time that a file had, in seconds. */
   readonly mtime: number;
@@ -35,7 +35,8 @@ const versionName = /^[\d._]*[\da-f]{32}-[\da-f]{8}$/;
 /**
  * Keeps the record in the state directory. It is compressed, because each change rewrites it and it names every file.
  *
- * An agent of version 0.4 reads and writes only `stored.json`. It drops the field `isMirror`, which shows that its record is the newer one.
+ * An agent of version 0.4 reads and writes only `stored.json`, and drops the field `isMirror` when it writes. A
+ * `stored.json` without that field is therefore newer than the compressed record.
  */
 export class RecordFile {
   /** The version that `stored.json` names. It must exist, because an agent of version 0.4 would switch to it. */
@@ -73,7 +74,7 @@ export class RecordFile {
     return `${path} ${lstatOrNull(path) === null ? 'is missing' : 'was edited'}`;
   }
 
-  /** Writes the record atomically, unless the disk has it. Equal versions have equal paths. */
+  /** Writes the record atomically, unless it is already on disk. The comparison skips `paths`, which `version` implies. */
   async save(record: StoredRecord): Promise<void> {
     const essence = (one: StoredRecord | null): string =>
       JSON.stringify([one?.version, one?.prefix, one?.layers, one?.home, one?.memory, one?.secrets?.valuesDigest]);
@@ -86,7 +87,10 @@ export class RecordFile {
     this.#isUnfinished = false;
   }
 
-  /** Usually only the version differs. It has a fixed length and lies in the first sector, so it is overwritten in place. */
+  /**
+   * Copies the record to `stored.json`, for an agent of version 0.4. Usually only the field `version` changes. That
+   * field has a fixed length and lies in the first disk sector, so it is overwritten in place.
+   */
   async #mirror({ version, prefix, paths }: StoredRecord): Promise<void> {
     const { disk, mirroredMode: fileMode } = this.#options;
     if (fileMode === null) return;

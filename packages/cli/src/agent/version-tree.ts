@@ -63,7 +63,7 @@ export class VersionTree {
     return this.#files;
   }
 
-  /** Declares what the directory should hold. The files must have its digest. */
+  /** Sets the files that the directory should hold. Their digest must be the one in the directory's name. */
   expect(files: FileSet): void {
     if (this.#files === null) {
       this.#directories = directoriesOf(files);
@@ -131,7 +131,7 @@ export class VersionTree {
     this.#hint.stop();
   }
 
-  /** Whether the file, whose metadata is `stats`, has this content and is meant to have it. */
+  /** True if the file at `path` has `content`, both on disk and in the expected files. `stats` is its metadata. */
   holds(path: string, content: Uint8Array, stats: Stats): boolean {
     if (!this.#mayHold(path, content) || stats.size !== content.length) return false;
     if (isUnchanged(this.#verified.get(path), stats)) return true;
@@ -182,7 +182,8 @@ export class VersionTree {
     try {
       disk.link(source.pathOf(path), this.pathOf(path));
     } catch {
-      // The source is gone, or the file system has no hard links. Any other cause makes the copy fail too.
+      // The source is gone, or the file system has no hard links, so the caller writes a copy instead. An error with
+      // any other cause recurs during that write, and is thrown there.
       return false;
     }
     if (this.#fileDamage(path, content) === null) return true;
@@ -215,7 +216,8 @@ export class VersionTree {
     try {
       disk.link(from, to);
     } catch {
-      // Linux refuses a hard link to another user's file. An entry that cannot be read either must not prevent the repair.
+      // Linux refuses a hard link to another user's file, so the entry is copied. An unreadable entry is skipped,
+      // because it must not prevent the repair.
       const [target, content] = [targetOrNull(from), contentOrNull(from)];
       if (target !== null) disk.symlink(target, to);
       else if (content !== null) disk.create(to, content, stats.mode & 0o777);

@@ -27,11 +27,11 @@ export type Origin = Pick<StoredRecord, 'prefix' | 'layers' | 'home' | 'memory'>
 type Provenance = Origin & Pick<StoredRecord, 'secrets'>;
 
 /**
- * The versions behind `--dir`. Each method compares the disk with what it should hold, and does only what is missing. Repeating a call
- * therefore completes it after a failure or a crash, and repairs damage.
+ * Manages the version directories behind `--dir`. Each method compares the disk with the desired state, and performs
+ * only the missing steps. Repeating a call therefore completes it after a failure or a crash, and repairs damage.
  *
- * Nothing refers to a version until it is complete and synced. The record names stored values before the link does, so a link to any
- * other version means a candidate or an unfinished switch.
+ * Nothing refers to a version until it is complete and synced. A stored version is recorded before the link switches to
+ * it, so a link to any other version than the recorded one means a candidate or an unfinished switch.
  */
 export class VersionedDirectory {
   /** The absolute path of `--dir`. */
@@ -50,8 +50,8 @@ export class VersionedDirectory {
   /** The last version that was written and not yet switched to. */
   #staged: VersionTree | null = null;
   /**
-   * The link layout keeps the version before the active one, for a reader that resolved the link just before the switch. An agent that
-   * decrypts does not, because replaced secrets must not stay on the disk.
+   * The version before the active one. The link layout keeps it for a reader that resolved the link just before the
+   * switch. An agent that decrypts does not keep it, because replaced secrets must not stay on the disk.
    */
   #previous: VersionTree | null = null;
   /** The salt in the digests of versions with secrets. */
@@ -139,7 +139,7 @@ export class VersionedDirectory {
     await this.#removeUnused();
   }
 
-  /** Records stored values without a switch. If another version is in use, this one is prepared for a return. */
+  /** Records stored values without switching to them. If another version is in use, it also prepares a later switch. */
   async save(content: Content, origin: Origin): Promise<void> {
     const tree = await this.#obtain(content);
     const active = this.#active;
@@ -156,7 +156,8 @@ export class VersionedDirectory {
     if (!isRecorded && next !== this.#linked) await this.layout.prepare(next, this.#linked?.files ?? null);
     const needsReload = await this.#prepareReaders(next);
     await this.#record(next, this.#withSecrets(origin, content)).catch((error: unknown) => {
-      // Only the memory or the ciphertext is new, which must not prevent a return on a full disk. The follower saves it again.
+      // If this version is already recorded, only its `memory` or its ciphertext is new. A failure to save those on a
+      // full disk must not block the return from a candidate. The follower saves them again later.
       if (!isRecorded) throw error;
     });
     if (needsReload) await this.state.markReloadPending();
@@ -176,8 +177,9 @@ export class VersionedDirectory {
   }
 
   /**
-   * Switches to the recorded version if another one is in use, and needs no free space for it. This is the last resort when stored
-   * values cannot be installed, so it accepts an edited version, but not a partial one. Returns null if there is nothing to do.
+   * Switches to the recorded version if another one is in use. The switch needs no free disk space. It is the last
+   * resort when stored values cannot be installed, so it accepts a version with edited files, but not one with missing
+   * files. Returns null if there is nothing to do.
    */
   async returnToRecorded(): Promise<'intact' | 'unverified' | null> {
     const [stored, linked] = [this.#stored, this.#linked];
@@ -219,7 +221,7 @@ export class VersionedDirectory {
     return `${damage.path === '' ? active.root : join(this.path, damage.path)} ${damage.kind}`;
   }
 
-  /** Repairs the fallback version without touching the active one. Returns the fallback's damage, if any. */
+  /** Repairs the stored version to return to, without touching the active one. Returns the damage that it found, or null. */
   async maintainReturn(): Promise<string | null> {
     this.state.ensureLock();
     const [active, stored] = [this.#active, this.#stored];
@@ -282,7 +284,7 @@ export class VersionedDirectory {
       await tree.write(files, sources, predecessor);
     } catch (error) {
       await this.#removeUnused();
-      // Each retry has another name, which would make the same problem look new.
+      // The message omits the directory's name, which differs in each retry and would make the same problem look new.
       throw new Error(`cannot write a version: ${(error as Error).message.replaceAll(name, 'NEW')}`, { cause: error });
     }
     this.#trees.set(name, tree);
@@ -290,8 +292,9 @@ export class VersionedDirectory {
   }
 
   /**
-   * The version to return to shares files only with the candidate. The files that the candidate changes are copies, so that their
-   * originals are really deleted: a watcher of a single file waits for that event.
+   * Makes sure that an intact stored version is ready for the return from `candidate`. A rewritten version shares hard
+   * links only with the candidate. The files that the candidate changes are written as copies, so that their original
+   * inodes are really deleted: a watcher of a single file waits for that event.
    */
   async #secureReturn(candidate: VersionTree, mustRewrite: boolean): Promise<void> {
     const [stored, record] = [this.#stored, this.record];

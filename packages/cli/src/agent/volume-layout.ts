@@ -37,7 +37,7 @@ export class VolumeLayout implements Layout {
   readonly linkPath: string;
   readonly #disk: Disk;
   readonly #spares: SpareLinks;
-  /** The state of `--dir` in which its links last matched `files`. A link cannot change unless its directory does. */
+  /** The fingerprint of `--dir` when its links last matched `files`. Any change of a link changes the fingerprint. */
   #verified: { readonly files: FileSet; readonly fingerprint: Fingerprint | null } | null = null;
 
   constructor(path: string, context: TreeContext) {

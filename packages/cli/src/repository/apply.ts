@@ -89,7 +89,7 @@ async function applyPlanned(session: Session, planned: Planned): Promise<ExitCod
 
 function optionsOf({ terminal }: Session, { repository, flags, author }: Planned): RepositoryApplyOptions {
   const { drift, atomic, allowMassDelete, skipSchema, message, abortOpen, parallel, allowOlder } = flags;
-  // The paths in a manifest's gate are relative to the manifest, like all its others.
+  // A gate from the manifest runs in the manifest's directory, because all paths in a manifest are relative to it.
   const directory = flags.gate === undefined ? dirname(repository.file) : undefined;
   return {
     ...callOptions(flags, terminal),
@@ -119,7 +119,7 @@ function questionOf(prepared: PreparedTargets, { abortOpen }: RepositoryApplyFla
   return `Change ${countOf(keys, 'key')}${schemas} in ${countOf(changed.length, 'target')}${aborts}?`;
 }
 
-/** The reasons of a failed target that are errors, and not refusals. */
+/** The exit codes of the failure reasons that have a specific one. For other reasons, `isError` decides. */
 const errorReasons: Readonly<Record<string, ExitCode>> = {
   incomplete: exitCode.incomplete,
   timeout: exitCode.timeout,

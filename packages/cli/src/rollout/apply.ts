@@ -34,7 +34,7 @@ export async function applyInStages(session: Session, plan: Plan, staged: Staged
   let gaps: Gaps = { keys: [], instances: [] };
   const onGaps = (found: Gaps): void => {
     gaps = found;
-    // A refusal names them itself.
+    // With `--untested refuse`, the error message already lists the untested keys and instances.
     if (flags.untested !== 'refuse') for (const line of gapLines(found)) printProgress(session, line);
   };
   try {

@@ -18,7 +18,7 @@ interface GateContext {
 /** Runs the command in a shell. Its output goes to standard error, which keeps `-o json` parseable. */
 export function shellGate(command: string, { prefix, terminal, directory: cwd }: GateContext): Gate {
   return async ({ id, stage, instances, stageStartMs, signal }) => {
-    // An instance refuses a name with control characters, but its token can store any report.
+    // The library refuses control characters in an instance's name, but any client with its token can forge a report.
     const names = instances.map((name) => name.replaceAll(/\p{Cc}/gu, '\uFFFD')).join('\n');
     const directory = await mkdtemp(join(tmpdir(), 'skerry-gate-'));
     try {
@@ -46,7 +46,7 @@ function runShell(
   signal: AbortSignal,
 ): Promise<string | null> {
   return new Promise((resolve) => {
-    // Its own process group lets an abort end the programs that the shell has started.
+    // The shell gets its own process group, so that an abort also kills the programs that it has started.
     const child = spawn(command, { shell: true, detached: true, stdio: ['ignore', 2, 2], ...place });
     const kill = (): void => {
       try {

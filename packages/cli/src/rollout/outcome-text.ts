@@ -99,11 +99,11 @@ function endingText(outcome: RolloutOutcome): string {
   if (reason === 'forced')
     return `${changed} by force, with ${countOf(healthy, 'instance')} healthy on the change${raced}`;
   if (healthy > 0) return `${changed}, after ${countOf(healthy, 'instance')} ran the change${raced}`;
-  // Without a proof of its own, this process has only seen another controller's promotion.
+  // No instance is known to be healthy. Either none ran the change, or another controller made the promotion.
   return outcome.untested.length === keyCount ? `${changed}, which no instance has run${raced}` : changed + raced;
 }
 
-/** An instance counts as reverted only once it has reported that. */
+/** Describes the instances after an abort. An instance counts as reverted only after it has reported its return. */
 function returnedText({ selected, returned, stuck, unknown, stopped }: RolloutOutcome): string {
   const [first = ''] = returned;
   if (returned.length === selected)

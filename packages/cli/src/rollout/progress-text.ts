@@ -6,7 +6,7 @@ export function stagePosition({ stage, stageCount }: RolloutProgress): string {
   return `stage ${stage} of ${stageCount}`;
 }
 
-/** The lasting lines about a step of a rollout. A new tally has none. */
+/** Returns the permanent output lines for a progress event. A `tally` event, which only updates counts, has none. */
 export function progressLines(progress: RolloutProgress): string[] {
   const { event, selected, total, leftOut, added, stopped } = progress;
   switch (event) {

@@ -29,7 +29,7 @@ export async function undo(session: Session, { prefix, id, flags, options }: Und
     terminal.err(`Warning: this region may lack later changes from an unreachable one: ${namesText(unreachable)}\n`);
   if (flags.yes !== true)
     await confirm(terminal, `Restore ${countOf(changes.length, 'key')}${schemas} under ${visible(prefix)}?`);
-  // The ID keeps a promotion that happens during the question from being undone unseen.
+  // Passing the ID keeps this call from undoing another rollout that was promoted while the prompt was open.
   const result = await undoRollout(db, prefix, { ...options, id: plan.id, message: flags.message });
   const text = `undone: restored ${countOf(result.keys.length, 'key')}${schemas}. The next plan shows that as drift\n`;
   const json = { ...result, reason: 'undone', changes: changesJson(changes, flags), unreachable };

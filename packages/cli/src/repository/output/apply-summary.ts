@@ -7,12 +7,12 @@ import { groupsOf, listChapter, reportText, type Chapter } from '../../report/re
 import { failureText, outcomeLines, shellWord } from '../../rollout/outcome-text.ts';
 import { outcomeOf, stateText, writtenText } from './result-text.ts';
 
-/** The most urgent state is first, so that a shortened table keeps its rows. */
+/** The order of the table's rows. The most urgent states come first, so that a truncated table still shows them. */
 const states: readonly TargetState[] = ['failed', 'skipped', 'held', 'promoted', 'applied', 'not-started', 'unchanged'];
-/** More targets than this with the same result share rows, with this many in each. */
+/** If more targets than this have the same result, they are grouped into rows of this many targets. */
 const targetsPerRow = 8;
 
-/** Says what happened to each target, and what to do next. In Markdown, the text fits a comment. */
+/** Says what happened to each target, and what to do next. In Markdown, the text fits a pull request comment. */
 export function applySummaryText(results: readonly TargetResult[], format: string): string {
   const markup = markupOf(format);
   const listed = states.flatMap((state) => results.filter((result) => result.state === state && state !== 'unchanged'));

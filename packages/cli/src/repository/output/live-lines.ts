@@ -26,7 +26,10 @@ export class LiveLines {
     this.#terminal.err(erase + [...lasting, ...lines].map((line) => `${line}\n`).join(''));
   }
 
-  /** Moves to a new row if another process has left the cursor within one: only then does a row of spaces wrap. */
+  /**
+   * Moves the cursor to the start of an empty row, in case another process left it in the middle of a row. A full row
+   * of spaces wraps only in that case, so no blank row is added.
+   */
   startRow(): void {
     this.#terminal.err(`${' '.repeat((this.#terminal.errSize ?? sizeDefault).columns)}\r`);
   }

@@ -25,7 +25,7 @@ import { isChanged, printableTargets } from './targets.ts';
 
 const remedy = 'Run `skerry plan` without `-o markdown` to see everything, or select targets with `--only PATTERN`.';
 
-/** The targets that need attention, and a summary. In Markdown, the text fits a comment. */
+/** Lists the targets that need attention, and a summary. In Markdown, the text fits a pull request comment. */
 export function repositoryPlanText(
   planned: RepositoryPlan,
   format: string,
@@ -102,7 +102,7 @@ function commitText({ hash, subject, modified }: Commit, { quote }: Markup): str
   return `Commit ${quote(hash.slice(0, 7))}${modified ? ', with uncommitted changes' : ''}: ${quote(subject)}`;
 }
 
-/** Counts all that needs attention in the targets. */
+/** Returns a phrase with a count for each kind of finding in the targets, such as `2 warnings`. */
 function findingPhrases(targets: readonly TargetPlan[], otherWarnings = 0): string[] {
   const counts = {
     'schema change': sumOf(targets, (each) => (each.plan.schemas ? Math.max(1, schemaChangesOf(each).length) : 0)),
@@ -141,7 +141,7 @@ function urgencyOf({ plan, unknownKeys, warnings }: TargetPlan): number {
 function rolloutText(each: TargetPlan, { quote }: Markup): string {
   const { stages = [], gate, hold } = each.target.rollout;
   if (!isChanged(each)) return '-';
-  // Instances do not run schemas, so a change of only those has no stages.
+  // Schemas do not reach instances, so a change of only schemas is applied without stages.
   if (stages.length === 0 || !hasChanges(each.plan)) return 'directly';
   return `in stages ${quote(stages.map(stageText).join(', '))}${gate === undefined ? '' : ', with a gate'}${hold === true ? ', then held' : ''}`;
 }
@@ -166,7 +166,7 @@ export function repositoryCheckText(checks: readonly TargetCheck[], format: stri
   return reportText(report, format);
 }
 
-/** A comment that says why there is no plan. */
+/** A pull request comment that says why there is no plan. */
 export function refusalMarkdown(message: string, details: readonly string[]): string {
   const lines = [message, ...details].flatMap((text) => text.split(/\r?\n/)).map(visible);
   const summary = [
