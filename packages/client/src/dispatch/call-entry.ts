@@ -146,6 +146,8 @@ export interface StreamEntry {
   route: Route | null;
   /** The writes that the node may have lacked when the watch was sent, and was not asked to wait for. */
   unchecked: After['partitions'];
+  /** A batch has arrived in response to the current request, so the watch has a cursor to resume from. */
+  hasBatch: boolean;
   /** The node marked its latest batch `behind`. */
   isBehind: boolean;
 }

@@ -286,7 +286,14 @@ export class Regions {
 
   /** Opens a stream, and returns a function that closes it. */
   open(stream: Stream): () => void {
-    const entry: StreamEntry = { stream, requestId: null, route: null, unchecked: [], isBehind: false };
+    const entry: StreamEntry = {
+      stream,
+      requestId: null,
+      route: null,
+      unchecked: [],
+      hasBatch: false,
+      isBehind: false,
+    };
     if (this.#closed) {
       stream.onClosed(new SkerryError({ code: 'CLOSED', definite: true }));
       return () => {};

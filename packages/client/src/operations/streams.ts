@@ -95,7 +95,7 @@ export class Streams {
     if (cursor === '' && oldNodes.holdsState(entry, catchUpMs, () => this.resend(entry, main.link))) return;
     if (--this.#room === 0) link.measure(() => this.#goOn(link));
     const requestId = open.add(entry, this.#host.nowMs());
-    entry.isBehind = false;
+    entry.hasBatch = entry.isBehind = false;
     const { node } = main.views;
     const { partition, adjust } = entry.stream;
     const missing = main.views.missing(partition);
@@ -116,9 +116,14 @@ export class Streams {
       open.remove(entry);
       return onAnswer(answer, main.views.node);
     }
+    const isUnchecked = answer.reset !== undefined && !main.views.node.hasAll(entry.unchecked);
+    // A node does not report its retired logs, so only the node can tell whether a state is behind. A watch that started
+    // from now has not asked it, but a resumed one does.
+    if (isUnchecked && entry.hasBatch && !isOld(main.link)) return this.#restart(entry);
+    entry.hasBatch = true;
     entry.isBehind = answer.behind === true;
     main.views.token.fold(partition, main.views.node);
-    if (answer.reset === undefined || main.views.node.hasAll(entry.unchecked)) return onAnswer(answer, main.views.node);
+    if (!isUnchecked) return onAnswer(answer, main.views.node);
     if (answer.reset === 'last') oldNodes.whenCaughtUp(entry, () => this.#restart(entry));
     onAnswer({ ...answer, behind: true }, main.views.node);
   }

@@ -93,3 +93,38 @@ it('a watch whose initial snapshot was flagged as "behind" requests a new snapsh
   await cluster.host.advance(1_000);
   expect(cluster.last.request.operation).toMatchObject({ kind: 'watch', cursor: '' });
 });
+
+it.each([{}, { behind: true }] as const)(
+  'a watch from now that is reset lets the node decide whether the state is behind: %o',
+  async (flag) => {
+    const { cluster, db } = await moved([10, 5]);
+    // The node has retired the first log, and no longer reports its position in it.
+    const positions = [{ origin: 2 as never, sequence: 5 }];
+    const promoted = { replica: 0xd as never, sequence: 0 };
+    cluster.send('d', { kind: 'seen', partitions: [{ partition, positions, promoted }] });
+    await cluster.host.settle();
+    const state = { kind: 'watch', events: [], cursor: 'region-2:9', reset: 'last' } as const;
+    cluster.onRequest = ({ request }) => (request.after === undefined ? undefined : { ...state, ...flag });
+    const batches = db.watch('k')[Symbol.asyncIterator]();
+    void batches.next();
+    await cluster.host.settle();
+    const fromNow = cluster.last;
+    fromNow.answer({ kind: 'watch', events: [], cursor: 'region-2:1' });
+    await cluster.host.settle();
+    const reset = track(batches.next());
+    fromNow.answer(state);
+    await cluster.host.settle();
+    expect(reset.value?.value).toEqual({
+      events: [],
+      cursor: state.cursor,
+      region: 'region-2',
+      reset: 'last',
+      resetBegins: true,
+      ...flag,
+    });
+    expect(cluster.last.request).toMatchObject({
+      operation: { kind: 'watch', cursor: 'region-2:1' },
+      after: { partitions: [{ positions: missing }] },
+    });
+  },
+);
