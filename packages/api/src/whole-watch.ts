@@ -51,6 +51,11 @@ export interface StatePart {
    * lost.
    */
   readonly mayBeLost: boolean;
+  /**
+   * True if the serving node has retired a log that `seen` names. A node does not report its retired logs, so the client
+   * could otherwise take it for a node of another cluster.
+   */
+  readonly hasRetiredSeen: boolean;
 }
 
 /**

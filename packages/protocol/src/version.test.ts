@@ -17,7 +17,7 @@ const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
   // Version 2 may gain operations, which an older node rejects with UNKNOWN_OPERATION. It may also gain messages and
   // fields that are sent only after the other side has announced them (`added-fields.ts`).
-  2: '548ed86f16f008889e67a3f9593b3e6c',
+  2: 'bbf84137fa5be6a3f71d22fa8a61552f',
 };
 
 it('the message layouts match the recorded hash of this protocol version', () => {

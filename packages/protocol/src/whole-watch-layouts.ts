@@ -5,7 +5,13 @@ import { afterPartition } from './session-layouts.ts';
 const partition = integer(0, 65_535);
 const txnMark = record<TxnMark>('transaction mark', { name: text, partitions: list(partition) });
 const span = record<WatchSpan>('span', { count: integer(0), partition, txns: list(txnMark) });
-const statePart = record<StatePart>('state part', { partition, txns: list(txnMark), inDoubt: bool, mayBeLost: bool });
+const statePart = record<StatePart>('state part', {
+  partition,
+  txns: list(txnMark),
+  inDoubt: bool,
+  mayBeLost: bool,
+  hasRetiredSeen: bool,
+});
 
 export const wholeRequestLayout: RecordField<WholeRequest> = record<WholeRequest>('whole request', {
   prefixes: list(keyText),

@@ -10,6 +10,7 @@ const part = (partition: number, txns: StatePart['txns'] = [], inDoubt = false) 
   txns,
   inDoubt,
   mayBeLost: false,
+  hasRetiredSeen: false,
 });
 
 /** Gives the gate one log entry, and returns the keys that it releases. */

@@ -143,9 +143,11 @@ export class WholeWatcher implements WholeWatch {
     if (!features.has(wholeFeature)) return adjusted;
     const isNarrowed = this.#targets.length > 1 && this.#targets.length <= wholePrefixesMax;
     const sync = operation.cursor !== '' && this.#gate.wantsSync;
+    // A node that is catching up may yet learn that the token's logs are retired ones of its cluster.
+    const seen = this.#isForeign ? this.#token.lackedBy(null) : partitions;
     return {
       ...adjusted,
-      operation: { ...operation, whole: { prefixes: isNarrowed ? this.#targets : [], sync, seen: partitions } },
+      operation: { ...operation, whole: { prefixes: isNarrowed ? this.#targets : [], sync, seen } },
     };
   }
 
@@ -174,12 +176,12 @@ export class WholeWatcher implements WholeWatch {
 
   /** Returns the events that may take effect. */
   #take(page: RawBatch): readonly WatchEvent[] {
-    const { reset, whole, node } = page;
-    const isForeign = this.#isUnknownTo(node);
+    const { reset, whole } = page;
     if (page.resetBegins === true) {
       if (this.#targets.length > 1 && whole === undefined) throw tooOld();
       this.#state = { events: [], isComplete: false, isLate: false };
     }
+    const isForeign = this.#isFromOtherCluster(page);
     if (isForeign !== this.#isForeign || (reset === undefined && this.#isStateOutdatedBy(page))) {
       this.#isForeign = isForeign;
       this.#open('');
@@ -201,6 +203,7 @@ export class WholeWatcher implements WholeWatch {
     if (this.#coverage !== 'complete' && this.#coverage !== 'replaced') return behind !== true;
     // The held parts of transactions can be completed only by a node that marks them.
     if (!knowsWhole && this.#gate.wantsSync) return true;
+    if (this.#isForeign) return false;
     // Every partition has a leader and expects no more of the token's writes, so the node will never catch up.
     const final = whole?.final ?? [];
     return behind === true && final.length > 0 && [...(this.#unfinished ?? [])].every((one) => final.includes(one));
@@ -274,10 +277,14 @@ export class WholeWatcher implements WholeWatch {
     this.#source?.wake();
   }
 
-  #isUnknownTo(node: NodeSeen): boolean {
+  /** True if the page's node knows none of the token's logs, not even as retired logs. */
+  #isFromOtherCluster({ node, reset, whole, knowsWhole }: RawBatch): boolean {
     if (node === this.#node) return false;
     this.#absorb(this.#node);
-    return this.#token.isUnknownTo(node);
+    if (!this.#token.isUnknownTo(node)) return false;
+    // A node does not report its retired logs, and only the last page of a state tells whether the token names one.
+    if (reset === 'last') return whole?.parts.some(({ hasRetiredSeen }) => hasRetiredSeen) !== true;
+    return knowsWhole && this.#state?.isComplete === false ? this.#isForeign : true;
   }
 
   #absorb(node: NodeSeen | null): void {

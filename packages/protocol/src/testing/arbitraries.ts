@@ -103,7 +103,15 @@ const partitionId = fc.nat(65_535);
 const txnMarks = few(fc.record({ name: text, partitions: few(partitionId) }));
 const wholeRequest = fc.record({ prefixes: few(text), sync: fc.boolean(), seen: afters.map((one) => one.partitions) });
 const wholeProgress = fc.record({
-  parts: few(fc.record({ partition: partitionId, txns: txnMarks, inDoubt: fc.boolean(), mayBeLost: fc.boolean() })),
+  parts: few(
+    fc.record({
+      partition: partitionId,
+      txns: txnMarks,
+      inDoubt: fc.boolean(),
+      mayBeLost: fc.boolean(),
+      hasRetiredSeen: fc.boolean(),
+    }),
+  ),
   spans: few(fc.record({ count: uint, partition: partitionId, txns: txnMarks })),
   synced: few(partitionId),
   final: few(partitionId),

@@ -72,7 +72,13 @@ const wholeRequestSchema = z.strictObject({
 });
 const wholeProgressSchema = z.strictObject({
   parts: z.array(
-    z.strictObject({ partition: partitionId, txns: txnMarks, inDoubt: z.boolean(), mayBeLost: z.boolean() }),
+    z.strictObject({
+      partition: partitionId,
+      txns: txnMarks,
+      inDoubt: z.boolean(),
+      mayBeLost: z.boolean(),
+      hasRetiredSeen: z.boolean(),
+    }),
   ),
   spans: z.array(z.strictObject({ count: uint, partition: partitionId, txns: txnMarks })),
   synced: z.array(partitionId),

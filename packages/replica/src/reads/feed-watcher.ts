@@ -19,7 +19,7 @@ import { EventBatch, eventBytes, isOutdatedRecord, PendingEvent, type WatchTarge
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
 import { sharedEvents, Watcher, type EntryChanges, type WatchHost } from './watcher.ts';
-import { mayBeLost, PartitionProgress } from './whole-progress.ts';
+import { hasRetiredAny, mayBeLost, PartitionProgress } from './whole-progress.ts';
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
@@ -220,9 +220,12 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     const isDue = !this.#hasSentPage || spans.length + whole.synced.length + whole.final.length > 0;
     this.#hasSentPage = true;
     if (page.reset !== 'last') return isDue ? { ...page, whole } : page;
+    const seen = this.whole?.seen ?? [];
+    const hasRetiredSeen = hasRetiredAny(this.#host.partitions, seen);
     const parts = this.#sources().map((one) => ({
       ...this.#host.txnMarks.statePart(one, this, this.#positions[one.id] as number),
-      mayBeLost: mayBeLost(one, this.whole?.seen ?? []),
+      mayBeLost: mayBeLost(one, seen),
+      hasRetiredSeen,
     }));
     return { ...page, whole: { ...whole, parts } };
   }

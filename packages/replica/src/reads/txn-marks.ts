@@ -71,7 +71,7 @@ export class TxnMarks {
   }
 
   /** Describes the state of the partition as it was at `index`. */
-  statePart(partition: Partition, target: WatchTarget, index: number): Omit<StatePart, 'mayBeLost'> {
+  statePart(partition: Partition, target: WatchTarget, index: number): Omit<StatePart, 'mayBeLost' | 'hasRetiredSeen'> {
     const { parts, inherited } = this.#of(partition);
     const recent = parts.slice(-recentPartsMax).filter((part) => part.index <= index);
     const open = partition.state.crossPartition.writersOf((key) => isWatched(key, target));

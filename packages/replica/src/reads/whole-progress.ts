@@ -1,6 +1,7 @@
 import type { After, Causality, WholeRequest } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { isGone } from '../state/regions/ended-logs.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import { isWatched, type WatchTarget } from './watch-events.ts';
 
 /** Heartbeats count as evidence only if they arrive this long after the request, because an earlier one may predate the write. */
@@ -68,6 +69,15 @@ export function mayBeLost(partition: Partition, seen: After['partitions']): bool
   return (missingOf(partition, seen) ?? []).some(({ origin }) => {
     const region = header.origins.get(origin)?.region;
     return region === undefined || region === regions.own || isGone(origin, { header, region: regions.own });
+  });
+}
+
+/** See `StatePart.hasRetiredSeen`. It checks all of the node's partitions, because the watched ones may have had no writes. */
+export function hasRetiredAny(partitions: readonly Partition[], seen: After['partitions']): boolean {
+  return partitions.some(({ id, turn, state: { header } }) => {
+    if (header.retired === undefined) return false;
+    const wanted = seen.find((one) => one.partition === id % turn.slices.roots);
+    return wanted?.positions.some(({ origin }) => isRetired(header, origin)) === true;
   });
 }
 

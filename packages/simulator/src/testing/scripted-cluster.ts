@@ -10,6 +10,8 @@ import type { World } from '../world.ts';
 
 interface ScriptedOptions extends Pick<Plan, 'timing'>, Partial<Pick<Plan, 'limits'>> {
   readonly seed?: number;
+  /** If true, the regions start with the current cluster version. Otherwise they stay at 0.3. */
+  readonly isNew?: boolean;
 }
 
 const delayMs = { min: 40, max: 40 };
@@ -22,9 +24,11 @@ export class ScriptedCluster {
   readonly #processes: RoamingProcess[] = [];
   readonly #processOf: Map<Client, RoamingProcess> = new Map();
 
-  constructor(regionCount: number, { seed = 1, timing, limits = {} }: ScriptedOptions) {
+  constructor(regionCount: number, { seed = 1, timing, limits = {}, isNew = false }: ScriptedOptions) {
     this.#random = new SeededRandom(seed);
-    const { replication: _, splits: __, ...drawn } = withVoters(drawWorld(1, new SeededRandom(1)));
+    const { replication: _, splits: __, ...upgraded } = withVoters(drawWorld(1, new SeededRandom(1)));
+    const { finalizeShare: _finalize, legacyRuleShare: _legacyRule, ...created } = upgraded;
+    const drawn = isNew ? created : upgraded;
     const plan = {
       ...drawn,
       nodeCount: 1,
