@@ -148,6 +148,11 @@ export class DirectLink implements RegionLink {
     return [...this.#regions.values()].map(({ region, via }) => ({ region, via }));
   }
 
+  /** The regions that refuse this one because it was removed from the cluster. */
+  removedBy(): RegionId[] {
+    return [...this.#regions.values()].filter(({ reportsRemoval }) => reportsRemoval).map(({ region }) => region);
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;

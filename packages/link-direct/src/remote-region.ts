@@ -81,6 +81,11 @@ export class RemoteRegion {
     return this.#sender !== null;
   }
 
+  /** True if the region's latest refusal said that this region was removed from the cluster. */
+  get reportsRemoval(): boolean {
+    return [...this.#noted.values()].includes('REGION_REMOVED');
+  }
+
   get isCut(): boolean {
     return this.#cut;
   }

@@ -146,6 +146,11 @@ export class NatsLink implements RegionLink {
     return this.#channel.contactOf(region);
   }
 
+  /** The regions that refuse this one because it was removed from the cluster. */
+  removedBy(): RegionId[] {
+    return this.#channel.removedBy();
+  }
+
   /** Why connecting fails, or which permission is missing; null if there is no such error. */
   error(): string | null {
     return this.#connector.error;

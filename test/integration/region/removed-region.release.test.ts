@@ -14,7 +14,7 @@ const metricsOf = async ({ adminUrl }: RegionNode): Promise<string> => (await fe
 describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
   // NATS needs a real nats-server.
   test.skipIf(link === 'nats' && !hasNatsServer)(
-    'a removed region leaves all lists, logs why it is refused, and returns only by region add (skipped without nats-server)',
+    'a removed region leaves all lists, reports why it is refused, and returns only by region add (skipped without nats-server)',
     async () => {
       const cluster = await Cluster.start({
         link,
@@ -45,6 +45,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
       for (const by of ['region-1', 'region-2'])
         await expect.poll(() => refusals().some((line) => line.includes(by)), eventually).toBe(true);
       for (const line of refusals()) expect(JSON.parse(line)).toMatchObject({ level: 'warn', code: 'REGION_REMOVED' });
+      expect((await skerry(third.clientUrl, ['status'])).err).toContain('This region was removed from the cluster');
       for (const node of [first, second]) {
         expect(await listedAt(node)).toEqual(['region-1', 'region-2']);
         expect(await metricsOf(node)).not.toContain('remote_region="region-3"');
@@ -57,6 +58,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
       await cluster.joined(30_000);
       const rebuilt = await cluster.region(2).client();
       await expect.poll(async () => (await rebuilt.get('from-third')).value, eventually).toBe('kept');
+      expect((await skerry(third.clientUrl, ['status'])).err).not.toContain('was removed');
     },
     120_000,
   );

@@ -177,6 +177,11 @@ export class FrameChannel {
     return contact === undefined || contact.node === null || !contact.up ? null : contact.name;
   }
 
+  /** The regions that refuse this one because it was removed from the cluster. */
+  removedBy(): RegionId[] {
+    return [...this.#contacts].filter(([, { refusal }]) => refusal !== null).map(([region]) => region);
+  }
+
   get regionCount(): number {
     return this.#contacts.size;
   }

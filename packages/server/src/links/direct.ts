@@ -14,7 +14,7 @@ export const makeDirectLink: MakeLink = (config, events, log, certificates) => {
     certificates,
     random: cryptoRandom(),
     events,
-    // A removal lasts until an operator acts, and the removed region has no other sign of it.
+    // A removal lasts until an operator acts.
     note: (fields, text) => log[fields['code'] === 'REGION_REMOVED' ? 'warn' : 'info'](fields, text),
   });
   return {
@@ -22,6 +22,7 @@ export const makeDirectLink: MakeLink = (config, events, log, certificates) => {
     upgrade: (request, socket, head) => link.handleUpgrade(request, socket, head),
     refusals: () => link.refusals(),
     reportRejection: (region, detail) => link.disconnect(region, { code: 'PROTOCOL_VERSION', detail }),
+    removedBy: () => link.removedBy(),
     via: (region) => link.routes().find((route) => route.region === region)?.via ?? null,
     error: () => null,
     terminate: () => link.terminate(),

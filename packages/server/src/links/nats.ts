@@ -30,6 +30,7 @@ export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
     refusals: () => new Map(),
     // NATS has no connection between two regions that could be closed with a reason.
     reportRejection: () => {},
+    removedBy: () => link.removedBy(),
     via: (region) => link.via(region),
     nats: () => link.status(),
     error: () => link.error(),

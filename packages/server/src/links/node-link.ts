@@ -20,6 +20,8 @@ export interface NodeLink {
   readonly refusals: () => ReadonlyMap<string, number>;
   /** Makes the connected nodes of a region log `detail`, if this kind of link can. */
   readonly reportRejection: (region: RegionId, detail: string) => void;
+  /** The regions that refuse this one because it was removed from the cluster. */
+  readonly removedBy: () => readonly RegionId[];
   /** The node of `region` to which frames are sent, or null if it is unknown. */
   readonly via: (region: RegionId) => string | null;
   /** Absent if the link does not use NATS. */

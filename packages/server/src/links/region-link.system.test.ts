@@ -48,6 +48,7 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
       refusals: () => new Map(),
       error: () => null,
       reportRejection: () => {},
+      removedBy: () => [],
       via: () => null,
       terminate: () => {},
     };

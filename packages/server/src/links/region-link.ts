@@ -105,6 +105,12 @@ export class LinkedRegions {
   warnings(): Warning[] {
     const error = this.carrier.error();
     const rejected = this.gate.rejections().map(({ region, detail }) => rejectionWarning(region, detail));
+    const removedBy = this.carrier.removedBy();
+    if (removedBy.length > 0)
+      rejected.push({
+        what: `This region was removed from the cluster, so its writes no longer replicate (refused by ${removedBy.join(', ')}).`,
+        todo: 'Do not evict the other regions here. Stop this region, or add it again (docs/failover.md#remove-a-region).',
+      });
     if (error === null) return rejected;
     return [
       { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },
