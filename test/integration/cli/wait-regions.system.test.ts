@@ -121,7 +121,7 @@ test(
     await dev.skerry('chaos', 'kill', 'region-2-1');
     expect((await skerry('region', 'evict', 'region-2')).err).toMatch(/have not changed yet.*--force/);
     const forced = await skerry('region', 'evict', 'region-2', '--force');
-    expect(forced.err).toMatch(/without a majority[^]*are now region-1 /);
+    expect(forced.err).toMatch(/without a majority[^]*regions are region-1 /);
     expect(await skerry('kv', 'get', 'k', '--wait-regions', 'majority')).toMatchObject({ code: 0, out: 'v\n' });
   },
 );

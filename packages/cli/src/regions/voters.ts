@@ -55,9 +55,14 @@ export async function reportVoterChange(session: Session, change: VoterChange): 
   if (result === null) return null;
   const { voters, missing } = result;
   const names = voters.voters.map((one) => one.region).join(', ');
-  if (missing === null) terminal.err(`The voting regions are now ${names} (version ${voters.version}).\n`);
+  if (missing === null) terminal.err(`The voting regions are ${names} (version ${voters.version}).\n`);
   else {
-    const force = change.voting === false ? ' If a majority is lost for good, repeat the command with --force.' : '';
+    // A change that only waits for its turn needs no force.
+    const isWaitingForTurn = voters.pending?.includes('timing.globalLockTtlMsMax apart') === true;
+    const force =
+      change.voting === false && !isWaitingForTurn
+        ? ' If a majority is lost for good, repeat the command with --force.'
+        : '';
     const reason = voters.pending === null ? '' : `: ${visible(voters.pending)}`;
     const isAdmitted = change.voting !== false && voters.voters.some(({ region }) => region === change.region);
     const state = isAdmitted
