@@ -38,11 +38,15 @@ export class OpenRollout {
   /** Resolves once one agent runs the candidate, and the gate has started. */
   async open(): Promise<void> {
     const home = this.#home;
-    for (const region of this.#regions)
+    // Dozens of agents that start together would take the CPU that the nodes need to respond.
+    for (const region of this.#regions) {
       this.#start(region, `agent --prefix shop/ --dir files-${region.name} --instance ${region.name}`, [
         '--reload',
         `cat files-${region.name}/app.json >> loaded-${region.name}`,
       ]);
+      const hasLoaded = (): boolean => existsSync(join(home.folder, `loaded-${region.name}`));
+      await until(`the agent of ${region.name} to load its files`, hasLoaded, waitMsMax);
+    }
     const healthyCount = async (): Promise<number> => {
       const { regions } = JSON.parse(
         await runAs(home, this.#operator, 'rollout status shop/ -o json'),

@@ -23,7 +23,7 @@ type RetiredPart = Pick<StateHeader, 'origins' | 'context'>;
 
 interface Directory extends Pick<StateHeader, 'voters' | 'removals' | 'roles'> {
   readonly retired?: RetiredPart | undefined;
-  /** Without their reports. */
+  /** The region records, without the reports of their positions, which have a record of their own. */
   readonly regions: readonly RegionRecord[];
   readonly replicaRegions: Map<ReplicaId, RegionId>;
 }
