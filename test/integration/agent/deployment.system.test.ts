@@ -113,6 +113,7 @@ describe.skipIf(!hasCommand('nginx'))('with an absolute include path in nginx.co
     expect(await deliver('relative', typo)).toEqual(refused);
   });
 
+  // A bind mount needs root.
   test.skipIf(!canMount)(
     'the check with a bind mount from the manual tests the new files (skipped without root)',
     async () => {

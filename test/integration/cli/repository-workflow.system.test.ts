@@ -62,6 +62,7 @@ test(
   },
 );
 
+// The workflow's steps call curl and jq.
 describe.skipIf(!has('curl', 'jq'))(
   'the steps of the GitHub workflow (skipped without curl and jq)',
   { tags: 'slow' },

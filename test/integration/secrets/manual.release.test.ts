@@ -135,6 +135,7 @@ test.skipIf(!hasSops)('the steps of the page "Secrets" work in order (skipped wi
   expect([refusal.code, refusal.stdout.includes(file), refusal.stdout.includes('hunter2')]).toEqual([2, true, false]);
 });
 
+// The example's files are encrypted with age and sops.
 test.skipIf(!hasSops)(
   'the age key of the example repository decrypts the files of that repository (skipped without age and sops)',
   async () => {

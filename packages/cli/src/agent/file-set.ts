@@ -69,7 +69,7 @@ export function digestOf(files: FileSet, salt = ''): string {
 
 /**
  * Returns the files whose content mentions the absolute path `path`, or a path below it. For `/srv/app`, neither
- * `/srv/app2` nor `/mnt/srv/app` counts.
+ * `/srv/app2` nor `/old/srv/app` counts.
  */
 export function filesNaming(files: FileSet, path: string): string[] {
   const needle = Buffer.from(path);
