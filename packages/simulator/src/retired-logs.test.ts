@@ -43,7 +43,8 @@ describe('a cluster that has retired every log of a session token', () => {
     followPrefix(reader, {
       prefix: 'app/',
       instance: 'one',
-      activate: (version) => void values.push(...Array.from(version.values.values(), (value) => utf8Decode(value))),
+      activate: (version) =>
+        void values.push(...Array.from(version.values.values(), (value) => utf8Decode(value) ?? '')),
       onProblem: ({ kind }) => problems.push(kind),
     });
     const { token } = await cluster.finish(firstState(reader, 'app/', { prefix: true }));
