@@ -95,7 +95,7 @@ it('a watch whose initial snapshot was flagged as "behind" requests a new snapsh
 });
 
 it.each([{}, { behind: true }] as const)(
-  'a watch from now that is reset lets the node decide whether the state is behind: %o',
+  'a watch that began at the current position marks its reset as `behind` only if the node reports that it lags: %o',
   async (flag) => {
     const { cluster, db } = await moved([10, 5]);
     // The node has retired the first log, and no longer reports its position in it.

@@ -63,9 +63,11 @@ export abstract class Call implements UnaryCall<unknown, unknown>, StreamCall<un
   readonly #requiresLeader: boolean;
   readonly #tokenSizeProblem: string | null;
   #handler: StreamHandler<unknown> | null = null;
-  /** The operation that a unary call waits for, what follows it, and the error that does not fail the call. */
+  /** The operation that a unary call is waiting for. */
   #operation: FrontEndCall | null = null;
+  /** Continues the call with the operation's response. */
   #next: ((call: this, answer: never) => void) | null = null;
+  /** An error with this code goes to `#next` instead of failing the call. */
   #expected: ErrorCode | undefined = undefined;
   #endListener: (() => void) | null = null;
   #tickListener: (() => void) | null = null;
