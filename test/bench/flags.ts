@@ -11,9 +11,9 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         --against adds a baseline; --profile writes a profile for each round, process and phase
   --experiment paging   time etcd ranges of --keys (20000) with and without a limit, and page through three times as
                         many keys with --page-size (500); accepts --nodes, --rounds and --against
-  --experiment regions  run --regions (3,12,24) regions of one node over each --link (direct,nats): rest for --warm-up (8),
-                        measure idle CPU and bytes for --seconds (8), time --writes (100) to the last region at five a
-                        second, and check a majority write, a global lock and a rollout; takes about ten minutes;
+  --experiment regions  run --regions (3,12,24) regions of one node over each --link (direct,nats): rest for --warm-up (40),
+                        measure idle CPU and bytes for --seconds (10), time --writes (100) to the last region at five a
+                        second, and check a majority write, a global lock and a rollout; takes about 25 minutes;
                         --only defaults to skerry,baseline (the previous release); accepts --rounds (1), --against and
                         --profile
   --quick               measure the main figures within twelve minutes, beside the previous release; accepts --only,
@@ -99,7 +99,8 @@ const defaultTimes = {
   allocation: { ...usual, primeSeconds: 8 },
   ramp: { ...usual, seconds: 30 },
   start: { ...usual, seconds: 20 },
-  regions: { ...usual, rounds: 1, seconds: 8, warmUpSeconds: 8 },
+  // The rest outlasts a burst of work about 30 s after a node's start, which would inflate the figure of a small cluster.
+  regions: { ...usual, rounds: 1, seconds: 10, warmUpSeconds: 40 },
 };
 
 export interface Flags {
