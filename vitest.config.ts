@@ -7,6 +7,7 @@ import { ReportWriter } from './test/setup/report-writer.ts';
  * A test file's name selects its tier:
  *
  *   *.test.ts                 npm test              virtual time or no I/O; in test/integration, a few real processes
+ *   *.long.test.ts            npm run test:long     virtual time, in files that take more than about five seconds
  *   *.check.test.ts           npm run check         repository rules
  *   *.system.test.ts          npm run test:system   real sockets, disks, timers and programs
  *   *.timed.system.test.ts    the same, and npm run soak, which also asserts their times
@@ -20,7 +21,7 @@ import { ReportWriter } from './test/setup/report-writer.ts';
  *
  * The projects within a tier differ only in how their files are scheduled.
  */
-const otherTiers = '**/*.{check,system,release,soak,compat}.test.ts';
+const otherTiers = '**/*.{long,check,system,release,soak,compat}.test.ts';
 const integration = 'test/integration/**';
 
 const workerFlags = [
@@ -75,6 +76,11 @@ function project(
 const all = (suffix: string): string[] => [`{packages,test,infra}/**/*${suffix}.test.ts`];
 const serially = (groupOrder: number): Options => ({ maxWorkers: 1, sequence: { groupOrder } });
 
+const virtual: Options = {
+  setupFiles: './test/setup/no-io.ts',
+  // Files share a process, because loading and optimizing the modules for each would double the time.
+  isolate: false,
+};
 const system: Options = {
   setupFiles: './test/setup/system.ts',
   // These tests wait for timers and other processes about a third of the time.
@@ -104,18 +110,13 @@ export default defineConfig({
   test: {
     ...(reportFile !== undefined && { reporters: ['default', new ReportWriter(reportFile)] }),
     projects: [
-      project('fast:virtual', {
-        include: all(''),
-        exclude: [otherTiers, integration],
-        setupFiles: './test/setup/no-io.ts',
-        // Files share a process, because loading and optimizing the modules for each would double the time.
-        isolate: false,
-      }),
+      project('fast:virtual', { ...virtual, include: all(''), exclude: [otherTiers, integration] }),
       project('fast:processes', {
         include: [`${integration}/*.test.ts`],
         exclude: [otherTiers],
         setupFiles: './test/setup/system.ts',
       }),
+      project('long', { ...virtual, include: all('.long') }),
       project('check', { include: all('.check') }),
       project('system', {
         ...system,

@@ -9,7 +9,7 @@ import { pack } from './pack.mjs';
 import { CommandError, printError, root, run, runTool } from './process.mjs';
 import { releaseTier } from './release.mjs';
 import { extendPath } from './system-programs.mjs';
-import { checkTier, fastTier, systemTier } from './tiers.mjs';
+import { checkTier, fastTier, longTier, systemTier } from './tiers.mjs';
 
 /** @typedef {(args: readonly string[]) => Promise<number>} Command Resolves to the exit code. */
 
@@ -18,6 +18,7 @@ const commands = {
   start,
   test: fastTier,
   check: checkTier,
+  'test:long': longTier,
   'test:system': systemTier,
   'test:release': releaseTier,
   compat,

@@ -54,7 +54,7 @@ const parts = {
     directory: '',
     run: runFiles,
   },
-  slow: { summary: 'the files of the fast and system tiers of which CI runs only a part', run: withSlowTests },
+  slow: { summary: 'the files of which CI runs only a part', run: withSlowTests },
   kubernetes: { summary: 'every row of the Kubernetes scenario on 1.34, with its time limits', run: onKubernetes },
 };
 
@@ -102,10 +102,7 @@ async function withSlowTests() {
   );
   const isSystem = (/** @type {string} */ file) => file.endsWith('.system.test.ts');
   return addCounts(
-    await vitest(
-      'fast*',
-      files.filter((file) => !isSystem(file)),
-    ),
+    await vitest('fast*', ['--project', 'long', ...files.filter((file) => !isSystem(file))]),
     await vitest('system*', files.filter(isSystem)),
   );
 }

@@ -1,4 +1,4 @@
-// The test tiers behind `npm test`, `npm run check` and `npm run test:system`. `vitest.config.ts` selects their files.
+// The test tiers that CI runs. `vitest.config.ts` selects their files.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, readFileSync } from 'node:fs';
@@ -32,6 +32,11 @@ function shortRun(projects, args) {
 /** @param {readonly string[]} vitestArgs */
 export function fastTier(vitestArgs) {
   return runSteps([['tests', () => shortRun('fast*', vitestArgs)]]);
+}
+
+/** @param {readonly string[]} vitestArgs */
+export function longTier(vitestArgs) {
+  return runSteps([['long tests', () => shortRun('long', vitestArgs)]]);
 }
 
 export function checkTier() {

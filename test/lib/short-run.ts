@@ -1,5 +1,5 @@
 /*
- * `npm test` and `npm run test:system` run fewer cases and repetitions of some tests. The release tier runs every test file that
+ * The tiers of CI run fewer cases and repetitions of some tests. The release tier runs every test file that
  * imports this module in full, and so does vitest when it is called directly.
  */
 const isShortRun = process.env['SKERRY_TEST_SHORT'] === '1';

@@ -27,7 +27,7 @@ testSeeds({
   '--history': [2],
   '--history --splits': [407_714_214],
   '--front-ends': [1],
-  // These seeds, and 17 in the fast tier, caught the bugs in `test/planted/bugs-rollouts.ts`.
+  // These seeds, and 17 in CI, caught the bugs in `test/planted/bugs-rollouts.ts`.
   '--rollouts': [1, 2, 3, 6, 7, 16, 19, 21, 24, 27, 73, 91, 211],
   '--instances': [1, 17, 63, 70, 299_173_720, 394_013_256, 394_013_260, 941_545_103, 1_068_562_477, 1_958_378_494],
   '--age': [3, 18, 38],

@@ -20,7 +20,7 @@ afterEach(async () => {
 
 /*
  * To add the fixtures of a release, list it in `test/faults/lib/builds.ts`, run this file with `SKERRY_RECORD_FIXTURE=VERSION`, and add
- * them to `folders.test.ts`, `linked-regions.system.test.ts` and `delivery.system.test.ts`. For a new format between releases, give a name such as `format-9-NAME`
+ * them to `folders.system.test.ts`, `linked-regions.system.test.ts` and `delivery.system.test.ts`. For a new format between releases, give a name such as `format-9-NAME`
  * instead, which records three regions of this version. `agent-VERSION` records the directories of this version's agent, for
  * `agent.system.test.ts`. Never record an existing fixture again to make a test pass.
  */
