@@ -147,7 +147,7 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('a repository (skipped without the 
     const backup = join(fixturePath('format-9-schemas'), 'manifest-backup.jsonl');
     const restored = await run(version, `backup restore ${backup} --as new --with-access`).ended;
     expect(restored.code, restored.stderr).toBe(code);
-    expect(/schema record .+ skerry upgrade finalize/.test(restored.stderr)).toBe(version === '0.5');
+    expect(/schema record .+ needs a later cluster version/.test(restored.stderr)).toBe(version === '0.5');
     expect((await db.get('shop/invalid')).value).toBe('"text"');
     expect((await db.get(schemaKeys('shop/').current)).value).toBeNull();
     expect(await jsonOf(run(version, 'access ls -o json'))).toMatchObject({
