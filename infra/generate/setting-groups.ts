@@ -10,7 +10,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     forwardRetryMs: 'Delay before an uncommitted request is forwarded to the leader again.',
     storageStallMs: 'A leader steps down when its disk completes no pending write for this long.',
     maxClockSkewMs: 'Tolerated clock skew. Larger offsets are reported, and timestamps further ahead are clamped.',
-    promotionGraceMs: 'How long other replicas wait for the originating node to promote a pending write.',
+    promotionGraceMs: 'How long other replicas wait for the originating node to commit a pending write.',
     sessionIdleMs: 'Idle time after which a client session expires.',
     sessionIdleQuorumlessMs: 'Idle time after which a session with quorum-less writes expires.',
     tombstoneKeepMs:
@@ -53,7 +53,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     splitAboveBytes: 'Split all partitions when any partition exceeds this size; 0 disables the check.',
     splitAboveWritesPerSecond:
       'Split all partitions when any partition averages more for a minute; 0 disables the check.',
-    runsBytesMax: 'Has no effect. Accepted for compatibility with version 0.1.',
+    runsBytesMax: 'Has no effect. It is accepted so that existing settings keep working.',
   },
   clientLimits: {
     connectionsMax: 'Maximum WebSocket client connections per node.',

@@ -126,7 +126,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       load: async () => (await import('./commands/login.ts')).logoutCommand,
     },
     access: {
-      about: 'manage roles, access tokens, and the issuers and bindings of JWTs',
+      about: 'manage roles, access tokens, and the issuers and identity rules of JWTs',
       load: async () => (await import('./commands/access.ts')).accessCommand,
     },
     certs: {

@@ -39,7 +39,9 @@ interface Explanation {
 
 export function setIssuerCommand(context: CliContext): Command {
   const command = new Command('set')
-    .description('create an issuer or replace all its settings; its tokens have no rights until a binding matches')
+    .description(
+      'create an issuer or replace all its settings; its tokens have no rights until an identity rule matches',
+    )
     .argument('<name>')
     .requiredOption('--url <url>', "the tokens' iss claim, exactly; https://, except on loopback")
     .requiredOption('--audience <text>', "value that the tokens' aud claim must have")
@@ -106,7 +108,9 @@ function readGiven<Content>(path: string | undefined, read: (path: string) => Co
 
 export function setBindingCommand(context: CliContext): Command {
   const command = new Command('set')
-    .description("create or replace a binding, which grants roles to an issuer's tokens that have all of its claims")
+    .description(
+      "create or replace an identity rule, which grants roles to an issuer's tokens that have all of its claims",
+    )
     .argument('<name>')
     .requiredOption('--issuer <name>', 'issuer of the tokens')
     .requiredOption(

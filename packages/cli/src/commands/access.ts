@@ -55,7 +55,9 @@ Examples:
   access.addCommand(
     issuer.addCommand(setIssuerCommand(context)).addCommand(deleteCommand(context, 'issuers', 'issuer')),
   );
-  const binding = new Command('binding').description('grant roles to JWTs by their claims');
+  const binding = new Command('binding').description(
+    'manage identity rules, which grant roles to JWTs by their claims',
+  );
   access.addCommand(
     binding.addCommand(setBindingCommand(context)).addCommand(deleteCommand(context, 'bindings', 'binding')),
   );
@@ -76,7 +78,7 @@ function selfCommand(context: CliContext): Command {
 
 function listCommand(context: CliContext): Command {
   const command = withConnection(new Command('ls')).description(
-    'list roles, tokens without their secrets, issuers and bindings',
+    'list roles, tokens without their secrets, issuers and identity rules',
   );
   return onRun<ConnectionFlags>(context, command, async (flags) => {
     const settings = settingsOf(context, flags);
@@ -146,10 +148,10 @@ function createTokenCommand(context: CliContext): Command {
 }
 
 const deletions = {
-  roles: 'delete a role that no token or binding uses',
+  roles: 'delete a role that no token or identity rule uses',
   tokens: 'revoke a token by its ID or name; takes effect within a second',
   issuers: 'stop accepting the JWTs of an issuer; takes effect within a second',
-  bindings: 'delete a binding; takes effect within a second',
+  bindings: 'delete an identity rule; takes effect within a second',
 };
 
 function deleteCommand(context: CliContext, kind: keyof typeof deletions, argument: string): Command {

@@ -65,7 +65,7 @@ function saveCommand(context: CliContext): Command {
     .argument('<file>', 'output file, or - for standard output')
     .option('--prefix <prefix>', 'save only keys with this prefix', '')
     .option('--local', "save a node's local state; works without a quorum")
-    .option('--with-access', 'include roles, token hashes, issuers and bindings')
+    .option('--with-access', 'include roles, token hashes, issuers and identity rules')
     .option('--overwrite', 'overwrite the file if it exists')
     .addHelpText(
       'after',
@@ -225,7 +225,7 @@ function restoreCommand(context: CliContext): Command {
     .option('--prefix <prefix>', 'restore only keys with this prefix', '')
     .option(
       '--with-access',
-      'also restore missing roles, tokens, issuers and bindings, including those deleted since the backup',
+      'also restore missing roles, tokens, issuers and identity rules, including those deleted since the backup',
     )
     .option('--other-cluster', 'allow a backup from a different cluster')
     .option('-y, --yes', 'rewind without asking for confirmation')

@@ -17,7 +17,7 @@ export function historyCommand(context: CliContext): Command {
   const history = new Command('history').addHelpText(
     'after',
     `
-History is on in new regions, and off in regions that were upgraded from 0.2. These commands apply to the home region only.
+History is on in new regions; skerry history enable turns it on in others. These commands apply to the home region only.
 To list the changes of a key, use skerry kv history.
 
 Examples:

@@ -40,7 +40,7 @@ export function kvCommand(context: CliContext): Command {
     'after',
     `
 Reads and writes are linearizable within the region. With --local, a single node serves the request without a quorum,
-and a write returns a receipt that you can use to track its promotion.
+and a write returns a receipt that you can use to learn when it is committed.
 
 Examples:
   skerry kv set app/mode fast

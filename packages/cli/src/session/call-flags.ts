@@ -74,7 +74,7 @@ export function readOptions(flags: ReadFlags, { terminal }: Session): ReadOption
 }
 
 export function withWriteFlags(command: Command): Command {
-  withLocal(command, 'write without a quorum: durable on one node now, promoted once a quorum is available');
+  withLocal(command, 'write without a quorum: durable on one node now, committed once a quorum is available');
   return inGroup(command, sharedGroups.consistency, () =>
     command.option('--copies <count>', 'with --local: wait until the write is durable on this many nodes', parseCount),
   );

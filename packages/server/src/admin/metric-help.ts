@@ -29,7 +29,7 @@ export const metricGroups: readonly MetricGroup[] = [
       reads_waiting: 'Consistent reads waiting for a quorum.',
       session_reads_waiting: 'Reads waiting to catch up with their session.',
       writes_waiting: 'Writes waiting to commit.',
-      pending_writes: 'Quorum-less writes awaiting promotion.',
+      pending_writes: 'Quorum-less writes that are not committed yet.',
       receipts_settled_total: 'Quorum-less writes with a final outcome.',
       read_cache_bytes: 'Memory of the shared results of listings, ranges and watched states.',
       read_cache_hits_total: 'Listings, ranges and pages of watched states that needed no scan.',
@@ -63,9 +63,9 @@ export const metricGroups: readonly MetricGroup[] = [
     title: 'Instances and rollouts',
     help: {
       instances:
-        'Registered agents and bindings of all regions, by prefix and state: healthy, baking, unhealthy, or unknown if their reports come from an unreachable region.',
+        'Registered agents and config bindings of all regions, by prefix and state: healthy, baking, unhealthy, or unknown if their reports come from an unreachable region.',
       rollouts_open:
-        'Open rollouts, by prefix and state: running, held, unattended, failed, or unknown if the controller is unreachable or of version 0.4.',
+        'Open rollouts, by prefix and state: running, held, unattended, failed, or unknown if the controller is unreachable or too old to report it.',
       rollout_metrics_age_seconds:
         'Age of the two metrics above. It is NaN, and they are absent, if the node cannot read the records, as without a quorum.',
     },
@@ -79,7 +79,7 @@ export const metricGroups: readonly MetricGroup[] = [
       partition_term: 'Current Raft term.',
       partition_commit_index: 'Last committed log index.',
       partition_applied_index: 'Last applied log index.',
-      partition_pending_writes: 'Quorum-less writes awaiting promotion.',
+      partition_pending_writes: 'Quorum-less writes that are not committed yet.',
       partition_voters: 'Voting members.',
       leader_partitions: 'Partitions that this node leads.',
       partitions_without_leader: 'Hosted partitions without a known leader.',
