@@ -65,7 +65,9 @@ for (const link of ['direct', 'nats'] as const) {
         await far.set('old', 'v');
         const told = link === 'direct' ? [node, late] : [node];
         await until('the rejection', () => told.every(({ log }) => log.includes('upgrade all of its nodes to 0.5')));
-        expect([(await db.get('old')).value, (await far.get('new')).value]).toEqual([null, null]);
+        expect((await db.get('old')).value).toBeNull();
+        // Over NATS, the old region reads the other's stream from the broker by itself (docs/internals/old-releases.md).
+        if (link === 'direct') expect((await far.get('new')).value).toBeNull();
         second.requireNoCrash();
         await late.stop();
         late.start({ bin: skerryBin });
