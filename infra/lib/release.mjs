@@ -41,7 +41,7 @@ const parts = {
     summary:
       '10,000 instances that join a region and lose its leader, with the time limits; a rollout to 2,000; 24 regions',
     directory: 'test/integration/fleet/',
-    run: runFiles,
+    run: runOneAtATime,
   },
   http: { summary: 'schemathesis, and the Go and Java examples', directory: 'test/integration/http/', run: runFiles },
   monitoring: {
@@ -127,18 +127,23 @@ function runFiles(files) {
   return vitest('release', files);
 }
 
+/**
+ * For files that each fill two cores, and whose calls must not time out.
+ * @param {readonly string[]} files
+ */
+function runOneAtATime(files) {
+  return runFiles(['--no-file-parallelism', ...files]);
+}
+
 /** @param {readonly string[]} files */
 async function withCompatPrograms(files) {
   return addCounts(await installCompatPrograms(await programsNeededBy(files)), await runFiles(files));
 }
 
-/**
- * Builds the releases first, and runs one file at a time: each fills two cores, and their calls must not time out.
- * @param {readonly string[]} files
- */
+/** @param {readonly string[]} files */
 async function withReleaseBuilds(files) {
   const code = await run(process.execPath, [await compileTestProgram('faults', 'build-releases')]);
-  return code === 0 ? runFiles(['--no-file-parallelism', ...files]) : oneFailure;
+  return code === 0 ? runOneAtATime(files) : oneFailure;
 }
 
 async function onNewestNode() {
