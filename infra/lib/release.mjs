@@ -39,7 +39,7 @@ const parts = {
   },
   fleet: {
     summary:
-      '10,000 instances that join a region and lose its leader, with the time limits; a rollout to 2,000; 24 regions',
+      'tests of scale with time limits: 10,000 instances, a rollout to 2,000, 24 regions, and a plan of 200 prefixes',
     directory: 'test/integration/fleet/',
     run: runOneAtATime,
   },
@@ -61,7 +61,8 @@ const parts = {
 const usage = `usage: npm run test:release -- [--only PART[,PART…]] [--install]
 
 Runs the tests that a release must pass in addition to CI. They need root, the git history, go, micromamba and python3,
-and take up to 65 minutes on two idle cores. Missing programs are installed into .cache, except for Debian packages.
+and take 65 minutes on two idle cores, or twice that on slow ones. Missing programs are installed into .cache, except for
+Debian packages.
 
   --install     also install the missing Debian packages with apt-get; without them, their tests are skipped
   --only PART   run only these parts:

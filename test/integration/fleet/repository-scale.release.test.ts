@@ -3,9 +3,9 @@ import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { Line } from '../../lib/line.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, entry } from './dev-process.ts';
-import type { Checkout } from './repository-checkout.ts';
-import { generateCheckout } from './repository-scale.ts';
+import { DevProcess, entry } from '../cli/dev-process.ts';
+import type { Checkout } from '../cli/repository-checkout.ts';
+import { generateCheckout } from '../cli/repository-scale.ts';
 
 const root = createTestDirectory('repository-scale');
 let dev: DevProcess;
