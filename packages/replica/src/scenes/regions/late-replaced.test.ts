@@ -150,14 +150,7 @@ it(
     world.until(() => header(world, 'r2').origins.get(l3)!.applied === end, 10_000, 'r2 has that');
     world.ask('r2', del('k'));
     world.until(() => ['r2', 'r3'].every((region) => elements(world, region) === null), 10_000, 'deleted');
-    world.until(
-      () =>
-        header(world, 'r2')
-          .regions.get('r3' as never)
-          ?.report?.positions.get(l3) === end,
-      20_000,
-      'told',
-    );
+    world.until(() => header(world, 'r2').stable?.get(l3) === end, 20_000, 'the stable position at r2');
     world.run(20_000);
     world.stopRegion('r3');
     world.heal();
