@@ -97,6 +97,17 @@ describe('connecting', () => {
     expect(cluster.dials.length - dialled).toBeLessThanOrEqual(10);
   });
 
+  it.for([1, 3])('succeeds within connectTimeoutMs if all handshakes of %i nodes take four seconds', async (count) => {
+    const nodes = ['a', 'b', 'c'].slice(0, count);
+    const cluster = new FakeCluster({ 'region-1': nodes });
+    for (const node of nodes) cluster.delaysMs.set(node, 4_000);
+    const endpoints = nodes.map((node) => `ws://${node}`);
+    const connecting = track(connectWith(cluster.host, { endpoints, connectTimeoutMs: 5_000 }));
+    await cluster.host.advance(4_010);
+    expect(connecting.value?.connection?.node).toBe('a');
+    expect(cluster.openAt('region-1')).toBe(1);
+  });
+
   it('succeeds after a long outage even if new connections take seconds, as they do in browsers', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'], discover: false });

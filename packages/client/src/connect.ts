@@ -73,7 +73,10 @@ export interface ConnectOptions {
 
 /** The client's timeouts and intervals. All values are in milliseconds. */
 export interface ClientTiming {
-  /** The time allowed for connecting to a node and completing the handshake. The default is 1000. */
+  /**
+   * The time allowed for connecting to a node and completing the handshake, before the client dials again. The default
+   * is 1000. It grows while dials keep failing. The first connection to a region may take eight times as long.
+   */
   readonly openTimeoutMs: number;
   /** How long a node with open requests may send nothing before the client pings it. The default is 100. */
   readonly quietMs: number;

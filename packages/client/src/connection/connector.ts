@@ -122,7 +122,8 @@ export class Connector {
   #heardMs = 0;
   /** True if the last connection closed because its node could not decode a frame. */
   #careful = false;
-  #upMs = 0;
+  /** When the last handshake completed, or null if none has. */
+  #upMs: number | null = null;
   /** The number of consecutive connections that closed soon after their handshake. */
   #shortLives = 0;
   /** The reason why a node rejected the access token in this round, or null if none did. */
@@ -312,7 +313,12 @@ export class Connector {
     this.#dialDueMs = nowMs + this.#staggerMs() + (this.#allDials.length === 0 ? lateMs : 0);
     const link = new Link(url, {
       host: this.#host,
-      options: { ...this.#options, ...this.#patientOptions(nowMs), careful: this.#careful, lateness: this.#lateness },
+      options: {
+        ...this.#options,
+        ...this.#patientOptions(url, nowMs),
+        careful: this.#careful,
+        lateness: this.#lateness,
+      },
       listener: {
         onWelcome: (welcome) => {
           this.#up(link, welcome);
@@ -336,11 +342,14 @@ export class Connector {
       : Math.min(staggerMsMax, Math.max(staggerMsMin, staggerRoundTrips * roundTripMs));
   }
 
-  #patientOptions(nowMs: number): Pick<LinkOptions, 'openTimeoutMs' | 'suspectMs' | 'pongTimeoutMs'> {
+  #patientOptions(url: string, nowMs: number): Pick<LinkOptions, 'openTimeoutMs' | 'suspectMs' | 'pongTimeoutMs'> {
     if (nowMs >= this.#patienceRaisedMs + patienceKeptMs) this.#patienceMs = 0;
     const { suspectMs, pongTimeoutMs } = this.#options;
+    // The first connection has a deadline, which can pass before the timeout has grown enough for a slow node. One dial
+    // of each endpoint therefore gets the longest timeout at once. The rounds continue beside it.
+    const isPatient = this.#upMs === null && !this.#allDials.some((link) => link.url === url);
     return {
-      openTimeoutMs: this.#openTimeoutMs,
+      openTimeoutMs: isPatient ? farTimesMax * this.#options.openTimeoutMs : this.#openTimeoutMs,
       suspectMs: suspectMs + this.#patienceMs,
       pongTimeoutMs: pongTimeoutMs + this.#patienceMs,
     };
@@ -411,7 +420,7 @@ export class Connector {
       // Dial the endpoint that just failed last.
       if (this.#dials.size === 0) this.#round = [...this.#others(link.url), link.url];
       // Reconnect immediately, but back off if connections keep closing right after their handshake.
-      this.#shortLives = nowMs < this.#upMs + shortLifeMs ? this.#shortLives + 1 : 0;
+      this.#shortLives = nowMs < (this.#upMs ?? 0) + shortLifeMs ? this.#shortLives + 1 : 0;
       const isLoop = this.#shortLives > shortLivesMax;
       this.#dialDueMs = isLoop ? nowMs + retryDelayMs(this.#shortLives - shortLivesMax, this.#host.random) : nowMs;
       this.#careful = end.refused;
