@@ -69,7 +69,7 @@ test('a validation that exceeds the memory limit is stopped, and the next one ge
 test('a worker that gets little CPU time reports no violation', { tags: 'slow' }, async () => {
   start({ validationWorkMsMax: 500 });
   // The first alternative backtracks for some tens of milliseconds.
-  const costly = candidate('a.txt', 'pattern: ^(a+)+$|!', `${'a'.repeat(23)}!`);
+  const costly = candidate('a.txt', 'pattern: ^(a+)+$|!', `${'a'.repeat(20)}!`);
   expect(await validate([costly, backtracking])).toEqual([null, expect.stringContaining('500 ms of CPU time')]);
   expect([[null], 'OVERLOADED']).toContainEqual(await withThrottledWorkers(500, () => validate([costly])));
   expect(await withThrottledWorkers(500, () => validate([backtracking]))).toBe('OVERLOADED');
