@@ -198,6 +198,7 @@ function electionSection(saved: Saved<{ elections: Elections[] }>): string[] {
   return [
     '## Elections',
     'The leader of five nodes crashes. The plots show how long the election takes and how many packets it needs, for several ranges of election timeouts.\n' +
+      'The trials are simulated, with 2 to 7 ms of network delay, except for the curve of real processes. Those notice a killed leader sooner, because its connections close.\n' +
       'The [full results](benchmarks/elections.md) compare them with Raft without pre-vote.',
     ...image('elections-skerry', 'The time from the crash of a leader to a new leader'),
     ...image('elections-packets-skerry', 'The packets that an election needs'),
@@ -233,12 +234,12 @@ function lineOf(figure: Figure<string>): string {
 }
 
 function provenanceOf(saved: Saved): string {
-  const { command, commit, changed, startedAt, processor, cores, loadBefore } = saved;
+  const { command, commit, changed, startedAt, node, processor, cores, loadBefore } = saved;
   const hint = isBusy(saved) ? ` **A hint, not a result: the machine was busy (load ${loadBefore}).**` : '';
   const version = saved.systems.find(({ id }) => id.startsWith('skerry'))?.version;
   const code = `commit ${commit}${changed ? ', **with uncommitted changes**' : ''}`;
   const build = version === undefined ? code : `Skerry ${version} (${code})`;
-  return `Measured on ${startedAt.slice(0, 10)} with ${build} on ${cores} cores (\`${processor}\`): \`${command}\`.${hint}`;
+  return `Measured on ${startedAt.slice(0, 10)} with ${build} and Node.js ${node} on ${cores} cores (\`${processor}\`): \`${command}\`.${hint}`;
 }
 
 /** One page for each saved run. Plots are not redrawn: flame graphs need profiles, which are not committed. */
