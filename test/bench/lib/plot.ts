@@ -21,7 +21,7 @@ export interface Axis {
   readonly max?: number;
 }
 
-const width = 820;
+const width = 840;
 const height = 460;
 const margin = { top: 62, right: 210, bottom: 52, left: 74 };
 const colours = ['#0b6e99', '#d1495b', '#3a7d44', '#8f5bb5', '#b3701b', '#555555', '#00a3a3', '#c23b9a'];
