@@ -95,6 +95,12 @@ describe.skipIf(!hasPrometheus)('the alerts (skipped without prometheus)', () =>
     writeFileSync(`${sickFile}.api`, '');
     const unhealthy = 'SkerryInstancesUnhealthy api/';
     await expect.poll(alerts, patiently).toEqual([lost, unhealthy, 'SkerryRolloutUnattended web/']);
+    // One node's report fires an alert. The panels combine both nodes, which Prometheus scrapes at different times.
+    for (const series of [
+      'rollouts_open{prefix="web/", state="unattended"}',
+      'instances{prefix="api/", state="unhealthy"}',
+    ])
+      await expect.poll(() => values(`skerry_${series}`), patiently).toEqual(['1', '1']);
 
     const { panels } = JSON.parse(readFileSync(`${monitoring}dashboard.json`, 'utf8')) as {
       panels: { targets: { expr: string }[] }[];
