@@ -25,7 +25,8 @@ export interface FleetOptions {
 export function runFleet(options: FleetOptions): Promise<Report> {
   return withRegion({ settings: { etcdPort: 0 } }, async (region) => {
     const leader = await region.leader();
-    const client = await region.pinned(region.others(leader)[0] as RegionNode);
+    // If an election makes one of these nodes the leader, it is killed, and the client must continue on the other.
+    const client = await region.client(region.others(leader), { discover: false });
     await inParallel({ count: keyCount, open: 16 }, (index) => client.set(`${prefix}${index}`, valueOf(0)));
     const fleet = new Fleet(client, options);
     try {

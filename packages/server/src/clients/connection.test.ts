@@ -25,6 +25,7 @@ beforeEach(() => {
     schedule: (_, run) => later.push(run),
     turn: () => nowMs,
     nextTurn: () => {},
+    paceSetup: (step) => step(),
     welcome: () => ({ kind: 'pong', nonce: 0 }),
     features: () => nodeFeatures,
     seenVersion: () => -1,

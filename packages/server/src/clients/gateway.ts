@@ -26,6 +26,7 @@ import { Announcer } from './announcer.ts';
 import { ClientConnection, goodbyeCloseCode, type ConnectionHost } from './connection.ts';
 import { MembersView } from './members.ts';
 import { AppliedPositionsTracker } from './seen.ts';
+import { SetupQueue } from './setup-queue.ts';
 
 export interface ClientGatewayOptions {
   readonly cluster: string;
@@ -68,6 +69,7 @@ export class ClientGateway implements ConnectionHost {
   #isFlushScheduled = false;
   readonly #members: MembersView;
   readonly #announcer = new Announcer((run) => this.nextTurn(run));
+  readonly #setupQueue: SetupQueue = new SetupQueue(this);
   readonly #origins: Origins;
   readonly #framer: ShortMessageFramer = new ShortMessageFramer();
   readonly #positions: AppliedPositionsTracker = new AppliedPositionsTracker();
@@ -136,6 +138,14 @@ export class ClientGateway implements ConnectionHost {
 
   /** Handles an HTTP request to upgrade to WebSocket. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    // The HTTP server no longer handles this socket's errors, and the client may disconnect while it waits.
+    socket.on('error', () => socket.destroy());
+    this.paceSetup(() => {
+      if (!socket.destroyed) this.#verify({ request, socket, head });
+    });
+  }
+
+  #verify({ request, socket, head }: IncomingUpgrade): void {
     if (!paths.has(pathOf(originForm(request.url ?? '')))) {
       refuseUpgrade(socket, 'NOT_FOUND');
       return;
@@ -148,7 +158,6 @@ export class ClientGateway implements ConnectionHost {
     const caller = this.#options.callerOf?.(tokenOf(request.headers)) ?? anyone;
     const verification = caller.authenticate?.();
     if (verification == null) return this.#accept(caller, { request, socket, head });
-    socket.on('error', () => socket.destroy());
     void verification.then(() => this.#accept(caller, { request, socket, head }));
   }
 
@@ -259,6 +268,10 @@ export class ClientGateway implements ConnectionHost {
     setImmediate(run);
   }
 
+  paceSetup(step: () => void): void {
+    this.#setupQueue.add(step);
+  }
+
   welcome(): ServerMessage {
     const { cluster, region, node, partitionCount, limits, replicaLimits } = this.#options;
     const { members, leaders, regions } = this.#members.message;
@@ -354,7 +367,6 @@ function increment(counts: Map<string, number>, name: string): void {
 function refuseUpgrade(socket: Duplex, code: ErrorCode, detail?: string): void {
   const { text, httpStatus } = errorEntry(code);
   const body = JSON.stringify({ title: text, status: httpStatus, code, ...(detail === undefined ? {} : { detail }) });
-  socket.on('error', () => socket.destroy());
   socket.end(
     `HTTP/1.1 ${httpStatus} ${code}\r\nContent-Type: application/problem+json\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,

@@ -20,7 +20,13 @@ beforeEach(() => {
   turns = [];
   held = false;
   handled = [];
-  host = { nowMs: () => nowMs, turn: () => turn, nextTurn: (run) => turns.push(run), backlog: new Set() };
+  host = {
+    nowMs: () => nowMs,
+    turn: () => turn,
+    nextTurn: (run) => turns.push(run),
+    paceSetup: (step) => step(),
+    backlog: new Set(),
+  };
   inbox = new Inbox(socket, host, {
     isBlocked: () => held,
     handle: (message) => {
@@ -81,4 +87,22 @@ test('a client that sends little is neither paused nor kept waiting', () => {
   }
   expect(turns).toEqual([]);
   expect(socket.paused).toBe(false);
+});
+
+test('a new connection waits in the setup queue up to its first request, and is paused if it sends more meanwhile', () => {
+  const steps: (() => void)[] = [];
+  host.paceSetup = (step) => steps.push(step);
+  inbox.add(pings(0, 1));
+  inbox.read();
+  expect([handled, socket.paused]).toEqual([[], false]);
+  inbox.add(pings(1, 1));
+  expect([handled, socket.paused, steps.length]).toEqual([[], true, 1]);
+  steps.shift()!();
+  expect([handled, socket.paused]).toEqual([[0, 1], false]);
+
+  inbox.add([{ kind: 'request' } as ClientMessage, ...pings(2, 1)]);
+  expect(handled).toEqual([0, 1]);
+  steps.shift()!();
+  inbox.add(pings(3, 1));
+  expect([handled, steps]).toEqual([[0, 1, 2, 3], []]);
 });

@@ -16,6 +16,8 @@ export interface InboxHost {
   turn(): number;
   /** Calls `run` after the responses of this turn have been sent. */
   nextTurn(run: () => void): void;
+  /** Runs a step in the setup of a new connection, immediately or in a later turn. */
+  paceSetup(step: () => void): void;
   /** The inboxes of this node that continue in the next turn. */
   readonly backlog: Set<Inbox>;
 }
@@ -45,6 +47,8 @@ export class Inbox {
   #budgetEndMs = 0;
   #handledCount = 0;
   #isPaused = false;
+  /** The connection counts as new until its first request has had its place in the host's setup queue. */
+  #setup: 'new' | 'queued' | 'done' = 'new';
 
   constructor(socket: Pick<ClientSocket, 'pause' | 'resume'>, host: InboxHost, reader: InboxReader) {
     this.#socket = socket;
@@ -53,15 +57,24 @@ export class Inbox {
   }
 
   add(frame: readonly Message[]): void {
-    if (frame.length > 0) this.#frames.push(frame);
-    this.read();
+    if (frame.length === 0) return;
+    this.#frames.push(frame);
+    if (this.#setup === 'done') this.read();
+    else if (this.#setup === 'new') {
+      this.#setup = 'queued';
+      this.#host.paceSetup(this.#continueSetup);
+    } else if (!this.#isPaused) {
+      // Pausing costs system calls, so a queued connection is paused only if it sends more.
+      this.#isPaused = true;
+      this.#socket.pause();
+    }
   }
 
   /** Handles as many messages as this turn has time for. The socket stays paused while any are left. */
   read(): void {
     const host = this.#host;
     const { isBlocked, handle } = this.#reader;
-    if (this.#frames.length === 0) return;
+    if (this.#frames.length === 0 || this.#setup === 'queued') return;
     let nowMs = host.nowMs();
     if (this.#turn !== host.turn()) {
       this.#turn = host.turn();
@@ -91,6 +104,11 @@ export class Inbox {
   clear(): void {
     this.#frames = [];
   }
+
+  readonly #continueSetup = (): void => {
+    this.#setup = this.#frames.some((frame) => frame.some(({ kind }) => kind === 'request')) ? 'done' : 'new';
+    this.read();
+  };
 
   readonly #continue = (): void => {
     this.#host.backlog.delete(this);

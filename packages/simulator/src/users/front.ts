@@ -122,6 +122,11 @@ export class Front implements ConnectionHost {
     this.schedule(0, run);
   }
 
+  /** A simulation has too few clients to fill the production server's setup queue. */
+  paceSetup(step: () => void): void {
+    step();
+  }
+
   welcome(): ServerMessage {
     const { machine, region, plan } = this.#options;
     const { members, leaders, regions } = this.#members.message;
