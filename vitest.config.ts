@@ -7,7 +7,7 @@ import { ReportWriter } from './test/setup/report-writer.ts';
  * A test file's name selects its tier:
  *
  *   *.test.ts                 npm test              virtual time or no I/O; in test/integration, a few real processes
- *   *.long.test.ts            npm run test:long     virtual time, in files that take more than about four seconds
+ *   *.long.test.ts            npm run test:long     virtual time, in files that take more than about three seconds
  *   *.check.test.ts           npm run check         repository rules
  *   *.system.test.ts          npm run test:system   real sockets, disks, timers and programs
  *   *.timed.system.test.ts    the same, and npm run soak, which also asserts their times
