@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { connect } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { nodeId } from '@skerry/base';
 import { encodeFrame, protocolVersion } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
@@ -30,6 +32,9 @@ const value = (bytes: number): Answer => ({
   version: '1',
 });
 const hello = { kind: 'hello', protocolVersion, cluster: null } as const;
+const upgradeRequest =
+  'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n' +
+  'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n';
 
 /** Returns the value of the first metric line that matches `line`. */
 async function counter(server: TestServer, line: RegExp): Promise<number> {
@@ -360,10 +365,7 @@ describe('connections that stall', () => {
     const server = await start();
     const { port } = new URL(server.httpUrl);
     const socket = connect(Number(port), '127.0.0.1');
-    socket.write(
-      'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n' +
-        'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n',
-    );
+    socket.write(upgradeRequest);
     await new Promise((resolve) => socket.once('data', resolve));
     // A binary frame that declares 100 bytes but contains only one.
     socket.write(Buffer.from([0x82, 0x80 | 100, 0, 0, 0, 0, 1]));
@@ -371,4 +373,25 @@ describe('connections that stall', () => {
     const client = await TestClient.greeted(server.clientUrl);
     expect(client.closed).toBeNull();
   });
+});
+
+test('a burst of upgrades is spread over event-loop iterations, and clients may disconnect while they wait', async () => {
+  const server = await start();
+  const sockets = Array.from({ length: 300 }, () => connect(Number(new URL(server.httpUrl).port), '127.0.0.1'));
+  await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+  // The node accepts connections in order, so it has accepted all others when it greets this one.
+  await TestClient.greeted(server.clientUrl);
+  const statuses: string[] = [];
+  for (const socket of sockets) {
+    socket.once('data', (response) => statuses.push(response.toString('latin1', 0, 12)));
+    socket.write(upgradeRequest);
+  }
+  while (statuses.length === 0) await setImmediate();
+  expect(statuses.length).toBeLessThanOrEqual(32);
+
+  for (const socket of sockets.splice(100, 100)) socket.resetAndDestroy();
+  await until('the other upgrades', () => statuses.length === sockets.length);
+  expect(new Set(statuses)).toEqual(new Set(['HTTP/1.1 101']));
+  expect(server.fatals).toEqual([]);
+  for (const socket of sockets) socket.destroy();
 });
