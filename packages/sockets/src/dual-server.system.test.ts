@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
 import { DualServer, type DualServerOptions } from './dual-server.ts';
 import { echo } from './testing/http2-echo.ts';
@@ -49,6 +50,31 @@ test('one port serves HTTP/1.1 and HTTP/2, even when the first byte arrives alon
   const [frame] = (await once(http2, 'data')) as [Buffer];
   const settingsType = 4;
   expect(frame[3]).toBe(settingsType);
+});
+
+test('a burst of HTTP/2 connections is spread over event-loop iterations, and their first bytes are kept while they wait', async () => {
+  let servedCount = 0;
+  const port = await start({
+    connectionsMax: 1_000,
+    onHttp2: () => {
+      servedCount++;
+      return echo;
+    },
+  });
+  const sockets = await Promise.all(Array.from({ length: 300 }, () => open(port)));
+  await echoOverHttp2(port, '');
+  const emptySettings = '\0\0\0\x04\0\0\0\0\0';
+  for (const socket of sockets) socket.write(`PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${emptySettings}`);
+  servedCount = 0;
+  const hasBegun = (): boolean => servedCount > 0;
+  while (!hasBegun()) await setImmediate();
+  expect(servedCount).toBeLessThanOrEqual(32);
+
+  for (const socket of sockets.splice(100, 100)) socket.resetAndDestroy();
+  const settingsAck = '\0\0\0\x04\x01\0\0\0\0';
+  for (const response of await Promise.all(sockets.map((socket) => text(socket.end()))))
+    expect(response).toContain(settingsAck);
+  await server.close();
 });
 
 test('a connection that stays silent is closed', async () => {

@@ -6,6 +6,7 @@ import { Http1Shutdown } from './http1-shutdown.ts';
 import { Http2Connection } from './http2/connection.ts';
 import type { Http2Stream } from './http2/stream.ts';
 import { listen, makeServer, type ServerTls } from './listen.ts';
+import { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
 
 /** The start of the HTTP/2 connection preface (RFC 9113, section 3.4). No HTTP/1.1 request begins like this. */
 const preface = Buffer.from('PRI ');
@@ -33,6 +34,7 @@ export class DualServer {
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<Http2Connection>();
   readonly #http1: Http1Shutdown;
+  readonly #setups = new TurnQueue(setupStepsPerTurn);
   #isDraining = false;
 
   constructor(options: DualServerOptions) {
@@ -49,7 +51,7 @@ export class DualServer {
     const event = tls === null ? 'connection' : 'secureConnection';
     const http1Listeners = server.listeners(event) as ((socket: Socket) => void)[];
     const serve: Serve = (socket, isHttp2, head) => {
-      if (isHttp2) return this.#serveHttp2(socket, options, head);
+      if (isHttp2) return this.#admitHttp2(socket, options, head);
       if (head !== undefined) socket.pause().unshift(head);
       for (const listener of http1Listeners) listener.call(server, socket);
       if (head !== undefined) socket.resume();
@@ -95,6 +97,17 @@ export class DualServer {
   terminate(): void {
     this.#server.close();
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #admitHttp2(socket: Socket, options: DualServerOptions, head?: Buffer): void {
+    if (this.#setups.admit()) return this.#serveHttp2(socket, options, head);
+    // While the connection waits, its bytes stay in the socket, and the client may disconnect.
+    socket.pause().on('error', () => socket.destroy());
+    if (head !== undefined) socket.unshift(head);
+    this.#setups.defer(() => {
+      if (socket.readable) this.#serveHttp2(socket, options);
+      else socket.destroy();
+    });
   }
 
   #serveHttp2(socket: Socket, { streamsMax, onHttp2, onDefect }: DualServerOptions, head?: Buffer): void {

@@ -38,4 +38,5 @@ export { LiveCertificates, type TestedCertificates } from './tls/live-certificat
 export { describeName, isSameNode, nodeUri, readNodeName, splitNames, type NodeName } from './tls/node-name.ts';
 export { refusalHeader } from './tls/plain-text.ts';
 export { problemWith, proofOf, proofOfWebSocket, setProof, type Proof } from './tls/proof.ts';
+export { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
 export { writeNow } from './write-now.ts';

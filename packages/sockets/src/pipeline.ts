@@ -1,14 +1,12 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { TurnQueue } from './turn-queue.ts';
 
 /** The limit on concurrent requests per connection. Their responses stay in memory until the caller reads them. */
 const atOnceMax = 16;
 /** When this many requests are queued, the connection stops reading until half of them have started. */
 const waitingMax = 64;
-/**
- * The limit on requests that start in one event-loop iteration, across all connections. Thousands can arrive together,
- * and handling them all would delay heartbeats.
- */
+/** The limit on requests that start in one event-loop iteration, across all connections. */
 const startsPerTurn = 128;
 
 /**
@@ -72,12 +70,7 @@ export interface PipelinesOptions {
 export class Pipelines {
   readonly #options: PipelinesOptions;
   readonly #pipelines = new WeakMap<Socket, Pipeline>();
-  /**
-   * The number of requests that have started in this event-loop iteration. `#deferred` holds those that wait for a
-   * later one.
-   */
-  #startedCount = 0;
-  readonly #deferred: (() => void)[] = [];
+  readonly #starts = new TurnQueue(startsPerTurn);
 
   constructor(options: PipelinesOptions) {
     this.#options = options;
@@ -96,19 +89,11 @@ export class Pipelines {
     const pipeline = this.#pipelines.get(socket) ?? new Pipeline(socket);
     this.#pipelines.set(socket, pipeline);
     await pipeline.enter(response);
-    if (this.#startedCount === 0) setImmediate(this.#nextTurn);
-    if (this.#startedCount++ < startsPerTurn) return;
+    if (this.#starts.admit()) return;
     await new Promise<void>((resolve) => {
-      this.#deferred.push(() => {
+      this.#starts.defer(() => {
         if (!socket.destroyed) resolve();
       });
     });
   }
-
-  readonly #nextTurn = (): void => {
-    const starts = this.#deferred.splice(0, startsPerTurn);
-    this.#startedCount = starts.length;
-    if (starts.length > 0) setImmediate(this.#nextTurn);
-    for (const start of starts) start();
-  };
 }

@@ -11,7 +11,7 @@ import {
   type SeenMessage,
   type ServerMessage,
 } from '@skerry/protocol';
-import { closeReason, type IncomingUpgrade } from '@skerry/sockets';
+import { closeReason, setupStepsPerTurn, TurnQueue, type IncomingUpgrade } from '@skerry/sockets';
 import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry, ReplicaLimits, Seen } from '@skerry/replica';
 import { WebSocketServer } from 'ws';
 import { tokenOf } from '../http/callers.ts';
@@ -26,7 +26,6 @@ import { Announcer } from './announcer.ts';
 import { ClientConnection, goodbyeCloseCode, type ConnectionHost } from './connection.ts';
 import { MembersView } from './members.ts';
 import { AppliedPositionsTracker } from './seen.ts';
-import { SetupQueue } from './setup-queue.ts';
 
 export interface ClientGatewayOptions {
   readonly cluster: string;
@@ -69,7 +68,8 @@ export class ClientGateway implements ConnectionHost {
   #isFlushScheduled = false;
   readonly #members: MembersView;
   readonly #announcer = new Announcer((run) => this.nextTurn(run));
-  readonly #setupQueue: SetupQueue = new SetupQueue(this);
+  /** Paces the steps in the setup of a connection: its upgrade, its hello and its first requests. */
+  readonly #setups = new TurnQueue(setupStepsPerTurn);
   readonly #origins: Origins;
   readonly #framer: ShortMessageFramer = new ShortMessageFramer();
   readonly #positions: AppliedPositionsTracker = new AppliedPositionsTracker();
@@ -269,7 +269,8 @@ export class ClientGateway implements ConnectionHost {
   }
 
   paceSetup(step: () => void): void {
-    this.#setupQueue.add(step);
+    if (this.#setups.admit()) step();
+    else this.#setups.defer(step);
   }
 
   welcome(): ServerMessage {

@@ -1,26 +1,28 @@
-import { expect, test } from 'vitest';
-import { SetupQueue } from './setup-queue.ts';
+import { afterEach, expect, test, vi } from 'vitest';
+import { TurnQueue } from './turn-queue.ts';
+
+afterEach(() => void vi.unstubAllGlobals());
 
 function setUp() {
-  let turn = 0;
   const scheduled: (() => void)[] = [];
+  vi.stubGlobal('setImmediate', (run: () => void) => scheduled.push(run));
   const done: number[] = [];
-  const queue = new SetupQueue({ turn: () => turn, nextTurn: (run) => scheduled.push(run) });
+  const queue = new TurnQueue(16);
   let addedCount = 0;
   const add = (count: number): void => {
     for (let left = count; left > 0; left--) {
       const number = addedCount++;
-      queue.add(() => done.push(number));
+      if (queue.admit()) done.push(number);
+      else queue.defer(() => done.push(number));
     }
   };
   const nextTurn = (): void => {
-    turn++;
     for (const run of scheduled.splice(0)) run();
   };
   return { add, nextTurn, scheduled, done };
 }
 
-test('a burst of new connections is set up in order of arrival, 16 steps per event-loop iteration', () => {
+test('a burst of steps runs in order of arrival, up to the limit in each event-loop iteration', () => {
   const { add, nextTurn, scheduled, done } = setUp();
   add(1_000);
   expect(done.length).toBe(16);
@@ -31,11 +33,12 @@ test('a burst of new connections is set up in order of arrival, 16 steps per eve
   expect(done).toEqual(Array.from({ length: 1_001 }, (_, number) => number));
 });
 
-test('connections that arrive a few at a time are set up without a delay', () => {
+test('steps that stay within the limit of each event-loop iteration run without a delay', () => {
   const { add, nextTurn, scheduled, done } = setUp();
   for (let turn = 1; turn <= 5; turn++) {
     add(16);
-    expect([done.length, scheduled]).toEqual([16 * turn, []]);
+    expect(done.length).toBe(16 * turn);
     nextTurn();
+    expect(scheduled).toEqual([]);
   }
 });
