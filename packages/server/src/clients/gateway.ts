@@ -139,7 +139,7 @@ export class ClientGateway implements ConnectionHost {
   /** Handles an HTTP request to upgrade to WebSocket. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     // The HTTP server no longer handles this socket's errors, and the client may disconnect while it waits.
-    socket.on('error', () => socket.destroy());
+    destroyOnError(socket);
     this.paceSetup(() => {
       if (!socket.destroyed) this.#verify({ request, socket, head });
     });
@@ -359,6 +359,11 @@ export class ClientGateway implements ConnectionHost {
     if (paused || (this.#connections.size >= manyConnections && ++this.#checkCount % 3 !== 0)) return;
     for (const connection of this.#connections) connection.check(nowMs);
   }
+}
+
+/** A listener made inside `upgrade` would keep the HTTP request in memory for as long as the connection lasts. */
+function destroyOnError(socket: Duplex): void {
+  socket.on('error', () => socket.destroy());
 }
 
 function increment(counts: Map<string, number>, name: string): void {
