@@ -5,8 +5,11 @@ import { OpenRequests } from '../requests/requests.ts';
 import { SlowSocket } from '../testing/slow-socket.ts';
 import { ClientConnection, type ConnectionHost } from './connection.ts';
 
+const hello = encodeFrame([{ kind: 'hello', protocolVersion, cluster: null }]);
+
 let socket: SlowSocket;
 let connection: ClientConnection;
+let host: ConnectionHost;
 let nowMs: number;
 let heardBytes: number;
 let later: (() => void)[];
@@ -16,7 +19,7 @@ beforeEach(() => {
   nowMs = 0;
   heardBytes = 0;
   later = [];
-  const host: ConnectionHost = {
+  host = {
     cluster: 'test',
     limits: defaultClientLimits,
     requests: new OpenRequests({ request: () => {}, cancel: () => {}, watchReady: () => {} }),
@@ -37,7 +40,7 @@ beforeEach(() => {
     onEnded: () => {},
   };
   connection = new ClientConnection(socket, host, () => heardBytes);
-  socket.emit('message', encodeFrame([{ kind: 'hello', protocolVersion, cluster: null }]), true);
+  socket.emit('message', hello, true);
   socket.pass();
 });
 
@@ -76,4 +79,13 @@ describe('a client on a slow connection', () => {
     later.shift()?.();
     expect(socket.terminated).toBe(true);
   });
+});
+
+test('the handshake timeout does not close a connection whose hello waits in the setup queue', () => {
+  host.paceSetup = () => {};
+  socket = new SlowSocket();
+  connection = new ClientConnection(socket, host);
+  socket.emit('message', hello, true);
+  wait(defaultClientLimits.handshakeMs + 1);
+  expect(socket.closes).toEqual([]);
 });

@@ -225,7 +225,7 @@ export class ClientConnection implements RequestOwner {
     const silentMs = nowMs - this.#lastActivityAtMs;
     const problem = this.#caller.problem();
     if (problem !== null) this.goodbye('UNAUTHENTICATED', problem);
-    else if (!this.#isHandshakeDone && silentMs > handshakeMs)
+    else if (!this.#isHandshakeDone && !this.#inbox.isQueued && silentMs > handshakeMs)
       this.goodbye('IDLE', `the client sent no hello within ${handshakeMs} ms`);
     else if (silentMs > 2 * pingMs) this.goodbye('IDLE', `the client sent nothing for ${2 * pingMs} ms`);
     else if (silentMs > pingMs && !this.#pinged) {

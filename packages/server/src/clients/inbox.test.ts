@@ -89,10 +89,13 @@ test('a client that sends little is neither paused nor kept waiting', () => {
   expect(socket.paused).toBe(false);
 });
 
-test('a new connection waits in the setup queue up to its first request, and is paused if it sends more meanwhile', () => {
+const hello = { kind: 'hello' } as ClientMessage;
+const request = { kind: 'request' } as ClientMessage;
+
+test("a connection's hello and first request wait in the setup queue, and it is paused if it sends more meanwhile", () => {
   const steps: (() => void)[] = [];
   host.paceSetup = (step) => steps.push(step);
-  inbox.add(pings(0, 1));
+  inbox.add([hello, ...pings(0, 1)]);
   inbox.read();
   expect([handled, socket.paused]).toEqual([[], false]);
   inbox.add(pings(1, 1));
@@ -100,9 +103,23 @@ test('a new connection waits in the setup queue up to its first request, and is 
   steps.shift()!();
   expect([handled, socket.paused]).toEqual([[0, 1], false]);
 
-  inbox.add([{ kind: 'request' } as ClientMessage, ...pings(2, 1)]);
+  inbox.add([request, ...pings(2, 1)]);
   expect(handled).toEqual([0, 1]);
   steps.shift()!();
-  inbox.add(pings(3, 1));
+  inbox.add([request, ...pings(3, 1)]);
   expect([handled, steps]).toEqual([[0, 1, 2, 3], []]);
+});
+
+test('the pings of a client that has not sent a request do not wait in the setup queue', () => {
+  inbox.add([hello]);
+  host.paceSetup = () => {};
+  inbox.add(pings(0, 1));
+  expect(handled).toEqual([0]);
+});
+
+test('a connection that ends while it is paused resumes reading, so that it can close cleanly', () => {
+  inbox.add(pings(0, 100));
+  expect(socket.paused).toBe(true);
+  inbox.clear();
+  expect(socket.paused).toBe(false);
 });

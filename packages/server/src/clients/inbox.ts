@@ -56,10 +56,15 @@ export class Inbox {
     this.#reader = reader;
   }
 
+  /** True while the client's messages wait in the host's setup queue. */
+  get isQueued(): boolean {
+    return this.#setup === 'queued';
+  }
+
   add(frame: readonly Message[]): void {
     if (frame.length === 0) return;
     this.#frames.push(frame);
-    if (this.#setup === 'done') this.read();
+    if (this.#setup === 'done' || (this.#setup === 'new' && !frame.some(isSetupStep))) this.read();
     else if (this.#setup === 'new') {
       this.#setup = 'queued';
       this.#host.paceSetup(this.#continueSetup);
@@ -101,8 +106,11 @@ export class Inbox {
     host.nextTurn(this.#continue);
   }
 
+  /** Discards the messages. The socket resumes, so that it can read the client's close frame. */
   clear(): void {
     this.#frames = [];
+    if (this.#isPaused) this.#socket.resume();
+    this.#isPaused = false;
   }
 
   readonly #continueSetup = (): void => {
@@ -114,4 +122,9 @@ export class Inbox {
     this.#host.backlog.delete(this);
     this.read();
   };
+}
+
+/** Other messages are cheap, and a late pong would make the client look for another node. */
+function isSetupStep({ kind }: Message): boolean {
+  return kind === 'hello' || kind === 'request';
 }
