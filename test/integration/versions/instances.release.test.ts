@@ -66,36 +66,43 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)(
       },
     );
 
-    test('keep receiving changes during a rolling upgrade of nodes that each host some partitions, and afterwards see only whole transactions', async () => {
-      const settings = { partitions: 4, replication: 1 };
-      const region = await startRegion({ bin: await binOf(previousRelease), settings });
-      const db = await region.client();
-      const names = ['a', 'b', 'c', 'd', 'e', 'f'];
-      const write = async (value: number): Promise<void> => {
-        await db.txn(
-          { then: names.map((name, at) => ({ set: `${at < 3 ? 'one' : 'two'}/${name}`, value: `${value}` })) },
-          { blocking: true },
-        );
-        await expect.poll(() => config.value, patience).toEqual(Object.fromEntries(names.map((name) => [name, value])));
-      };
-      const config = await bindConfig(await region.client(), {
-        prefix: ['one/', 'two/'],
-        schema,
-        startTimeoutMs: 30_000,
-      });
-      onTestFinished(() => config.close());
-      for (const [at, node] of region.nodes.entries()) {
-        await write(at);
-        await node.stop();
-        node.start({ bin: skerryBin });
-        await region.ready();
-      }
-      await write(9);
-      const mixed: unknown[] = [];
-      config.onChange((value) => new Set(Object.values(value as object)).size > 1 && mixed.push(value));
-      for (let value = 10; value < 40; value++) await write(value);
-      expect(mixed).toEqual([]);
-    });
+    test.each(['any node', 'the first node'])(
+      'that use %s keep receiving changes during a rolling upgrade of nodes that each host some partitions, and afterwards see only whole transactions',
+      async (nodes) => {
+        const settings = { partitions: 4, replication: 1 };
+        const region = await startRegion({ bin: await binOf(previousRelease), settings });
+        const db = await region.client();
+        const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+        const write = async (value: number): Promise<void> => {
+          await db.txn(
+            { then: names.map((name, at) => ({ set: `${at < 3 ? 'one' : 'two'}/${name}`, value: `${value}` })) },
+            { blocking: true },
+          );
+          await expect
+            .poll(() => config.value, patience)
+            .toEqual(Object.fromEntries(names.map((name) => [name, value])));
+        };
+        // The first node is upgraded first, so a watch on it continues while the other nodes are upgraded.
+        const client = await (nodes === 'any node' ? region.client() : region.pinned(region.node('n1')));
+        const config = await bindConfig(client, {
+          prefix: ['one/', 'two/'],
+          schema,
+          startTimeoutMs: 30_000,
+        });
+        onTestFinished(() => config.close());
+        for (const [at, node] of region.nodes.entries()) {
+          await write(at);
+          await node.stop();
+          node.start({ bin: skerryBin });
+          await region.ready();
+        }
+        await write(9);
+        const mixed: unknown[] = [];
+        config.onChange((value) => new Set(Object.values(value as object)).size > 1 && mixed.push(value));
+        for (let value = 10; value < 40; value++) await write(value);
+        expect(mixed).toEqual([]);
+      },
+    );
 
     test('of the previous release start from a cache that this release wrote', async () => {
       const region = await startRegion({ nodes: 1 });

@@ -59,15 +59,14 @@ export class JoinedWatch {
   readonly #behind: Set<PartitionId> = new Set();
   /** For a whole watch, the parts of the state so far. */
   #stateParts: StatePart[] = [];
-  /** False for a plain watch, and once a source has turned out to be a node older than 0.5, which marks no transactions. */
-  #isWhole: boolean;
+  /** For a whole watch, the partitions whose latest source is a node older than 0.5, which marks no transactions. */
+  readonly #unmarked: Set<PartitionId> = new Set();
   /** Incremented to cancel scheduled retries. */
   #generation = 0;
 
   constructor(context: Context, watch: ClientWatch) {
     this.#context = context;
     this.#watch = watch;
-    this.#isWhole = watch.operation.whole !== undefined;
     const { options, slices } = context.turn;
     const { cursor } = watch.operation;
     const known = cursor ? parseCursor(cursor, options.region, slices) : null;
@@ -104,6 +103,10 @@ export class JoinedWatch {
       source.isWaiting = false;
       source.sent.ready();
     }
+  }
+
+  get #isWhole(): boolean {
+    return this.#watch.operation.whole !== undefined && this.#unmarked.size === 0;
   }
 
   #follow(partitions: readonly PartitionId[]): void {
@@ -164,10 +167,16 @@ export class JoinedWatch {
       if (page.behind === true) this.#behind.add(id);
       else this.#behind.delete(id);
     }
-    if (this.#isWhole && !source.hasResponded && page.whole === undefined) {
-      this.#isWhole = false;
+    if (!source.hasResponded && this.#watch.operation.whole !== undefined) {
+      const wasWhole = this.#isWhole;
+      for (const id of source.partitions) {
+        if (page.whole === undefined) this.#unmarked.add(id);
+        else this.#unmarked.delete(id);
+      }
       // The client learns from a state without `whole` that it must not wait for marks.
-      if (this.#unsent.length === 0) return this.#startOver();
+      if (wasWhole && !this.#isWhole && this.#unsent.length === 0) return this.#startOver();
+      // The last old source has been upgraded. What it sent had no marks, so the client needs a new state.
+      if (!wasWhole && this.#isWhole) return this.#startOver();
     }
     source.hasResponded = true;
     if (page.reset !== undefined) return this.#sendsState(source) ? this.#sendState(source, page) : this.#startOver();
