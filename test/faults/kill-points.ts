@@ -81,6 +81,8 @@ function killing(point: string, moment: (typeof moments)[number]): Hurt {
       }
       node.start({ env: { KILL_POINT: `${point} ${moment}`, KILL_POINT_STORAGE: storageModule } });
       await points[point]?.(scene, node);
+      // On a busy machine, the start alone can take longer than the wait for the point.
+      await until(`${node.name} to start`, async () => !node.isRunning || (await node.isUp()), 60_000);
       const isDead = await until('the point', () => !node.isRunning, 15_000).then(
         () => true,
         () => false,
