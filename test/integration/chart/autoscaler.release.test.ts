@@ -82,7 +82,7 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     db = await connect({ endpoints: [`ws://${pods.address(0, 7_110)}`], discover: false });
     await Promise.all(keys.map((key) => db.set(key, 'first')));
     await scaleUp();
-  }, 120_000);
+  });
 
   afterEach(async () => {
     await db.close();

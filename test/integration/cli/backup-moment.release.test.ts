@@ -103,7 +103,7 @@ test('a backup under load is a linearizable snapshot of each partition, with all
   for (const [key, value] of valuesOfFirst) if (key.startsWith('load/text/')) torn.set(key, value);
   expect(load.judge(torn, { from: first.from, to: second.to })).toEqual(Array<string>(partitionCount).fill('violated'));
   await Promise.all([db, otherRegion, restored].map((each) => each.close()));
-}, 180_000);
+});
 
 function disposable(dev: DevProcess): AsyncDisposable & { readonly dev: DevProcess } {
   return { dev, [Symbol.asyncDispose]: () => dev.stop() };

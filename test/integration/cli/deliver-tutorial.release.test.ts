@@ -63,5 +63,4 @@ test.skipIf(!hasAge)(
       else expect(await run()).toEqual({ script, code, printed });
     }
   },
-  300_000,
 );

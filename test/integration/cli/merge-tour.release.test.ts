@@ -10,7 +10,7 @@ beforeAll(async () => {
   dev = new DevProcess(await freeBasePort(), ['--regions', '2', '--nodes', '1']);
   await dev.ready();
   second = ['--endpoint', dev.nodes()[1]?.client ?? ''];
-}, 60_000);
+});
 
 afterAll(() => dev.stop());
 

@@ -46,12 +46,12 @@ describe.skipIf(chromiumPath === null)(
       ({ page, problems } = await openPage(browser, `${node?.admin}/#/keys/${encodeURIComponent(key)}`));
       await page.getByLabel('Access token').fill(bootstrapToken);
       await page.keyboard.press('Enter');
-    }, 60_000);
+    });
 
     afterAll(async () => {
       await Promise.all([db?.close(), root?.close(), browser?.close()]);
       await dev?.stop();
-    }, 30_000);
+    });
 
     async function openChange(text: string): Promise<Locator> {
       const change = page.locator('.changes > li').filter({ has: page.locator('summary', { hasText: text }) });

@@ -62,12 +62,12 @@ describe.skipIf(chromiumPath === null)(
     beforeAll(async () => {
       dev = new DevProcess(basePort, ['--nodes', '1']);
       [browser] = await Promise.all([launch(), dev.ready()]);
-    }, 60_000);
+    });
 
     afterAll(async () => {
       await browser?.close();
       await dev?.stop();
-    }, 30_000);
+    });
 
     test.each([8, 24, 48])(
       'the map of %i regions marks the faulty ones, and lists the links of one region',

@@ -75,7 +75,7 @@ describe.skipIf(chromiumPath === null)(
       far = await connect({ endpoints: [second?.client ?? ''], accessToken, failover: false });
       ({ page, problems } = await openPage(browser, `${first?.admin}/`));
       await signIn(accessToken);
-    }, 120_000);
+    });
 
     afterEach(async () => {
       expect([problems, await page.evaluate('window.injected')]).toEqual([[], undefined]);
@@ -84,7 +84,7 @@ describe.skipIf(chromiumPath === null)(
     afterAll(async () => {
       await Promise.all([db?.close(), far?.close(), browser?.close()]);
       await dev?.stop();
-    }, 30_000);
+    });
 
     test('the banner names the prefixes of unhealthy instances, as far as the token may read them', async () => {
       const sick = { state: 'unhealthy', reason: 'timeoutMs must be positive' } as const;

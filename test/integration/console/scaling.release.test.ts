@@ -16,12 +16,12 @@ describe.skipIf(chromiumPath === null)('scaling, in a browser (skipped without c
     dev = new DevProcess(basePort, ['--regions', '1', '--replication', '3']);
     [browser] = await Promise.all([launch(), dev.ready()]);
     ({ page, problems } = await openPage(browser, `http://127.0.0.1:${basePort + 112}/#/try/scaling`));
-  }, 60_000);
+  });
 
   afterAll(async () => {
     await browser?.close();
     await dev?.stop();
-  }, 30_000);
+  });
 
   /** Partitions that a node holds, as the page says. */
   const heldBy = async (node: string): Promise<number> => {

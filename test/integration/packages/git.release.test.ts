@@ -10,7 +10,7 @@ import { expectRolloutStory } from './rollout-story.ts';
 const forOnePackage = (source: string): string => source.replaceAll("from '@skerry/", "from 'skerry/");
 
 // This installs and builds the whole workspace, which takes up to two minutes on two cores.
-test("installed from a git URL, Skerry runs the README's examples", { timeout: 480_000 }, async () => {
+test("installed from a git URL, Skerry runs the README's examples", async () => {
   const project = new Project();
   onTestFinished(() => project.remove(), 30_000);
   await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', `git+file://${repository}`);

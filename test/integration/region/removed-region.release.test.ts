@@ -60,6 +60,5 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
       await expect.poll(async () => (await rebuilt.get('from-third')).value, eventually).toBe('kept');
       expect((await skerry(third.clientUrl, ['status'])).err).not.toContain('was removed');
     },
-    120_000,
   );
 });

@@ -60,7 +60,7 @@ beforeAll(async () => {
   db = await region.client();
   await markStart();
   for (let index = 0; index < keyCount; index++) await db.set(keyAt(index), value);
-}, 120_000);
+});
 
 afterAll(async () => {
   await region.stop();
@@ -76,13 +76,13 @@ test('an HTTP rollback is rejected if it exceeds its heap budget, and succeeds w
   const statuses = await Promise.all([0, 1, 2].map((digit) => rollback(`prefix=big/${digit}&dryRun=true`)));
   expect(statuses).toContain(200);
   expect(statuses.filter((status) => status !== 200 && status !== 503)).toEqual([]);
-}, 120_000);
+});
 
 test('a diff and a dry-run rollback in the client cover all keys despite the small heap of the node', async () => {
   const options = { prefix: true, time: start, as: 'bytes' } as const;
   expect((await db.diff('big/', options)).changes.length).toBe(keyCount);
   expect((await db.rollback('big/', { ...options, dryRun: true })).changes.length).toBe(keyCount);
-}, 120_000);
+});
 
 test('lists, histories and transactions stay within their limits', async () => {
   const reads = (count: number, key: string): object[] => Array.from({ length: count }, () => ({ get: key }));
@@ -92,7 +92,7 @@ test('lists, histories and transactions stay within their limits', async () => {
   expect(await call('native', 'POST /v1/txn', { then: reads(500, keyAt(0)) })).toBe(413);
   const write = { set: 'own', value: 'x'.repeat(500_000) };
   expect(await call('native', 'POST /v1/txn', { then: [write, ...reads(500, 'own')] })).toBe(413);
-}, 120_000);
+});
 
 test('etcd and Consul return ranges of up to 64 MiB, and refuse larger ones', async () => {
   const largest = interval(keyAt(0), keyAt(133));
@@ -101,7 +101,7 @@ test('etcd and Consul return ranges of up to 64 MiB, and refuse larger ones', as
   expect(await call('etcd', 'POST /v3/kv/range', interval('big/', 'big0'))).toBeGreaterThanOrEqual(400);
   expect(await call('consul', 'GET /v1/kv/big/0?recurse')).toBe(200);
   expect(await call('consul', 'GET /v1/kv/big/?recurse')).toBeGreaterThanOrEqual(400);
-}, 120_000);
+});
 
 test('all keys can be deleted at once, restored, and deleted again', async () => {
   const { entries } = await db.history(keyAt(keyCount - 1), { as: 'bytes' });
@@ -113,7 +113,7 @@ test('all keys can be deleted at once, restored, and deleted again', async () =>
   expect((await db.rollback('big/', options)).applied).toBe(keyCount);
   expect(await call('native', 'DELETE /v1/kv?prefix=big/&timeout=60000')).toBe(200);
   region.requireNoCrash();
-}, 120_000);
+});
 
 test('the number of keys in a response follows the size of the heap', async () => {
   // The earlier time has been trimmed from the history by now.
@@ -128,4 +128,4 @@ test('the number of keys in a response follows the size of the heap', async () =
   expect(await call('consul', 'GET /v1/kv/small/?recurse')).toBeGreaterThanOrEqual(400);
   expect(await rollback('prefix=small/&dryRun=true')).toBe(413);
   expect(await rollback('prefix=small/2&dryRun=true')).toBe(200);
-}, 180_000);
+});

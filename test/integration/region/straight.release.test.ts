@@ -12,7 +12,7 @@ let dev: DevProcess;
 beforeAll(async () => {
   dev = new DevProcess(basePort, ['--regions', '1', '--nodes', '3', '--replication', '3']);
   await dev.ready();
-}, 60_000);
+});
 
 afterAll(() => dev.stop());
 
@@ -39,4 +39,4 @@ test('a busy client sends each call directly to the partition leader, so that no
     .poll(async () => (await setAll()).every((count) => count > keys.length / 6), { timeout: 60_000, interval: 500 })
     .toBe(true);
   await db.close();
-}, 90_000);
+});

@@ -86,7 +86,7 @@ beforeAll(async () => {
     const url = `${client(region).replace('wss', 'https')}/v1/access/self`;
     await until(`region ${region} knows the token`, async () => (await ask(url, other)).status === 200);
   }
-}, 90_000);
+});
 
 afterAll(async () => {
   await Promise.all(clients.map((db) => db.close()));

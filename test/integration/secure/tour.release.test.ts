@@ -23,7 +23,7 @@ beforeAll(async () => {
   mkdirSync(join(dev.folder, 'docs'));
   writeFileSync(join(dev.folder, 'docs', 'errors.md'), '# Errors\n');
   writeFileSync(join(dev.folder, 'some.log'), 'one\ntwo\n');
-}, 90_000);
+});
 
 afterAll(() => dev.stop());
 
@@ -59,7 +59,7 @@ test('every command of the tutorial works at the first attempt and prints what t
     }
     if (output !== undefined) expect(printed).toMatch(patternOf(output));
   }
-}, 300_000);
+});
 
 test('the documented commands for status, flags, files, logs, locks and backups succeed', async () => {
   for (const line of [
@@ -78,4 +78,4 @@ test('the documented commands for status, flags, files, logs, locks and backups 
     expect({ line, ...(await shell(line)) }).toMatchObject({ line, code: 0 });
   }
   expect((await shell('./skerry get docs/errors.md')).out).toBe('# Errors\n');
-}, 120_000);
+});

@@ -37,7 +37,7 @@ describe.skipIf(disk === null)('a storage whose power is cut (skipped without lo
   const rounds = 8;
   afterAll(() => disk?.remove());
 
-  it('keeps every acknowledged batch, with no partial batches and no gaps', { timeout: 120_000 }, async () => {
+  it('keeps every acknowledged batch, with no partial batches and no gaps', async () => {
     if (disk === null) return;
     const random = new SeededRandom(12);
     let acknowledged = -1;

@@ -18,7 +18,7 @@ describe.skipIf(noBuilds !== null)(
     let regions: TwoRegions;
     beforeAll(async () => {
       regions = await TwoRegions.start(true);
-    }, 60_000);
+    });
     afterAll(() => regions.stop());
 
     test.each(releases)('a client of %s reads its own writes, and is told when it is behind', async (release) => {
