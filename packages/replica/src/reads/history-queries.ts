@@ -1,4 +1,4 @@
-import { equalBytes } from '@skerry/base';
+import { equalBytes, type RegionId } from '@skerry/base';
 import { equalStamps, stampToText, valueStamp, valueType } from '@skerry/crdt';
 import type { Answer, HistoryEntry, HistoryOperation, RangeEntry, RangeOperation } from '@skerry/api';
 import type { RegisterVersion } from '../state/history/chunk.ts';
@@ -85,7 +85,10 @@ function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answe
         ? changedEntry(one, past, reader.current(one))
         : past && rangeEntry(one, past);
       if (entry === null) continue;
-      const isUnknown = past === null && timeMs !== undefined && (yield* arrivedLate(state, one, { revision, timeMs }));
+      const isUnknown =
+        past === null &&
+        timeMs !== undefined &&
+        (yield* arrivedLate(reader, one, { region: state.regions.own, revision, timeMs }));
       const isOtherType = entry.current?.version === null && valueType(state.values.read(one)?.value ?? null) !== null;
       entries.push({ ...entry, ...(isUnknown && { arrivedLate: true }), ...(isOtherType && { otherType: true }) });
       bytes += one.length + (entry.value?.length ?? 0) + (entry.current?.value?.length ?? 0);
@@ -95,15 +98,14 @@ function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answe
   return { kind: 'range', entries, next: null, timeout: false };
 }
 
-/** True if a key that this region lacked at `timeMs` may have existed in another one. */
+/** True if a key that `region` lacked at `timeMs` may have existed in another one. */
 function* arrivedLate(
-  state: StateMachine,
+  reader: HistoryReader,
   key: string,
-  { revision, timeMs }: { revision: number; timeMs: number },
+  { region, revision, timeMs }: { region: RegionId; revision: number; timeMs: number },
 ): Steps<boolean> {
-  const reader = new HistoryReader(state);
   const creation = yield* reader.changeAfter(key, revision);
-  if (creation === null || creation.region === state.regions.own) return false;
+  if (creation === null || creation.region === region) return false;
   const created = yield* reader.versionAt(key, creation.revision);
   return creation.region === null || (created?.stamp.wallMs ?? 0) <= timeMs;
 }

@@ -1,5 +1,5 @@
 import { nodeId, partitionId, regionId, replicaId, utf8Encode, type ClientId } from '@skerry/base';
-import type { Answer } from '@skerry/api';
+import { prefixInterval, type Answer, type KeyInterval } from '@skerry/api';
 import { simpleConfig } from '@skerry/raft';
 import { expect, it } from 'vitest';
 import type { StorageSource } from '../../ports/storage.ts';
@@ -35,6 +35,12 @@ class Counted {
         return { kind: 'set', id, key, value: bytes, lease: null };
       }),
     );
+  }
+
+  /** Deletes the intervals in one revision, in this order. */
+  delete(intervals: readonly KeyInterval[]): void {
+    const id = { client, sequence: ++this.#sequence, answeredBelow: this.#sequence };
+    this.#apply([{ kind: 'program', id, steps: intervals.map((interval) => ({ kind: 'delete', interval })) }]);
   }
 
   /** Records changes of other keys without the rest of a write, which would take ten times as long. */
@@ -108,6 +114,45 @@ it('reading an old revision of a key does not walk through all of its later chan
   const { answer, records } = partition.read(rangeQuery('k', { revision: 2 }));
   expect(answerOf(answer, 'range').entries).toMatchObject([{ value: utf8Encode('0') }]);
   expect(records).toBeLessThan(140);
+});
+
+/** Writes keys whose values are so large that the deletion of each 15 fills a chunk. */
+function withLargeValues(count: number): { partition: Counted; keys: string[]; values: Uint8Array[] } {
+  const partition = new Counted(true);
+  const keys = Array.from({ length: count }, (_, i) => `k/${String(i).padStart(4, '0')}`);
+  const texts = keys.map((key) => key.padEnd(1_000));
+  for (const [i, key] of keys.entries()) partition.set([key], texts[i]!);
+  return { partition, keys, values: texts.map((text) => utf8Encode(text)) };
+}
+
+it('reading the state before the deletion of a prefix costs about the same per key for ten times as many keys', () => {
+  const [few, many] = [100, 1_000].map((count) => {
+    const { partition, values } = withLargeValues(count);
+    partition.delete([prefixInterval('k/')]);
+    const { answer, records } = partition.read(rangeQuery('k/', { prefix: true, revision: count + 1 }));
+    expect(answerOf(answer, 'range').entries.map(({ value }) => value)).toEqual(values);
+    return records / count;
+  });
+  expect(many).toBeLessThan(1.25 * few!);
+});
+
+it('a large revision is read correctly if its changes are not in key order', () => {
+  const { partition, keys, values } = withLargeValues(200);
+  partition.delete(keys.map((_, i) => ({ key: keys[(i * 77) % keys.length]! })));
+  const { answer } = partition.read(rangeQuery('k/', { prefix: true, revision: keys.length + 1 }));
+  expect(answerOf(answer, 'range').entries.map(({ value }) => value)).toEqual(values);
+});
+
+it('finding the keys that were created after a time costs about as much as after a revision', () => {
+  const keys = Array.from({ length: 200 }, (_, i) => `k/${i}`);
+  const [byTime, byRevision] = [{ timeMs: 0 }, { revision: 1 }].map((past) => {
+    const partition = new Counted(true);
+    partition.set(keys, 'v');
+    const { answer, records } = partition.read(rangeQuery('k/', { prefix: true, changedOnly: true, ...past }));
+    expect(answerOf(answer, 'range').entries).toHaveLength(keys.length);
+    return records;
+  });
+  expect(byTime).toBeLessThan(byRevision! + 20);
 });
 
 it('the history stores a batch of writes in one record per 16 KiB, and stores each replaced value once', () => {

@@ -26,6 +26,14 @@ export function chunkNamePrefix(revision: number): string {
   return hex(revision, 12);
 }
 
+export function chunkName(firstRevision: number, chunkNumber: number): string {
+  return chunkNamePrefix(firstRevision) + hex(chunkNumber, 6);
+}
+
+export function chunkNumberOf(name: string): number {
+  return Number.parseInt(name.slice(12), 16);
+}
+
 export function firstRevisionOf(name: string): number {
   return Number.parseInt(name.slice(0, 12), 16);
 }
@@ -71,10 +79,7 @@ export class ChangeLog {
       this.#meta.firstStoredClusterMs = this.time.clusterMs;
     }
     const { head, bytes } = this.#openChunk.finish(this.time);
-    this.#store.deferEarly(
-      this.#chunkRange.from + chunkNamePrefix(this.#chunkRevision) + hex(this.#chunkNumber, 6),
-      bytes,
-    );
+    this.#store.deferEarly(this.#chunkRange.from + chunkName(this.#chunkRevision, this.#chunkNumber), bytes);
     this.#indexChunk(head, bytes.length);
     this.#openChunk = null;
   }

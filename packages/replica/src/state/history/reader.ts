@@ -1,7 +1,7 @@
 import { assertPresent, compareText } from '@skerry/base';
 import type { Machine } from '../machine.ts';
 import { userRange } from '../stored.ts';
-import { firstRevisionOf, chunkNamePrefix } from './change-log.ts';
+import { chunkName, chunkNamePrefix, chunkNumberOf, firstRevisionOf } from './change-log.ts';
 import { decodeChunk, type Chunk, type LoggedChange, type RegisterVersion } from './chunk.ts';
 import { hasHistory, type History } from './history.ts';
 
@@ -69,12 +69,11 @@ export class HistoryReader {
   change(key: string, revision: number): TimedChange {
     this.#throwIfTrimmed(revision);
     let found: TimedChange | null = null;
-    for (let name = chunkNamePrefix(revision + 1); found === null && firstRevisionOf(name) >= revision;) {
-      const before = this.#chunkBefore(name);
-      if (before === null) break;
-      const change = before.chunk.changes.find((one) => one.revision === revision && one.key === key);
-      if (change !== undefined) found = this.#toTimedChange(change, before.chunk);
-      name = before.name;
+    for (const chunk of this.#chunksToSearch(key, revision)) {
+      const change = chunk.changes.find((one) => one.revision === revision && one.key === key);
+      if (change === undefined) continue;
+      found = this.#toTimedChange(change, chunk);
+      break;
     }
     return assertPresent(found, `the history has the change of revision ${revision}`);
   }
@@ -123,6 +122,32 @@ export class HistoryReader {
       all.add((last = key));
     }
     return [...all].sort(compareText).slice(0, keysPerStep);
+  }
+
+  /**
+   * The chunks that may hold the key's change in `revision`, the most likely ones first. The deletion of a range can fill
+   * thousands of chunks, so a binary search comes before the walk through all chunks of the revision.
+   */
+  *#chunksToSearch(key: string, revision: number): Generator<Chunk, void, undefined> {
+    if (this.#cachedChunk !== null) yield this.#cachedChunk.chunk;
+    const last = this.#chunkBefore(chunkNamePrefix(revision + 1));
+    if (last === null) return;
+    yield last.chunk;
+    // The search succeeds if the revision's changes are in key order. The revision may begin in the chunk before number 0.
+    for (let [low, high] = [0, chunkNumberOf(last.name)]; low <= high;) {
+      const middle = Math.floor((low + high) / 2);
+      const before = this.#chunkBefore(chunkName(revision, middle));
+      if (before !== null) yield before.chunk;
+      const end = before?.chunk.changes.at(-1);
+      if (end?.revision === revision && compareText(key, end.key) < 0) high = middle - 1;
+      else low = middle + 1;
+    }
+    for (let { name } = last; firstRevisionOf(name) >= revision;) {
+      const before = this.#chunkBefore(name);
+      if (before === null) return;
+      yield before.chunk;
+      name = before.name;
+    }
   }
 
   #changesIn(chunk: Chunk, isListed: (key: string) => boolean): TimedChange[] {
