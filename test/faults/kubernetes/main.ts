@@ -1,6 +1,7 @@
 // The first process of the test bed's namespaces. When it exits, the kernel ends all other processes and drops all mounts.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readlinkSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { delimiter, join, relative } from 'node:path';
 import { inParallel } from '../lib/in-parallel.ts';
 import { skerryBin } from '../lib/region-node.ts';
@@ -26,8 +27,8 @@ export interface BedOptions {
   readonly outerNetwork: string;
 }
 
-/** A row keeps almost half a core busy, so four would saturate two cores and lengthen each other's gaps. */
-const concurrentRows = 3;
+/** A row can keep a slow core busy. With more rows than cores, pods wait for a CPU, which lengthens the measured gaps. */
+const concurrentRows = Math.min(3, availableParallelism());
 
 const options = JSON.parse(process.argv[2] ?? '') as BedOptions;
 if (process.pid !== 1 || readlinkSync('/proc/self/ns/net') === options.outerNetwork)
