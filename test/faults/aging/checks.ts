@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { connect, type Client } from '@skerry/client';
+import type { Client } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { useConsul } from '../lib/every-api/consul.ts';
-import { hungMs, type Deployment, type Target } from '../lib/every-api/deployment.ts';
+import { connectNative, hungMs, type Deployment, type Target } from '../lib/every-api/deployment.ts';
 import { connectEtcd, useEtcd } from '../lib/every-api/etcd.ts';
 import { httpJson, useHttp } from '../lib/every-api/http.ts';
 import { useNative } from '../lib/every-api/native.ts';
@@ -58,7 +58,7 @@ export async function untilIdle(regions: readonly Region[]): Promise<void> {
 /** New callers use every API of one node under `prefix`, and let leases end in every way. */
 export async function visit(deployment: Deployment, node: RegionNode, { token, prefix }: Visit): Promise<void> {
   const target = await deployment.target(node, token);
-  const db = await connect({ endpoints: [node.clientUrl], accessToken: token });
+  const db = await connectNative(target);
   const etcd = connectEtcd(target);
   try {
     await checkAll({

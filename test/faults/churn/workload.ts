@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { connect, type Client } from '@skerry/client';
+import type { Client } from '@skerry/client';
 import { apply, plan, runRollout, startRollout } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 import { lock } from '@skerry/recipes';
 import { bindInstance } from '../lib/every-api/binding.ts';
 import { useConsul } from '../lib/every-api/consul.ts';
-import { hungMs, type Deployment } from '../lib/every-api/deployment.ts';
+import { connectNative, hungMs, type Deployment } from '../lib/every-api/deployment.ts';
 import { connectEtcd, useEtcd } from '../lib/every-api/etcd.ts';
 import { useHttp } from '../lib/every-api/http.ts';
 import { useNative } from '../lib/every-api/native.ts';
@@ -41,7 +41,7 @@ async function churnRound(deployment: Deployment, tokens: readonly string[], rou
   const node = cluster.nodes[round % cluster.nodes.length] as RegionNode;
   const token = tokens[round % tokens.length] as string;
   const target = await deployment.target(node, token);
-  const db = await connect({ endpoints: [node.clientUrl], accessToken: token });
+  const db = await connectNative(target);
   const etcd = connectEtcd(target);
   const prefix = `${db.home}/${round}/`;
   try {

@@ -2,6 +2,7 @@ import { execFile, type ExecFileException } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { connect, type Client } from '@skerry/client';
 import { freePorts } from '../../../lib/ports.ts';
 import { withCluster, type Cluster, type ClusterOptions } from '../cluster.ts';
 import { skerryBin, type RegionNode } from '../region-node.ts';
@@ -24,6 +25,14 @@ export interface Target {
   readonly etcdUrl: string;
   readonly consulUrl: string;
   readonly token: string;
+}
+
+/**
+ * Connects a client whose calls stay in the target's region. After a failover from a slow node, a check would test
+ * another region, and a write in flight would be undecided.
+ */
+export function connectNative({ clientUrl, token }: Target): Promise<Client> {
+  return connect({ endpoints: [clientUrl], accessToken: token, failover: false });
 }
 
 /**
@@ -67,9 +76,14 @@ export class Deployment {
     return { clientUrl: node.clientUrl, etcdUrl, consulUrl, token };
   }
 
-  /** Runs the CLI as the administrator, and resolves to its output. Rejects unless it exits with 0. */
+  /** Runs the CLI as the administrator in the node's region, and resolves to its output. Rejects unless it exits with 0. */
   async skerry(node: RegionNode, args: readonly string[]): Promise<string> {
-    const env = { ...process.env, SKERRY_ENDPOINTS: node.clientUrl, SKERRY_ACCESS_TOKEN: bootstrapToken };
+    const env = {
+      ...process.env,
+      SKERRY_ENDPOINTS: node.clientUrl,
+      SKERRY_ACCESS_TOKEN: bootstrapToken,
+      SKERRY_FAILOVER: 'false',
+    };
     const { stdout } = await promisify(execFile)(process.execPath, [skerryBin, ...args], {
       env,
       timeout: 2 * hungMs,
