@@ -35,7 +35,7 @@ const parts = {
   faults: {
     summary: 'short runs of the fault scenarios that CI does not run',
     directory: 'test/integration/faults/',
-    run: runFiles,
+    run: runFaults,
   },
   fleet: {
     summary:
@@ -126,6 +126,16 @@ async function install({ withDebian }) {
 /** @param {readonly string[]} files */
 function runFiles(files) {
   return vitest('release', files);
+}
+
+/**
+ * The aging scenario runs alone. Its processes read a file whenever they read a clock, so beside a scenario that fills
+ * both cores, its nodes cannot complete a handshake in time.
+ * @param {readonly string[]} files
+ */
+async function runFaults(files) {
+  const aging = 'test/integration/faults/age.release.test.ts';
+  return addCounts(await runFiles([aging]), await runFiles(files.filter((file) => file !== aging)));
 }
 
 /**
