@@ -3,7 +3,7 @@ import { frontEnds, tests, type PlantedBug } from './lib/bug.ts';
 const directory = 'packages/replica/src/state';
 const claims = `${directory}/lock-regions/claims.ts`;
 const model = tests(`${directory}/lock-regions/claims.test.ts`);
-const scenes = tests('packages/replica/src/scenes/regions/lock-regions.long.test.ts');
+const scenes = tests('packages/replica/src/scenes/regions/lock-regions.test.ts');
 
 /** Bugs in the operations of the etcd and Consul front ends, and in lock regions. */
 export const frontEndBugs: readonly PlantedBug[] = [

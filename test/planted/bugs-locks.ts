@@ -12,7 +12,7 @@ export const lockBugs: readonly PlantedBug[] = [
         replace: "globalVoteKey.test('') ? null",
       },
     ],
-    bench: tests('packages/replica/src/scenes/regions/leases.long.test.ts'),
+    bench: tests('packages/replica/src/scenes/regions/leases.test.ts'),
   },
   {
     name: 'global-token-not-read',

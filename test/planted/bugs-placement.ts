@@ -42,7 +42,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'this.#parts.subRequests.send({',
       },
     ],
-    bench: tests('packages/replica/src/scenes/placement/hinted-handoff.long.test.ts'),
+    bench: tests('packages/replica/src/scenes/placement/hinted-handoff.test.ts'),
   },
   {
     name: 'kept-write-forgotten-unasked',

@@ -1,6 +1,6 @@
 import { returningRegions, simulator, tests, votingRegions, type PlantedBug } from './lib/bug.ts';
 
-const returns = tests('packages/replica/src/scenes/regions/returns.long.test.ts');
+const returns = tests('packages/replica/src/scenes/regions/returns.test.ts');
 
 /** Bugs of merging, and of what regions tell each other. */
 export const regionBugs: readonly PlantedBug[] = [
@@ -106,7 +106,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'own.keys.filter((key) => !theirs.has(key) && key === after);',
       },
     ],
-    bench: tests('packages/replica/src/scenes/regions/repair.long.test.ts'),
+    bench: tests('packages/replica/src/scenes/regions/repair.test.ts'),
   },
   {
     name: 'join-lets-entries-pass',

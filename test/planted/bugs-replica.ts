@@ -12,7 +12,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'earlier !== null && !mayDropRepeated(op)',
       },
     ],
-    bench: tests('packages/replica/src/scenes/idempotency.long.test.ts'),
+    bench: tests('packages/replica/src/scenes/idempotency.test.ts'),
   },
   {
     name: 'idempotency-transaction-repeated',
@@ -24,7 +24,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'refusal === null ?',
       },
     ],
-    bench: tests('packages/replica/src/scenes/idempotency.long.test.ts'),
+    bench: tests('packages/replica/src/scenes/idempotency.test.ts'),
   },
   {
     name: 'snapshot-forgets-sessions',

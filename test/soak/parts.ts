@@ -30,7 +30,7 @@ const simulatorModes = [
 const widenedTests = [
   'COUNTERS=1-100 npx vitest run scenes/regions/counters.test.ts',
   'EVICTIONS=1-50 npx vitest run scenes/regions/evict-each-other.test.ts',
-  'OVERWRITES=1-50 npx vitest run scenes/regions/overwrites.long.test.ts',
+  'OVERWRITES=1-50 npx vitest run scenes/regions/overwrites.test.ts',
   'PARTS=1-50 npx vitest run scenes/regions/parts.test.ts',
   'LOST_FOLDERS=all npx vitest run lifecycle/lost-folders.system.test.ts',
 ];
