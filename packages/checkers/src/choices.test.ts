@@ -41,7 +41,6 @@ describe('pruning of the linearizability search', () => {
     { values: ['a', 'b', 'c', 'd', 'e'], versions: true },
   ])(
     'agrees with brute force on 10,000 small histories, half of them perturbed (values $values, versions $versions)',
-    { tags: 'slow', timeout: 60_000 },
     ({ values, versions }) => {
       const random = new SeededRandom(361_943_849 + values.length);
       const seen = { ok: 0, violated: 0 };

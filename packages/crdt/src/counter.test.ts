@@ -77,31 +77,27 @@ describe('counter', () => {
     )
     .map((parts) => parts.flat());
 
-  it(
-    'I9, I12: replicas converge on a counter that is recreated after only some of them collected its tombstone',
-    { tags: 'slow' },
-    () => {
-      let collected = 0;
-      fc.assert(
-        fc.property(recounted, (run) => {
-          const cluster = new Cluster(replicaCount).run(run);
-          collected += cluster.collected;
-          cluster.settle();
-          expect(cluster.members.map(({ state }) => view(state))).toEqual(
-            cluster.members.map(() => model(cluster.history)),
-          );
-          for (let at = 0; at < replicaCount; at++) cluster.step({ do: 'compact', at });
-          cluster.exchange();
-          expect(cluster.members.map(({ state }) => view(state))).toEqual(
-            cluster.members.map(() => model(cluster.history)),
-          );
-          expect(new Set(cluster.members.map(({ state }) => stateText(state))).size).toBe(1);
-        }),
-        { numRuns: Number(process.env['COUNTER_RUNS'] ?? 400) },
-      );
-      expect(collected).toBeGreaterThan(100);
-    },
-  );
+  it('I9, I12: replicas converge on a counter that is recreated after only some of them collected its tombstone', () => {
+    let collected = 0;
+    fc.assert(
+      fc.property(recounted, (run) => {
+        const cluster = new Cluster(replicaCount).run(run);
+        collected += cluster.collected;
+        cluster.settle();
+        expect(cluster.members.map(({ state }) => view(state))).toEqual(
+          cluster.members.map(() => model(cluster.history)),
+        );
+        for (let at = 0; at < replicaCount; at++) cluster.step({ do: 'compact', at });
+        cluster.exchange();
+        expect(cluster.members.map(({ state }) => view(state))).toEqual(
+          cluster.members.map(() => model(cluster.history)),
+        );
+        expect(new Set(cluster.members.map(({ state }) => stateText(state))).size).toBe(1);
+      }),
+      { numRuns: Number(process.env['COUNTER_RUNS'] ?? 400) },
+    );
+    expect(collected).toBeGreaterThan(100);
+  });
 
   it('merge is associative, commutative and idempotent, even on states from before and after tombstone collection', () => {
     const merge = (a: Value, b: Value): Value => mergeValues(a, b).state;

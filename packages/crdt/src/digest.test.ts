@@ -1,7 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { isTombstone, valueDigest, type Value } from './index.ts';
 import {
   counterRequests,
@@ -53,7 +52,7 @@ describe.each(types)('the digest of a %s', (_, requests) => {
         cluster.settle();
         expect(new Set(cluster.members.map(({ state }) => text(state))).size).toBe(1);
       }),
-      { numRuns: quarterInCi(80) },
+      { numRuns: 80 },
     );
   });
 
@@ -65,7 +64,7 @@ describe.each(types)('the digest of a %s', (_, requests) => {
         for (const a of states.slice(-6))
           for (const b of states.slice(-6)) if (shown(a) !== shown(b)) expect(text(a)).not.toBe(text(b));
       }),
-      { numRuns: quarterInCi(80) },
+      { numRuns: 80 },
     );
   });
 });

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { loadDocumentEngine, type DocumentEngine } from './index.ts';
 
 // oxlint-disable-next-line typescript/no-explicit-any -- drafts are of any shape here
@@ -159,7 +158,7 @@ describe('a document with initial content', () => {
     expect((engine.read([a.bytes, b.bytes]) as Draft).tags.toSorted()).toEqual([1, 2]);
   });
 
-  it('is written in few changes, however large it is', { tags: 'slow' }, () => {
+  it('is written in few changes, however large it is', () => {
     const row = { name: 'n', tags: ['a'], by: { id: 1 } };
     const rows = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`row ${i}`, row]));
     const large = { table: rows, few: { deep: { a: [rows] } }, ...rows };
@@ -206,7 +205,7 @@ describe('a document with a random edit history', () => {
             for (const j of places.keys()) expect(text).toContain(`"new ${i}.${j}"`);
         },
       ),
-      { numRuns: quarterInCi(50) },
+      { numRuns: 50 },
     );
   });
 });
@@ -243,7 +242,7 @@ describe('a document that editors change sequentially', () => {
         expect(engine.read(chunks)).toEqual(plain);
         expect(engine.read([engine.compact(chunks).bytes])).toEqual(plain);
       }),
-      { numRuns: quarterInCi(50) },
+      { numRuns: 50 },
     );
   });
 });

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { apply } from './apply.ts';
 import { plan } from './plan.ts';
 import type { Action, Plan } from './plan-types.ts';
@@ -110,7 +109,7 @@ test('plans and applies agree with a model, over random files, hotfixes and inte
     }
     expect(store.texts(prefix)).toEqual(model.stored);
   });
-  await fc.assert(property, { numRuns: quarterInCi(300) });
+  await fc.assert(property, { numRuns: 300 });
 });
 
 test('only one of two concurrent applies takes effect, and it does so completely', async () => {
@@ -126,5 +125,5 @@ test('only one of two concurrent applies takes effect, and it does so completely
     expect(winners.length).toBe(plans.some(({ entries }) => entries.length > 0) ? 1 : 0);
     expect(store.texts(prefix)).toEqual(winners[0] ?? base);
   });
-  await fc.assert(property, { numRuns: quarterInCi(100) });
+  await fc.assert(property, { numRuns: 100 });
 });

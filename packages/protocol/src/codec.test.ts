@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { Unpackr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
-import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { decodeClientFrame, decodeServerFrame, encodeFrame } from './codec.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { ClientMessage, RequestMessage } from './messages.ts';
@@ -82,7 +81,7 @@ describe("the codec's validation", () => {
         if (typeof decoded === 'string') return;
         for (const each of decoded) if (each.kind !== 'refused') expect(clientMessageSchema.parse(each)).toEqual(each);
       }),
-      { numRuns: quarterInCi(2_000) },
+      { numRuns: 2_000 },
     );
     fc.assert(
       fc.property(serverMessages, fc.array(fc.nat(), { maxLength: 6 }), wires, (message, path, junk) => {
@@ -91,7 +90,7 @@ describe("the codec's validation", () => {
         if (typeof decoded !== 'string')
           for (const each of decoded) expect(serverMessageSchema.parse(each)).toEqual(each);
       }),
-      { numRuns: quarterInCi(2_000) },
+      { numRuns: 2_000 },
     );
   });
 
@@ -103,7 +102,7 @@ describe("the codec's validation", () => {
         if (!parsed.success) return;
         expect(decodeClientFrame(encodeFrame([parsed.data]))).toEqual([parsed.data]);
       }),
-      { numRuns: quarterInCi(2_000) },
+      { numRuns: 2_000 },
     );
   });
 });
@@ -289,13 +288,13 @@ describe('an invalid frame', () => {
           outcome(() => decodeClientFrame(frame.subarray(0, cut % frame.length)));
         },
       ),
-      { numRuns: quarterInCi(1_000) },
+      { numRuns: 1_000 },
     );
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         outcome(() => decodeClientFrame(bytes));
       }),
-      { numRuns: quarterInCi(2_000) },
+      { numRuns: 2_000 },
     );
   });
 });

@@ -1,7 +1,6 @@
 import { ByteWriter } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { encodeFrame } from './codec.ts';
 import { hotAnswer, hotRequest, isHot, readHot } from './hot-messages.ts';
 import { answerLayout, operationLayout, writeIdLayout } from './layouts.ts';
@@ -60,7 +59,7 @@ it('the generated codecs accept a mutated message only if the generic codec deco
       expect(found.id ?? null).toEqual(sent[3] === null ? null : writeIdLayout.read(sent[3]));
       expect([found.requestId, found.timeoutMs, null]).toEqual([sent[1], sent[2], sent[5]]);
     }),
-    { numRuns: quarterInCi(2_000) },
+    { numRuns: 2_000 },
   );
 });
 

@@ -1,7 +1,6 @@
 import { ByteReader, ByteWriter, DecodeError, nodeId, type NodeId } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { decodeMessage, encodeMessage } from './codec-message.ts';
 import {
   decodeConfigState,
@@ -127,7 +126,7 @@ describe('codec', () => {
           ),
         ).toEqual(each);
       }),
-      { numRuns: quarterInCi(3000) },
+      { numRuns: 3000 },
     );
   });
 
@@ -159,7 +158,7 @@ describe('codec', () => {
           ),
         ).toEqual(aMeta);
       }),
-      { numRuns: quarterInCi(1000) },
+      { numRuns: 1000 },
     );
   });
 
@@ -180,7 +179,7 @@ describe('codec', () => {
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(11), (garbage, code) => {
         expect(outcomeOf(Uint8Array.from([code, 1, 97, 1, 98, ...garbage]))).not.toBe('another error');
       }),
-      { numRuns: quarterInCi(3000) },
+      { numRuns: 3000 },
     );
   });
 

@@ -1,14 +1,11 @@
 import { env } from 'node:process';
 import { expect, it } from 'vitest';
-import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { RandomNetwork, type RunEvents } from './testing/random-network.ts';
 
 // RAFT_SEED reruns one seed; RAFT_SEEDS runs more than the usual number.
 const only = env['RAFT_SEED'];
 const seeds =
-  only === undefined
-    ? Array.from({ length: Number(env['RAFT_SEEDS'] ?? quarterInCi(330)) }, (_, i) => i)
-    : [Number(only)];
+  only === undefined ? Array.from({ length: Number(env['RAFT_SEEDS'] ?? 330) }, (_, i) => i) : [Number(only)];
 
 it('random faults never violate election safety (I1), log matching (I2), leader completeness or linearizable reads, and the group converges afterwards', () => {
   const total: Record<string, number> = {};
@@ -37,6 +34,5 @@ it('random faults never violate election safety (I1), log matching (I2), leader 
     truncations: 100,
     committed: 10_000,
   };
-  for (const [name, count] of Object.entries(least))
-    expect(total[name], name).toBeGreaterThanOrEqual(quarterInCi(count));
+  for (const [name, count] of Object.entries(least)) expect(total[name], name).toBeGreaterThanOrEqual(count);
 });

@@ -35,48 +35,40 @@ function instanceOf(db: Client) {
   return seen;
 }
 
-test(
-  'leases, locks, election leaders and application instances outlast 30 retention periods, and expire when their client is disconnected',
-  { tags: 'slow' },
-  async () => {
-    const cluster = clusterWithShortRetention();
-    const [holder, rival] = await cluster.clients([1, 1]);
-    const lease = await cluster.finish(holder.lease(ttlMs, { key: 'leased' }));
-    await cluster.finish(holder.set('leased', 'v', { lease: lease.id }));
-    const regional = await cluster.finish(lock(holder, 'regional', { ttlMs }));
-    const global = await cluster.finish(lock(holder, 'global', { ttlMs, scope: 'global' }));
-    const leader = await cluster.finish(election(holder, 'leader', 'first').campaign({ ttlMs }));
-    const instance = instanceOf(holder);
-    const acquired: string[] = [];
-    const next = [
-      lock(rival, 'regional', { ttlMs }),
-      lock(rival, 'global', { ttlMs, scope: 'global' }),
-      election(rival, 'leader', 'second').campaign({ ttlMs }),
-    ];
-    for (const hold of next) void hold.then(({ token }) => acquired.push(token));
-    await cluster.run(retentionMs);
-    const leaseCount = cluster.leaseCount(1);
+test('leases, locks, election leaders and application instances outlast 30 retention periods, and expire when their client is disconnected', async () => {
+  const cluster = clusterWithShortRetention();
+  const [holder, rival] = await cluster.clients([1, 1]);
+  const lease = await cluster.finish(holder.lease(ttlMs, { key: 'leased' }));
+  await cluster.finish(holder.set('leased', 'v', { lease: lease.id }));
+  const regional = await cluster.finish(lock(holder, 'regional', { ttlMs }));
+  const global = await cluster.finish(lock(holder, 'global', { ttlMs, scope: 'global' }));
+  const leader = await cluster.finish(election(holder, 'leader', 'first').campaign({ ttlMs }));
+  const instance = instanceOf(holder);
+  const acquired: string[] = [];
+  const next = [
+    lock(rival, 'regional', { ttlMs }),
+    lock(rival, 'global', { ttlMs, scope: 'global' }),
+    election(rival, 'leader', 'second').campaign({ ttlMs }),
+  ];
+  for (const hold of next) void hold.then(({ token }) => acquired.push(token));
+  await cluster.run(retentionMs);
+  const leaseCount = cluster.leaseCount(1);
 
-    await cluster.run(30 * retentionMs);
-    expect([lease, regional, global, leader].map(({ held }) => held)).toEqual([true, true, true, true]);
-    expect([acquired, instance.problems]).toEqual([[], []]);
-    expect((await cluster.finish(rival.get('leased'))).value).toBe('v');
-    expect(cluster.leaseCount(1)).toBe(leaseCount);
+  await cluster.run(30 * retentionMs);
+  expect([lease, regional, global, leader].map(({ held }) => held)).toEqual([true, true, true, true]);
+  expect([acquired, instance.problems]).toEqual([[], []]);
+  expect((await cluster.finish(rival.get('leased'))).value).toBe('v');
+  expect(cluster.leaseCount(1)).toBe(leaseCount);
 
-    cluster.disconnect(holder);
-    const successors = await cluster.finish(Promise.all(next), 3 * ttlMs);
-    expect([regional, global, leader].map(({ token }, at) => token < successors[at]!.token)).toEqual([
-      true,
-      true,
-      true,
-    ]);
-    expect([lease, regional, global, leader].map(({ lost }) => lost.aborted)).toEqual([true, true, true, true]);
-    await cluster.finish(Promise.all(successors.map((hold) => hold.release())));
-    await cluster.run(reportLeaseMs);
-    expect((await cluster.finish(rival.get('leased'))).value).toBeNull();
-    expect(cluster.leaseCount(1)).toBe(0);
-  },
-);
+  cluster.disconnect(holder);
+  const successors = await cluster.finish(Promise.all(next), 3 * ttlMs);
+  expect([regional, global, leader].map(({ token }, at) => token < successors[at]!.token)).toEqual([true, true, true]);
+  expect([lease, regional, global, leader].map(({ lost }) => lost.aborted)).toEqual([true, true, true, true]);
+  await cluster.finish(Promise.all(successors.map((hold) => hold.release())));
+  await cluster.run(reportLeaseMs);
+  expect((await cluster.finish(rival.get('leased'))).value).toBeNull();
+  expect(cluster.leaseCount(1)).toBe(0);
+});
 
 test.each(['stayed connected', 'was disconnected'])(
   'a client that %s for 10 retention periods can still write, and its watch and its bound configuration catch up',

@@ -162,31 +162,27 @@ describe('the ID of a write', () => {
     expect(second).toMatchObject({ sequence: 1, retry: false });
   });
 
-  it(
-    'starts with the current time on the clock of the node, even days after the handshake',
-    { tags: 'slow' },
-    async () => {
-      const cluster = new FakeCluster();
-      const db = await cluster.connect();
-      const dayMs = 24 * 3_600_000;
-      await cluster.host.advance(2 * dayMs + 0.5);
-      // As a region that forgets sessions which are a day old.
-      const regionNowMs = (): number => 1_700_000_000_000 + cluster.host.nowMs() - 1_000;
-      cluster.onRequest = ({ request }) =>
-        Number.parseInt(request.id?.client.slice(0, 12) ?? '', 16) < regionNowMs() - dayMs
-          ? errorAnswer('SESSION_EXPIRED')
-          : applied;
-      const first = track(db.set('k', 'v'));
-      await cluster.host.settle();
-      expect(first.value).toMatchObject({ outcome: 'applied' });
-      await cluster.host.advance(2 * dayMs);
-      const second = track(db.set('k', 'w'));
-      await cluster.host.settle();
-      expect(second.value).toMatchObject({ outcome: 'applied' });
-      expect(cluster.dials).toEqual(['a']);
-      for (const { request } of cluster.requests) expect(request.id?.client).toMatch(/^[0-9a-f]{32}$/);
-    },
-  );
+  it('starts with the current time on the clock of the node, even days after the handshake', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    const dayMs = 24 * 3_600_000;
+    await cluster.host.advance(2 * dayMs + 0.5);
+    // As a region that forgets sessions which are a day old.
+    const regionNowMs = (): number => 1_700_000_000_000 + cluster.host.nowMs() - 1_000;
+    cluster.onRequest = ({ request }) =>
+      Number.parseInt(request.id?.client.slice(0, 12) ?? '', 16) < regionNowMs() - dayMs
+        ? errorAnswer('SESSION_EXPIRED')
+        : applied;
+    const first = track(db.set('k', 'v'));
+    await cluster.host.settle();
+    expect(first.value).toMatchObject({ outcome: 'applied' });
+    await cluster.host.advance(2 * dayMs);
+    const second = track(db.set('k', 'w'));
+    await cluster.host.settle();
+    expect(second.value).toMatchObject({ outcome: 'applied' });
+    expect(cluster.dials).toEqual(['a']);
+    for (const { request } of cluster.requests) expect(request.id?.client).toMatch(/^[0-9a-f]{32}$/);
+  });
 
   it('belongs to a session that is at most 12 hours old, so the session is replaced long before it expires', async () => {
     const cluster = new FakeCluster();

@@ -37,7 +37,7 @@ async function askedDuring(
 }
 
 describe('a client stays in its home region', () => {
-  it('when load makes that region seem distant', { tags: 'slow' }, async () => {
+  it('when load makes that region seem distant', async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       delay(cluster, 'region-1', 54);

@@ -2,7 +2,6 @@ import { replicaId } from '@skerry/base';
 import type { SeenMessage } from '@skerry/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quarterInCi } from '../../../../test/lib/short-run.ts';
 import { NodeSeen, SessionToken } from './token.ts';
 
 type Positions = Readonly<Record<number, number>>;
@@ -126,7 +125,7 @@ describe('the session token', () => {
           }
         }
       }),
-      { numRuns: quarterInCi(300) },
+      { numRuns: 300 },
     );
   });
 

@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { set } from '../testing/world.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 
 /** A slow machine applies this many entries in about a third of the shortest election timeout. */
 const perTurnMax = 2_048;
 
-test.each(casesInCi([1], [false, true]))(
+test.each([false, true])(
   'a node applies a backlog from another region in bounded steps, so that no election timeout passes (link with a log: %s)',
   (linkHasLog) => {
     const world = new RegionsWorld({ linkHasLog, nodes: [1, 3] });

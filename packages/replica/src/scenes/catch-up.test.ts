@@ -44,7 +44,7 @@ describe('a follower that needs a snapshot from a busy leader', () => {
     expect(entryCount()).toBeLessThan(20);
   });
 
-  it("stops the log's compaction until the log reaches 16 times logKeepBytes", { tags: 'slow' }, () => {
+  it("stops the log's compaction until the log reaches 16 times logKeepBytes", () => {
     const { world, leader, follower, write, transfers, partitionOf } = lagging();
     while (transfers.size === 0) write(1);
     world.pause(follower);

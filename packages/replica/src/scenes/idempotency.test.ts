@@ -1,7 +1,6 @@
 import type { Answer, Idempotency, Operation } from '@skerry/api';
 import { crc32, randomChance, randomInt, randomPick, SeededRandom, utf8Encode } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { k0, k1, put, region, txn } from '../testing/spanning.ts';
 import { filled, goes, isSplit, split, stays } from '../testing/splits.ts';
 import { get, set, swap, valueOf, World, type WorldOptions } from '../testing/world.ts';
@@ -287,7 +286,7 @@ describe('a quorum-less write with an idempotency key', () => {
   });
 });
 
-test.each(casesInCi([0, 1], [1, 2, 3, 4, 5, 6]))(
+test.each([1, 2, 3, 4, 5, 6])(
   'increments that are retried with an idempotency key count once under crashes, network partitions, snapshots and a split (seed %i)',
   (seed) => {
     const random = new SeededRandom(seed);

@@ -229,7 +229,7 @@ describe('watch', () => {
     expect(events[1]?.view).toEqual({ type: 'counter', total: '4' });
   });
 
-  it('delivers a large backlog page by page, followed by the changes made in the meantime', { tags: 'slow' }, () => {
+  it('delivers a large backlog page by page, followed by the changes made in the meantime', () => {
     const world = new World();
     world.awaitLeader();
     const first = world.call('n1', watch('', true));

@@ -98,20 +98,16 @@ describe("an isolated node's uncontended writes read the same everywhere after t
     });
   }
 
-  it(
-    'when it deletes a missing key and then sets it, even if a later tombstone was collected meanwhile',
-    { tags: 'slow' },
-    () => {
-      const world = new World({ timing: { tombstoneKeepMs: 0 } });
-      const leader = world.awaitLeader();
-      const alone = world.names.find((name) => name !== leader) as string;
-      world.isolate(alone);
-      world.settle(world.call(alone, remove('k')));
-      world.settle(world.call(alone, set('k', 'v', false)));
-      collectLater(world, leader);
-      world.heal();
-      world.until(() => world.replica(alone).status().partitions[0]?.pending === 0);
-      expect(valueOf(world.settle(world.call(leader, get('k'))))).toBe('v');
-    },
-  );
+  it('when it deletes a missing key and then sets it, even if a later tombstone was collected meanwhile', () => {
+    const world = new World({ timing: { tombstoneKeepMs: 0 } });
+    const leader = world.awaitLeader();
+    const alone = world.names.find((name) => name !== leader) as string;
+    world.isolate(alone);
+    world.settle(world.call(alone, remove('k')));
+    world.settle(world.call(alone, set('k', 'v', false)));
+    collectLater(world, leader);
+    world.heal();
+    world.until(() => world.replica(alone).status().partitions[0]?.pending === 0);
+    expect(valueOf(world.settle(world.call(leader, get('k'))))).toBe('v');
+  });
 });

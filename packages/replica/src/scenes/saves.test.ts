@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { storedPartitions } from '../stored-values.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
@@ -32,7 +31,7 @@ function restartAlone(world: World, name: string): void {
   world.start(name);
 }
 
-describe.each(casesInCi([0, 1], ['n1', 'n2', 'n3']))('the applied state of %s', (name) => {
+describe.each(['n1', 'n2', 'n3'])('the applied state of %s', (name) => {
   it('is saved every two seconds under load', () => {
     const { saves } = countUp(new World(), name, 4_500);
     expect(saves.size).toBeGreaterThanOrEqual(3);

@@ -51,7 +51,7 @@ describe('on slow links (I15)', () => {
     world.until(() => followers.some((name) => name === world.leader()), 900);
   });
 
-  it('a node that does not host a partition can read from it, and no member is declared dead', { tags: 'slow' }, () => {
+  it('a node that does not host a partition can read from it, and no member is declared dead', () => {
     const world = region({ nodeCount: 4, replication: 3 });
     const isAway = (name: string): boolean => world.replica(name).status().partitions[1]?.role === 'elsewhere';
     world.until(() => world.names.some(isAway));

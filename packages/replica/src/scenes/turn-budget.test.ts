@@ -117,7 +117,7 @@ describe('work on many large values', () => {
     expect(entries('second')).toBeLessThan(5);
   });
 
-  it('is also spread over several log entries in a region that replicates the changes', { tags: 'slow' }, () => {
+  it('is also spread over several log entries in a region that replicates the changes', () => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
     const addAll = (element: string): void => {

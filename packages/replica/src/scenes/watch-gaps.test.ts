@@ -1,7 +1,6 @@
 import { regionId, utf8Decode } from '@skerry/base';
 import { partitionOf, type Answer, type Operation, type WatchAnswer } from '@skerry/api';
 import { describe, expect, it, vi } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { filled, goes, isSplit, manyKeys, split, stays } from '../testing/splits.ts';
 import { set, World, type Call, type WorldOptions } from '../testing/world.ts';
 
@@ -111,15 +110,10 @@ describe('after a recovery has reused log indices', () => {
     for (let i = 0; i < count; i++) world.settle(world.call('n1', set(key, `${i}`), { client: `${key}${i}` }));
   };
 
-  it.each(
-    casesInCi(
-      [0],
-      [
-        ['three nodes', { nodeCount: 3 }],
-        ['partitions on other nodes', { nodeCount: 5, partitionCount: 4, replication: 3 }],
-      ],
-    ),
-  )('with %s, every restored node resets older cursors and resumes newer ones', (_name, options) => {
+  it.each([
+    ['three nodes', { nodeCount: 3 }],
+    ['partitions on other nodes', { nodeCount: 5, partitionCount: 4, replication: 3 }],
+  ])('with %s, every restored node resets older cursors and resumes newer ones', (_name, options) => {
     const world = filled(options);
     world.run(5_000);
     const backups = world.names.map((name) => world.backup(name));

@@ -1,7 +1,6 @@
 import { SeededRandom, randomInt } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { commandBytes } from '../state/command.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
@@ -171,7 +170,7 @@ describe('ending leases with many keys', () => {
       expect(valueOf(world.settle(world.call('n1', get(key))))).toBe(anew.includes(key) ? 'anew' : null);
   });
 
-  it.each(casesInCi([0], [1, 2, 3]))(
+  it.each([1, 2, 3])(
     'spares every lease whose renewal was acknowledged, also across a leader change (seed %i)',
     (seed) => {
       const ttlMs = 1_000;

@@ -72,7 +72,7 @@ describe('a node with more requests than it can serve', () => {
     expect(delayMs < 70).toBe(isShort);
   });
 
-  it('starves no client among thousands of light ones', { tags: 'slow' }, () => {
+  it('starves no client among thousands of light ones', () => {
     const node = new Node();
     const clients = Array.from({ length: 1_000 }, () => new Client(node));
     node.run(2_000, () => clients.forEach((client) => client.keepOpen(1)));

@@ -1,6 +1,5 @@
 import { election, lock, type Hold, type Leader, type Waiting } from '@skerry/recipes';
 import { describe, expect, it } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
 const ttlMs = 3_000;
@@ -11,7 +10,7 @@ const clusterOf = (regionCount: number, seed = 1): ScriptedCluster =>
   new ScriptedCluster(regionCount, { seed, timing: { tickMs: 20, globalLockTtlMsMax: ttlMs } });
 
 describe('a global lock in three regions', () => {
-  it.each(casesInCi([1], [1, 3]))(
+  it.each([1, 3])(
     "moves to one of two contenders within its TTL plus 2 s after its holder's region is cut off (seed %i)",
     async (seed) => {
       const cluster = clusterOf(3, seed);
@@ -50,7 +49,7 @@ describe('a global lock in three regions', () => {
     expect(holds.filter((hold) => hold !== null)).toHaveLength(1);
   });
 
-  it('stays held when a partitioned region evicts the others and then rejoins', { tags: 'slow' }, async () => {
+  it('stays held when a partitioned region evicts the others and then rejoins', async () => {
     const cluster = clusterOf(3);
     const [holder, operator] = await cluster.clients([1, 3]);
     const hold = await cluster.finish(lock(holder, 'l', global));

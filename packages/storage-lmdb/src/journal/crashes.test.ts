@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { randomChance, randomInt, randomPick, SeededRandom, utf8Decode, utf8Encode } from '@skerry/base';
 import type { StorageReader, StorageWrite } from '@skerry/replica';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { defaultGroupCommitLimits } from '../group-commit.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryTree } from '../testing/memory-tree.ts';
@@ -92,7 +91,7 @@ async function live(start: Left, random: SeededRandom): Promise<readonly Left[]>
   return left;
 }
 
-it.each(casesInCi([0], [1, 2, 3]))('no acknowledged batch is lost in a crash at any step (seed %i)', async (seed) => {
+it.each([1, 2, 3])('no acknowledged batch is lost in a crash at any step (seed %i)', async (seed) => {
   const random = new SeededRandom(seed);
   let start: Left = { disk: new MemoryDisk(random), tree: new MemoryTree(random), acknowledged: 0 };
   const state = { journal: seed, first: 1 };

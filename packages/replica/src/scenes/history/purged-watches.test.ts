@@ -72,7 +72,7 @@ describe('a watch that would replay a purged value is reset to the current state
     expect(received(watch(world, cursor))).toEqual(['public', 'reset']);
   });
 
-  it('after the history has forgotten the purge', { tags: 'slow' }, () => {
+  it('after the history has forgotten the purge', () => {
     const { world, ask, cursor } = withSecret();
     ask(purge(goes));
     writeAll(

@@ -229,22 +229,18 @@ describe('a watch by revision (the `changes` operation) ends', () => {
     expect(seenBy(keysOnly)).toEqual(['4 a=null', '5 a=null']);
   });
 
-  it(
-    'with LIMIT_EXCEEDED at a revision whose events are too large, counting previous values only if it requested them',
-    { tags: 'slow' },
-    () => {
-      const { world, ask } = withRevisions({ nodeCount: 1 });
-      const keys = Array.from({ length: 130 }, (_, i) => `k${i}`);
-      for (const key of keys) ask(set(key, 'v'.repeat(512 * 1_024)));
-      const [plain, full] = [changes(allKeys), changes({ ...allKeys, previous: true })].map((one) =>
-        world.call('n1', one),
-      );
-      ask(writeAll(keys.map((key) => [key, null])));
-      world.run(5);
-      expect(pagesOf(plain!).map(({ events }) => events.length)).toEqual([0, 130]);
-      expect(full?.answers).toMatchObject([{ events: [] }, { code: 'LIMIT_EXCEEDED' }]);
-    },
-  );
+  it('with LIMIT_EXCEEDED at a revision whose events are too large, counting previous values only if it requested them', () => {
+    const { world, ask } = withRevisions({ nodeCount: 1 });
+    const keys = Array.from({ length: 130 }, (_, i) => `k${i}`);
+    for (const key of keys) ask(set(key, 'v'.repeat(512 * 1_024)));
+    const [plain, full] = [changes(allKeys), changes({ ...allKeys, previous: true })].map((one) =>
+      world.call('n1', one),
+    );
+    ask(writeAll(keys.map((key) => [key, null])));
+    world.run(5);
+    expect(pagesOf(plain!).map(({ events }) => events.length)).toEqual([0, 130]);
+    expect(full?.answers).toMatchObject([{ events: [] }, { code: 'LIMIT_EXCEEDED' }]);
+  });
 
   it('when a restore skips the revision that it waits for', () => {
     const { world, ask } = withRevisions({ nodeCount: 1 });

@@ -2,7 +2,6 @@ import { prefixInterval, type IntervalRead, type Operation, type ProgramStep } f
 import { compareText } from '@skerry/base';
 import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { keysPerBlock } from '../../state/history/key-blocks.ts';
 import { answerOf, type Ask } from '../../testing/history.ts';
 import { select, withRevisions, writeAll } from '../../testing/intervals.ts';
@@ -160,6 +159,6 @@ it('limited reads and counts that use the key index agree with a full scan, whil
         }
       }
     }),
-    { numRuns: quarterInCi(4) },
+    { numRuns: 4 },
   );
 });

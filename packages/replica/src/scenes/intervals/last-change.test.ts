@@ -1,7 +1,6 @@
 import { prefixInterval } from '@skerry/api';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { answerOf } from '../../testing/history.ts';
 import { select, withRevisions, writeAll } from '../../testing/intervals.ts';
 import type { WorldOptions } from '../../testing/world.ts';
@@ -79,7 +78,7 @@ describe("the last-change revision of a prefix (Consul's index)", () => {
         if (live.size > 0) erase(...live);
         expect(markerCount()).toBe(1);
       }),
-      { numRuns: quarterInCi(20) },
+      { numRuns: 20 },
     );
   });
 });

@@ -2,7 +2,6 @@ import { compareBytes, utf8Encode } from '@skerry/base';
 import { sortTargets, type IntervalRead, type KeyInterval, type KeyState } from '@skerry/api';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { answerOf, textOf } from '../../testing/history.ts';
 import { changes, eventsOf, pagesOf, select, withRevisions, writeAll } from '../../testing/intervals.ts';
 
@@ -157,102 +156,87 @@ it('a range returns what a naive model had at its revision, while writes continu
         expect(lastChange).toBeLessThanOrEqual(revision);
       }
     }),
-    { numRuns: quarterInCi(40) },
+    { numRuns: 40 },
   );
 });
 
-it(
-  'repeated ranges and their next pages return what a naive model has, whatever was read before',
-  { tags: 'slow' },
-  () => {
-    const reading = fc.record({
-      from: fc.constantFrom('', 'm/', 'm/1', 'm/150\0'),
-      end: fc.constantFrom('', 'm0', 'm/250'),
-      selection: fc.constantFrom(
-        { limit: 40 },
-        { limit: 70, descending: true },
-        { countOnly: true },
-        { keysOnly: true },
-      ),
-      back: fc.option(fc.nat(5), { freq: 2 }),
-    });
-    const many = fc
-      .tuple(fc.nat(600), fc.constantFrom('x', 'y', null))
-      .map(([first, one]): Writes => Array.from({ length: 300 }, (_, i) => [`m/${first + i}`, one]));
-    const round = fc.tuple(fc.oneof(writes, many), fc.array(reading, { maxLength: 4 }), fc.constantFrom(0, 0, 1_200));
-    fc.assert(
-      fc.property(fc.array(round, { minLength: 6, maxLength: 12 }), (drawn) => {
-        const { world, ask } = slowRegion();
-        world.crash('n1');
-        world.start('n1', { hasFrontEnd: true });
-        const model = new Model();
-        for (const [batch, readings, pauseMs] of drawn) {
-          model.write(batch);
-          ask(writeAll(batch));
-          world.run(pauseMs);
-          for (const { from, end, selection: chosen, back } of readings) {
-            const revision = Math.max(1, model.revision - (back ?? 0));
-            let read = { key: from, end, ...chosen, ...(back !== null && { revision }) } as IntervalRead;
-            for (let more = true; more;) {
-              const { entries, summary } = answerOf(ask(select(read)), 'range');
-              more = summary?.more === true;
-              expect({ entries: entries.map(entryOf), count: summary?.count, more }).toEqual(
-                model.read(read, revision),
-              );
-              const last = entries.at(-1)?.key ?? '';
-              read = read.descending === true ? { ...read, end: last } : { ...read, key: `${last}\0` };
-            }
+it('repeated ranges and their next pages return what a naive model has, whatever was read before', () => {
+  const reading = fc.record({
+    from: fc.constantFrom('', 'm/', 'm/1', 'm/150\0'),
+    end: fc.constantFrom('', 'm0', 'm/250'),
+    selection: fc.constantFrom({ limit: 40 }, { limit: 70, descending: true }, { countOnly: true }, { keysOnly: true }),
+    back: fc.option(fc.nat(5), { freq: 2 }),
+  });
+  const many = fc
+    .tuple(fc.nat(600), fc.constantFrom('x', 'y', null))
+    .map(([first, one]): Writes => Array.from({ length: 300 }, (_, i) => [`m/${first + i}`, one]));
+  const round = fc.tuple(fc.oneof(writes, many), fc.array(reading, { maxLength: 4 }), fc.constantFrom(0, 0, 1_200));
+  fc.assert(
+    fc.property(fc.array(round, { minLength: 6, maxLength: 12 }), (drawn) => {
+      const { world, ask } = slowRegion();
+      world.crash('n1');
+      world.start('n1', { hasFrontEnd: true });
+      const model = new Model();
+      for (const [batch, readings, pauseMs] of drawn) {
+        model.write(batch);
+        ask(writeAll(batch));
+        world.run(pauseMs);
+        for (const { from, end, selection: chosen, back } of readings) {
+          const revision = Math.max(1, model.revision - (back ?? 0));
+          let read = { key: from, end, ...chosen, ...(back !== null && { revision }) } as IntervalRead;
+          for (let more = true; more;) {
+            const { entries, summary } = answerOf(ask(select(read)), 'range');
+            more = summary?.more === true;
+            expect({ entries: entries.map(entryOf), count: summary?.count, more }).toEqual(model.read(read, revision));
+            const last = entries.at(-1)?.key ?? '';
+            read = read.descending === true ? { ...read, end: last } : { ...read, key: `${last}\0` };
           }
         }
-      }),
-      { numRuns: 15 },
-    );
-  },
-);
+      }
+    }),
+    { numRuns: 15 },
+  );
+});
 
-it(
-  'a watch delivers the events of a naive model in whole revisions, however slowly its client reads',
-  { tags: 'slow' },
-  () => {
-    const extra = fc.record({
-      back: fc.option(fc.integer({ min: -2, max: 30 })),
-      reads: fc.boolean(),
-      pauseMs: fc.constantFrom(0, 0, 1_300),
-    });
-    fc.assert(
-      fc.property(rounds(extra), (drawn) => {
-        const { world } = slowRegion();
-        const model = new Model();
-        const watches = drawn.map(([batch, where, { back, reads, pauseMs }]) => {
-          const from = back === null ? model.revision + 1 : Math.max(1, model.revision - back);
-          const call = world.call(
-            'n1',
-            changes({ ...where, previous: true, ...(back !== null && { fromRevision: from }) }),
-          );
-          world.watchersRead = reads;
-          for (const one of batch) model.write(one);
-          for (const one of batch.map((each) => world.call('n1', writeAll(each)))) world.settle(one);
-          world.run(pauseMs);
-          return { call, where, from };
-        });
-        world.watchersRead = true;
-        for (const { call, where, from } of watches) {
-          world.linkEvent('n1', (replica, now) => replica.watchReady(call.handle, now));
-          world.replica('n1').watchProgress(call.handle);
-          world.until(() => pagesOf(call).at(-1)?.progress === true);
-          expect(
-            eventsOf(call).map((one) => ({ entry: entryOf(one), previous: one.previous && entryOf(one.previous) })),
-          ).toEqual(model.events.filter(({ entry }) => includes(where, entry.key) && entry.modRevision >= from));
-          let covered = 0;
-          for (const { events, revision } of pagesOf(call)) {
-            expect(events.filter(({ modRevision }) => modRevision <= covered || modRevision > revision)).toEqual([]);
-            expect(revision).toBeGreaterThanOrEqual(covered);
-            covered = revision;
-          }
-          expect(covered).toBe(model.revision);
+it('a watch delivers the events of a naive model in whole revisions, however slowly its client reads', () => {
+  const extra = fc.record({
+    back: fc.option(fc.integer({ min: -2, max: 30 })),
+    reads: fc.boolean(),
+    pauseMs: fc.constantFrom(0, 0, 1_300),
+  });
+  fc.assert(
+    fc.property(rounds(extra), (drawn) => {
+      const { world } = slowRegion();
+      const model = new Model();
+      const watches = drawn.map(([batch, where, { back, reads, pauseMs }]) => {
+        const from = back === null ? model.revision + 1 : Math.max(1, model.revision - back);
+        const call = world.call(
+          'n1',
+          changes({ ...where, previous: true, ...(back !== null && { fromRevision: from }) }),
+        );
+        world.watchersRead = reads;
+        for (const one of batch) model.write(one);
+        for (const one of batch.map((each) => world.call('n1', writeAll(each)))) world.settle(one);
+        world.run(pauseMs);
+        return { call, where, from };
+      });
+      world.watchersRead = true;
+      for (const { call, where, from } of watches) {
+        world.linkEvent('n1', (replica, now) => replica.watchReady(call.handle, now));
+        world.replica('n1').watchProgress(call.handle);
+        world.until(() => pagesOf(call).at(-1)?.progress === true);
+        expect(
+          eventsOf(call).map((one) => ({ entry: entryOf(one), previous: one.previous && entryOf(one.previous) })),
+        ).toEqual(model.events.filter(({ entry }) => includes(where, entry.key) && entry.modRevision >= from));
+        let covered = 0;
+        for (const { events, revision } of pagesOf(call)) {
+          expect(events.filter(({ modRevision }) => modRevision <= covered || modRevision > revision)).toEqual([]);
+          expect(revision).toBeGreaterThanOrEqual(covered);
+          covered = revision;
         }
-      }),
-      { numRuns: 40 },
-    );
-  },
-);
+        expect(covered).toBe(model.revision);
+      }
+    }),
+    { numRuns: 40 },
+  );
+});

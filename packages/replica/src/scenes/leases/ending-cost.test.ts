@@ -1,7 +1,6 @@
 import type { Operation } from '@skerry/api';
 import { randomInt, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { withHistory } from '../../testing/history.ts';
 import { grant, keyNames, program, put, revoke, stateAt } from '../../testing/leases.ts';
 import { setOn } from '../../testing/splits.ts';
@@ -31,17 +30,12 @@ function readsPerKey(keyCount: number, { isKeyless, expires }: { isKeyless: bool
   return reads / keyCount;
 }
 
-it.each(
-  casesInCi(
-    [0, 3],
-    [
-      { isKeyless: false, expires: false },
-      { isKeyless: false, expires: true },
-      { isKeyless: true, expires: false },
-      { isKeyless: true, expires: true },
-    ],
-  ),
-)('ending a lease reads each of its keys a few times at most: %j', (kind) => {
+it.each([
+  { isKeyless: false, expires: false },
+  { isKeyless: false, expires: true },
+  { isKeyless: true, expires: false },
+  { isKeyless: true, expires: true },
+])('ending a lease reads each of its keys a few times at most: %j', (kind) => {
   expect(readsPerKey(3_000, kind)).toBeLessThan(4);
 });
 

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { nodeId, replicaId, utf8Encode } from '@skerry/base';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { k0, k1, partitionCount, region } from '../../testing/spanning.ts';
 import { get, set, swap, valueOf, type World, type WorldOptions } from '../../testing/world.ts';
 
@@ -45,23 +44,20 @@ function add(key: string, amount: number): Operation {
   return { kind: 'update', key, change: { type: 'counter', action: 'add', amount }, consistent: false };
 }
 
-describe.each(casesInCi([0], ['crash', 'pause'] as const))(
-  'after a %s of every replica, a quorum-less write',
-  (fault) => {
-    it.each([
-      ['reports `behind` if its session has seen a write that the node may lack', 1, true],
-      ['does not report `behind` if its session has seen only other partitions', 2, undefined],
-    ])('%s', (_, seenIn, behind) => {
-      const { world, holders, rest } = placed();
-      for (const name of holders) world[fault](name);
-      const positions = [{ origin: replicaId(999), sequence: 1 }];
-      const after = { waitMs: 1_000, partitions: [{ partition: seenIn, positions, dots: [] }] };
-      const answer = world.settle(world.call(rest[0]!, set(k1, 'v', false), { after }), 1_000);
-      expect(answer).toMatchObject({ valid: true });
-      expect('behind' in answer ? answer.behind : undefined).toBe(behind);
-    });
-  },
-);
+describe.each(['crash', 'pause'] as const)('after a %s of every replica, a quorum-less write', (fault) => {
+  it.each([
+    ['reports `behind` if its session has seen a write that the node may lack', 1, true],
+    ['does not report `behind` if its session has seen only other partitions', 2, undefined],
+  ])('%s', (_, seenIn, behind) => {
+    const { world, holders, rest } = placed();
+    for (const name of holders) world[fault](name);
+    const positions = [{ origin: replicaId(999), sequence: 1 }];
+    const after = { waitMs: 1_000, partitions: [{ partition: seenIn, positions, dots: [] }] };
+    const answer = world.settle(world.call(rest[0]!, set(k1, 'v', false), { after }), 1_000);
+    expect(answer).toMatchObject({ valid: true });
+    expect('behind' in answer ? answer.behind : undefined).toBe(behind);
+  });
+});
 
 describe('a region in which all replicas of a partition are down', () => {
   it('accepts and serves quorum-less writes at every other node, and promotes each once when the replicas are back', () => {
@@ -100,7 +96,6 @@ describe('a region in which all replicas of a partition are down', () => {
   // just deleted their replicas.
   it.each([10, 60, 150, 250, 400])(
     'accepts and later promotes quorum-less writes if the replicas fail %i ms after the partition moved to them',
-    { tags: 'slow' },
     (ms) => {
       for (const seed of [3, 5, 7]) {
         const world = region({ nodeCount: 7, replication: 3, seed });

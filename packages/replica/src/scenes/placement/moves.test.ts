@@ -155,23 +155,19 @@ describe('a region that grows', () => {
     expect(new Set(told()).size).toBe(told().length);
   });
 
-  it(
-    'moves all data back to three nodes when the others are drained, and no longer needs the drained nodes',
-    { tags: 'slow' },
-    () => {
-      const world = grown();
-      for (const key of keys) world.settle(world.call('n1', set(key, 'v')));
-      addAll(world);
-      for (const node of ['n4', 'n5', 'n6'])
-        expect(
-          world.settle(world.call('n1', { kind: 'changeMembers', add: [], remove: [nodeId(node)] }), 60_000).kind,
-        ).toBe('done');
-      for (const node of ['n4', 'n5', 'n6']) world.crash(node);
-      for (const key of keys) expect(valueOf(world.settle(world.call('n3', get(key))))).toBe('v');
-      for (const { voters, learners } of world.replica('n2').status().partitions)
-        expect([...voters, ...learners].sort()).toEqual(['n1', 'n2', 'n3']);
-    },
-  );
+  it('moves all data back to three nodes when the others are drained, and no longer needs the drained nodes', () => {
+    const world = grown();
+    for (const key of keys) world.settle(world.call('n1', set(key, 'v')));
+    addAll(world);
+    for (const node of ['n4', 'n5', 'n6'])
+      expect(
+        world.settle(world.call('n1', { kind: 'changeMembers', add: [], remove: [nodeId(node)] }), 60_000).kind,
+      ).toBe('done');
+    for (const node of ['n4', 'n5', 'n6']) world.crash(node);
+    for (const key of keys) expect(valueOf(world.settle(world.call('n3', get(key))))).toBe('v');
+    for (const { voters, learners } of world.replica('n2').status().partitions)
+      expect([...voters, ...learners].sort()).toEqual(['n1', 'n2', 'n3']);
+  });
 
   it('recreates the replicas of a node that stays down, and lets that node rejoin', () => {
     const world = grown({ timing: { replaceAfterMs: 2_000 } });
@@ -192,7 +188,7 @@ describe('a region that grows', () => {
 });
 
 describe('a node that is assigned a partition again before it has deleted its old replica', () => {
-  it('serves nothing from that stale replica until it is a voter again', { tags: 'slow' }, () => {
+  it('serves nothing from that stale replica until it is a voter again', () => {
     const world = grown();
     for (const key of keys) world.settle(world.call('n1', set(key, 'old')));
     // Drop n1's requests to leave, so that it keeps its replicas.

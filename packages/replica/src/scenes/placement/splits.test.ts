@@ -153,29 +153,25 @@ describe('a partition that splits', () => {
     expect(valuesOf(ask(world, 'n1', read(...keys)))).toEqual(keys.map(() => `${round - 1}`));
   });
 
-  it(
-    "keeps a client's session small when each half sees only every second sequence number, and still deduplicates an old write",
-    { tags: 'slow' },
-    () => {
-      const world = filled();
-      split(world, 2);
-      const key = 'counter';
-      const write = (name: string, sequence: number, answeredBelow: number) =>
-        world.call(name, add(key, false), { sequence, answeredBelow });
-      const partition = hashText(key) % 2;
-      world.isolate('n3');
-      world.settle(write('n3', 2, 0));
-      for (let sequence = 2; sequence <= 8_000; sequence += 2) {
-        write('n1', sequence, sequence);
-        if (sequence % 200 === 0) world.run(20);
-      }
-      world.heal();
-      world.until(() => world.names.every((name) => world.replica(name).metrics()['pending_writes'] === 0));
-      expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
-      const { sessions } = world.replica('n1').partitionsForTests[partition]!.state;
-      expect(sessions.find(world.clientOf('a'))!.done.rangeCount).toBeLessThan(1_100);
-    },
-  );
+  it("keeps a client's session small when each half sees only every second sequence number, and still deduplicates an old write", () => {
+    const world = filled();
+    split(world, 2);
+    const key = 'counter';
+    const write = (name: string, sequence: number, answeredBelow: number) =>
+      world.call(name, add(key, false), { sequence, answeredBelow });
+    const partition = hashText(key) % 2;
+    world.isolate('n3');
+    world.settle(write('n3', 2, 0));
+    for (let sequence = 2; sequence <= 8_000; sequence += 2) {
+      write('n1', sequence, sequence);
+      if (sequence % 200 === 0) world.run(20);
+    }
+    world.heal();
+    world.until(() => world.names.every((name) => world.replica(name).metrics()['pending_writes'] === 0));
+    expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
+    const { sessions } = world.replica('n1').partitionsForTests[partition]!.state;
+    expect(sessions.find(world.clientOf('a'))!.done.rangeCount).toBeLessThan(1_100);
+  });
 });
 
 describe('a split combined with other faults', () => {
@@ -208,24 +204,20 @@ describe('a split combined with other faults', () => {
     expect(ask(world, 'n1', txn([put(stays, 'x'), put(goes, 'x')]))).toMatchObject({ outcome: 'applied' });
   });
 
-  it(
-    'serves leases and transactions over both halves to a client that is older than the session retention',
-    { tags: 'slow' },
-    () => {
-      const world = filled({ timing: { sessionIdleMs: 120_000 }, nodeCount: 1 });
-      split(world, 2);
-      for (let i = 0; i < 14; i++) {
-        ask(world, 'n1', set(stays, 'v'));
-        world.run(20_000);
-      }
-      const applied = { outcome: 'applied' };
-      expect(ask(world, 'n1', { kind: 'leaseGrant', lease: 'l', key: stays, ttlMs: 60_000 })).toMatchObject(applied);
-      const onLease = { kind: 'set', key: goes, value: utf8Encode('x'), lease: 'l' } as const;
-      expect(ask(world, 'n1', txn([put(stays, 'x'), onLease]))).toMatchObject({ ...applied, succeeded: true });
-      expect(ask(world, 'n1', { kind: 'leaseRevoke', lease: 'l', key: stays })).toMatchObject(applied);
-      expect(valueOf(ask(world, 'n1', get(goes)))).toBeNull();
-    },
-  );
+  it('serves leases and transactions over both halves to a client that is older than the session retention', () => {
+    const world = filled({ timing: { sessionIdleMs: 120_000 }, nodeCount: 1 });
+    split(world, 2);
+    for (let i = 0; i < 14; i++) {
+      ask(world, 'n1', set(stays, 'v'));
+      world.run(20_000);
+    }
+    const applied = { outcome: 'applied' };
+    expect(ask(world, 'n1', { kind: 'leaseGrant', lease: 'l', key: stays, ttlMs: 60_000 })).toMatchObject(applied);
+    const onLease = { kind: 'set', key: goes, value: utf8Encode('x'), lease: 'l' } as const;
+    expect(ask(world, 'n1', txn([put(stays, 'x'), onLease]))).toMatchObject({ ...applied, succeeded: true });
+    expect(ask(world, 'n1', { kind: 'leaseRevoke', lease: 'l', key: stays })).toMatchObject(applied);
+    expect(valueOf(ask(world, 'n1', get(goes)))).toBeNull();
+  });
 });
 
 describe('a lease in a partition that has split', () => {
@@ -325,7 +317,7 @@ describe('the partition count of a region', () => {
     expect(isSplit(world, 4)).toBe(true);
   });
 
-  it('doubles automatically under sustained load, but not for a burst', { tags: 'slow' }, () => {
+  it('doubles automatically under sustained load, but not for a burst', () => {
     const world = filled({ limits: { splitAboveWritesPerSecond: 10 } });
     const load = (seconds: number): void => {
       for (let i = 0; i < seconds * 15; i++) {

@@ -48,23 +48,19 @@ it('placement gives more replicas to a member with a higher weight', () => {
   expect(counts.at(-1)).toBeGreaterThan(1.4 * Math.max(...counts.slice(0, -1)));
 });
 
-it(
-  'the replication factor changes, up or down, once all members are configured with the new value',
-  { tags: 'slow' },
-  () => {
-    let replication = 3;
-    const world = started({ traitsOf: () => ({ replication }) });
-    world.settle(world.call('n1', set(k1, 'x')));
-    for (replication of [5, 2]) {
-      const before = holders(world)[0]?.length;
-      for (const name of world.names) {
-        expect(holders(world)[0]).toHaveLength(before ?? 0);
-        world.crash(name);
-        world.start(name);
-      }
-      world.until(() => world.names.every((name) => copiesOf(world, name) === replication), 60_000);
-      for (const names of holders(world, replication)) expect(names).toHaveLength(replication);
-      expect(valueOf(world.settle(world.call('n1', get(k1))))).toBe('x');
+it('the replication factor changes, up or down, once all members are configured with the new value', () => {
+  let replication = 3;
+  const world = started({ traitsOf: () => ({ replication }) });
+  world.settle(world.call('n1', set(k1, 'x')));
+  for (replication of [5, 2]) {
+    const before = holders(world)[0]?.length;
+    for (const name of world.names) {
+      expect(holders(world)[0]).toHaveLength(before ?? 0);
+      world.crash(name);
+      world.start(name);
     }
-  },
-);
+    world.until(() => world.names.every((name) => copiesOf(world, name) === replication), 60_000);
+    for (const names of holders(world, replication)) expect(names).toHaveLength(replication);
+    expect(valueOf(world.settle(world.call('n1', get(k1))))).toBe('x');
+  }
+});

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import type { PeerMessage } from '../../turn/peer-message.ts';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import { defaultLimits } from '../../turn/replica-api.ts';
@@ -82,7 +81,7 @@ it('I11: a returning region does not restore a key whose delete arrived without 
 });
 
 // The delete refers to the increments as one sum, whose individual dots are unknown (state/values/unseen-removals.ts).
-it.each(casesInCi([1], [1, 2]))(
+it.each([1, 2])(
   'I11: a returning region does not restore a counter whose delete arrived without its %i increments',
   (count) => {
     const add = update('k', { type: 'counter', action: 'add', amount: 1 });

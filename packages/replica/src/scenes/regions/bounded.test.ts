@@ -1,7 +1,6 @@
 import { regionId, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Answer, KeyAnswer, Operation } from '@skerry/api';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { del, evict, healed } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 
@@ -116,7 +115,7 @@ it("no other region takes an evicted region's share of a bounded counter, and th
   expect(shop.world.regions.reduce((sum, region) => sum + shop.sell(region, 10), 0)).toBe(lost);
 });
 
-it.each(casesInCi([0], [1, 2]))(
+it.each([1, 2])(
   'a bounded counter neither loses nor duplicates units while regions are partitioned, evicted and return (seed %i)',
   (seed) => {
     const shop = new Shop({ nodes: [1, 1, 1], seed });

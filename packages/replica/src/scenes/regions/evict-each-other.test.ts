@@ -2,7 +2,6 @@ import { SeededRandom } from '@skerry/base';
 import { counterTotal } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Answer, Operation } from '@skerry/api';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { addElement, healed, header, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, type World } from '../../testing/world.ts';
@@ -58,7 +57,7 @@ const pairs = names.flatMap((x) => names.filter((y) => y !== x).map((y) => `${x}
 const graphs = Array.from({ length: 63 }, (_, index) => pairs.filter((_pair, at) => ((index + 1) >> at) & 1).join(' '));
 
 describe('three partitioned regions that evict each other', () => {
-  it.each(graphs)('converge, and keep the writes and deletes of each (I9, I11): %s', { tags: 'slow' }, (edges) => {
+  it.each(graphs)('converge, and keep the writes and deletes of each (I9, I11): %s', (edges) => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
     world.awaitLeaders();
     world.run(1_000);
@@ -212,13 +211,10 @@ describe('regions that evict each other again and again', () => {
   // Set `EVICTIONS=first-last` or `EVICTIONS=seed` to run other seeds. `EVICTIONS=1-2000` takes several minutes.
   const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-  it.each(casesInCi([0], seeds))(
-    'converge without losing a write or restoring a deleted key (I9, I11, I12): seed %i',
-    (seed) => {
-      expect(runRandomScenario(seed, ['register'])).toEqual([]);
-    },
-  );
-  it.each(casesInCi([0], seeds))('converge with values of several types: seed %i', (seed) => {
+  it.each(seeds)('converge without losing a write or restoring a deleted key (I9, I11, I12): seed %i', (seed) => {
+    expect(runRandomScenario(seed, ['register'])).toEqual([]);
+  });
+  it.each(seeds)('converge with values of several types: seed %i', (seed) => {
     expect(runRandomScenario(seed, types)).toEqual([]);
   });
 });

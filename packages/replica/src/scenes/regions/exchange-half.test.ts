@@ -95,20 +95,16 @@ function sessionAt(world: RegionsWorld, region: string): (at: string) => Answer 
     world.settle(world.world(at).callAfter('n1', read, { after: { positions, dots: [] }, timeoutMs: 300 }));
 }
 
-it(
-  'I13: a session that read data from an interrupted anti-entropy run gets `behind` in a region that lacks that data',
-  { tags: 'slow' },
-  () => {
-    const world = half();
-    world.stopRegion('r2');
-    world.startRegion('r2');
-    const readAt = sessionAt(world, 'r2');
-    expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
-    for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
-    healed(world);
-    for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
-  },
-);
+it('I13: a session that read data from an interrupted anti-entropy run gets `behind` in a region that lacks that data', () => {
+  const world = half();
+  world.stopRegion('r2');
+  world.startRegion('r2');
+  const readAt = sessionAt(world, 'r2');
+  expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
+  for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
+  healed(world);
+  for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
+});
 
 it("I13: a session that read a region's complete state gets `behind` in a region that has merged only part of that state", () => {
   const world = half();
@@ -125,16 +121,12 @@ it('I13: a session gets `behind` in a lagging region even if its data came from 
   expect(readAt('r3')).not.toHaveProperty('behind');
 });
 
-it(
-  'I13: new sessions do not get `behind` forever if the source region of an interrupted anti-entropy run is lost',
-  { tags: 'slow' },
-  () => {
-    const world = half();
-    world.passes = () => true;
-    world.stopRegion('r1');
-    connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
-    evict(world, 'r2', 'r1');
-    world.until(() => world.isConverged(), 30_000, 'the other regions agree');
-    expect(sessionAt(world, 'r2')('r4')).not.toHaveProperty('behind');
-  },
-);
+it('I13: new sessions do not get `behind` forever if the source region of an interrupted anti-entropy run is lost', () => {
+  const world = half();
+  world.passes = () => true;
+  world.stopRegion('r1');
+  connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
+  evict(world, 'r2', 'r1');
+  world.until(() => world.isConverged(), 30_000, 'the other regions agree');
+  expect(sessionAt(world, 'r2')('r4')).not.toHaveProperty('behind');
+});

@@ -254,28 +254,24 @@ describe('faults of a region', () => {
     world.until(() => valueOf(world.settle(world.call(full, get('k', false)))) === '2');
   });
 
-  it(
-    'consistent reads succeed while the disks of all nodes are full, whichever filled up first',
-    { tags: 'slow' },
-    () => {
-      for (let gapMs = 0; gapMs < 40; gapMs++) {
-        const world = new World();
-        const leader = world.awaitLeader();
-        world.settle(world.call(leader, set('k', 'v')));
-        world.run(100);
-        for (const name of [leader, ...world.names.filter((other) => other !== leader)]) {
-          world.replica(name).setStorageFull(true, { wallMs: 1_700_000_000_000 + world.nowMs, monoMs: world.nowMs });
-          world.hangDisk(name, true);
-          world.run(gapMs);
-        }
-        for (let second = 0; second < 4; second++) {
-          for (const name of world.names)
-            expect(valueOf(world.settle(world.call(name, get('k')), 500)), `gap ${gapMs} ms`).toBe('v');
-          world.run(1_000);
-        }
+  it('consistent reads succeed while the disks of all nodes are full, whichever filled up first', () => {
+    for (let gapMs = 0; gapMs < 40; gapMs++) {
+      const world = new World();
+      const leader = world.awaitLeader();
+      world.settle(world.call(leader, set('k', 'v')));
+      world.run(100);
+      for (const name of [leader, ...world.names.filter((other) => other !== leader)]) {
+        world.replica(name).setStorageFull(true, { wallMs: 1_700_000_000_000 + world.nowMs, monoMs: world.nowMs });
+        world.hangDisk(name, true);
+        world.run(gapMs);
       }
-    },
-  );
+      for (let second = 0; second < 4; second++) {
+        for (const name of world.names)
+          expect(valueOf(world.settle(world.call(name, get('k')), 500)), `gap ${gapMs} ms`).toBe('v');
+        world.run(1_000);
+      }
+    }
+  });
 
   it('a region with four partitions accepts writes at every node, and lists all keys', () => {
     const world = new World({ partitionCount: 4 });
@@ -309,26 +305,22 @@ describe('large values', () => {
   const large = (key: string, consistent: boolean): ReturnType<typeof set> =>
     ({ kind: 'set', key, value: new Uint8Array(512 * 1_024).fill(7), consistent }) as never;
 
-  it(
-    'a region commits 200 pending writes of 512 KiB without losing its leader, and logs each once',
-    { tags: 'slow' },
-    () => {
-      const world = new World();
-      world.awaitLeader();
-      world.crash('n2');
-      world.crash('n3');
-      for (let i = 0; i < 200; i++) world.settle(world.call('n1', large(`k${i}`, false)));
-      world.start('n2');
-      world.start('n3');
-      world.until(() => world.replica('n1').status().partitions[0]?.pending === 0, 20_000, 'promotion of all');
-      const { term, lastIndex } = world.replica('n1').status().partitions[0] as { term: number; lastIndex: number };
-      expect(term).toBeLessThan(6);
-      expect(lastIndex).toBeLessThan(260);
-      expect(world.replica('n1').metrics()['receipts_settled_total']).toBe(200);
-    },
-  );
+  it('a region commits 200 pending writes of 512 KiB without losing its leader, and logs each once', () => {
+    const world = new World();
+    world.awaitLeader();
+    world.crash('n2');
+    world.crash('n3');
+    for (let i = 0; i < 200; i++) world.settle(world.call('n1', large(`k${i}`, false)));
+    world.start('n2');
+    world.start('n3');
+    world.until(() => world.replica('n1').status().partitions[0]?.pending === 0, 20_000, 'promotion of all');
+    const { term, lastIndex } = world.replica('n1').status().partitions[0] as { term: number; lastIndex: number };
+    expect(term).toBeLessThan(6);
+    expect(lastIndex).toBeLessThan(260);
+    expect(world.replica('n1').metrics()['receipts_settled_total']).toBe(200);
+  });
 
-  it('a follower accepts 100 concurrent consistent writes of 512 KiB', { tags: 'slow' }, () => {
+  it('a follower accepts 100 concurrent consistent writes of 512 KiB', () => {
     const world = new World();
     const leader = world.awaitLeader();
     const follower = world.names.find((name) => name !== leader) as string;

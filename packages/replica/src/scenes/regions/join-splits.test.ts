@@ -1,20 +1,14 @@
 import { expect, it } from 'vitest';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { del, evict, hasRecord, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { isSplit, manyKeys } from '../../testing/splits.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-it.each(
-  casesInCi(
-    [0, 2],
-    [
-      ['r1', 'one', { linkHasLog: true }],
-      ['r2', 'one', {}],
-      ['r1', 'each', { limits: { regionLogBytesMax: 1 } }],
-      ['r2', 'each', { linkHasLog: true, nodes: [3, 3], lossPerMille: 100 }],
-    ],
-  ),
-)(
+it.each([
+  ['r1', 'one', { linkHasLog: true }],
+  ['r2', 'one', {}],
+  ['r1', 'each', { limits: { regionLogBytesMax: 1 } }],
+  ['r2', 'each', { linkHasLog: true, nodes: [3, 3], lossPerMille: 100 }],
+])(
   'I9, I11, I12: regions converge if %s splits during a network partition, and %s evicts the other (%j)',
   (splits, who, options) => {
     const world = started(2, options);

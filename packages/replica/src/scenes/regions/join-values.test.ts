@@ -75,33 +75,29 @@ it('I11: a counter that survived one delete does not restore the increments that
   expect(['10', null]).toContain(totals(world, 'counter')[0]);
 });
 
-it(
-  'I11: an overwritten value does not reappear after an interrupted state exchange and a delete of its successor',
-  { tags: 'slow' },
-  () => {
-    const world = started(3, noLogs);
-    connectOnly(world, 'r1r2');
-    world.ask('r1', set('k', 'x'));
-    world.until(() => hasRecord(world, 'r2', 'k'));
-    connectOnly(world);
-    evict(world, 'r3', 'r1');
-    world.ask('r2', set('k', 'y'));
-    // These values do not fit into one response.
-    for (let i = 0; i < 8; i++) world.ask('r2', set(`large${i}`, 'v'.repeat(200_000)));
-    world.run(2_000);
-    world.passes = (_from, to, message) => to !== 'r3' || message.kind !== 'values' || message.values[0]?.key === 'k';
-    connectOnly(world, 'r2r3');
-    world.until(() => hasRecord(world, 'r3', 'k'), 20_000, 'the first values');
-    connectOnly(world);
-    world.passes = () => true;
-    expect([valueOf(world.ask('r3', get('k'))), hasRecord(world, 'r3', 'large7')]).toEqual(['y', false]);
-    evict(world, 'r3', 'r2');
-    forget(world, 'r3', 'k');
-    syncPair(world, 'r1', 'r3');
-    healed(world);
-    expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual([null, null, null]);
-  },
-);
+it('I11: an overwritten value does not reappear after an interrupted state exchange and a delete of its successor', () => {
+  const world = started(3, noLogs);
+  connectOnly(world, 'r1r2');
+  world.ask('r1', set('k', 'x'));
+  world.until(() => hasRecord(world, 'r2', 'k'));
+  connectOnly(world);
+  evict(world, 'r3', 'r1');
+  world.ask('r2', set('k', 'y'));
+  // These values do not fit into one response.
+  for (let i = 0; i < 8; i++) world.ask('r2', set(`large${i}`, 'v'.repeat(200_000)));
+  world.run(2_000);
+  world.passes = (_from, to, message) => to !== 'r3' || message.kind !== 'values' || message.values[0]?.key === 'k';
+  connectOnly(world, 'r2r3');
+  world.until(() => hasRecord(world, 'r3', 'k'), 20_000, 'the first values');
+  connectOnly(world);
+  world.passes = () => true;
+  expect([valueOf(world.ask('r3', get('k'))), hasRecord(world, 'r3', 'large7')]).toEqual(['y', false]);
+  evict(world, 'r3', 'r2');
+  forget(world, 'r3', 'k');
+  syncPair(world, 'r1', 'r3');
+  healed(world);
+  expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual([null, null, null]);
+});
 
 it('I11: a change to a deleted document is not merged into a new document with the same key', () => {
   const world = started(2, noLogs);

@@ -1,7 +1,6 @@
 import { utf8Decode, utf8Encode, type RegionId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { ValueChange } from '@skerry/api';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import {
   addElement,
   del,
@@ -45,40 +44,36 @@ it('I11: a late entry of an evicted region does not restore a deleted element, e
   for (const region of world.regions) expect([region, elements(world, region)]).toEqual([region, ['y']]);
 });
 
-it(
-  "I11: a returning region's delete takes effect in all regions, even if it is older than the collected tombstones",
-  { tags: 'slow' },
-  () => {
-    const world = new RegionsWorld({ nodes: [1, 1, 1, 1], timing: { tombstoneKeepMs: 100 } });
-    world.awaitLeaders();
-    world.run(1_000);
-    for (const region of world.regions) world.ask(region, set(`by-${region}`, '1'));
-    world.until(() => world.isConverged());
-    world.run(1_000);
-    connectOnly(world, 'r3r4', 'r1r2');
-    evict(world, 'r3', 'r1', 'r2');
-    evict(world, 'r1', 'r3', 'r4');
-    world.run(1_000);
-    world.ask('r4', addElement('k', 'x'));
-    world.until(() => hasRecord(world, 'r3', 'k'), 10_000, 'r3 has it');
-    connectOnly(world, 'r1r2');
-    world.ask('r3', del('k'));
-    world.run(1_000);
-    world.ask('r1', set('other', '1'));
-    world.ask('r1', del('other'));
-    world.run(1_000);
-    world.until(() => !hasRecord(world, 'r1', 'other'), 20_000, 'collected');
-    // r3 rejoins through r1, and r4 through r2.
-    connectOnly(world, 'r1r3');
-    world.run(15_000);
-    connectOnly(world, 'r2r4');
-    world.run(15_000);
-    world.heal();
-    world.until(() => world.isConverged(), 60_000, 'convergence');
-    world.run(5_000);
-    for (const region of world.regions) expect([region, elements(world, region) ?? []]).toEqual([region, []]);
-  },
-);
+it("I11: a returning region's delete takes effect in all regions, even if it is older than the collected tombstones", () => {
+  const world = new RegionsWorld({ nodes: [1, 1, 1, 1], timing: { tombstoneKeepMs: 100 } });
+  world.awaitLeaders();
+  world.run(1_000);
+  for (const region of world.regions) world.ask(region, set(`by-${region}`, '1'));
+  world.until(() => world.isConverged());
+  world.run(1_000);
+  connectOnly(world, 'r3r4', 'r1r2');
+  evict(world, 'r3', 'r1', 'r2');
+  evict(world, 'r1', 'r3', 'r4');
+  world.run(1_000);
+  world.ask('r4', addElement('k', 'x'));
+  world.until(() => hasRecord(world, 'r3', 'k'), 10_000, 'r3 has it');
+  connectOnly(world, 'r1r2');
+  world.ask('r3', del('k'));
+  world.run(1_000);
+  world.ask('r1', set('other', '1'));
+  world.ask('r1', del('other'));
+  world.run(1_000);
+  world.until(() => !hasRecord(world, 'r1', 'other'), 20_000, 'collected');
+  // r3 rejoins through r1, and r4 through r2.
+  connectOnly(world, 'r1r3');
+  world.run(15_000);
+  connectOnly(world, 'r2r4');
+  world.run(15_000);
+  world.heal();
+  world.until(() => world.isConverged(), 60_000, 'convergence');
+  world.run(5_000);
+  for (const region of world.regions) expect([region, elements(world, region) ?? []]).toEqual([region, []]);
+});
 
 const before: Record<'set' | 'counter' | 'multiRegister' | 'document', ValueChange> = {
   set: { type: 'set', action: 'add', element: utf8Encode('x') },
@@ -173,37 +168,30 @@ function meetsItsDelete(
   return world;
 }
 
-it.each<[string, readonly ValueChange[]]>(
-  casesInCi(
-    [0, 1],
-    [
-      ['a set', [before.set]],
-      ['a flag', [{ type: 'flag', action: 'enable' }]],
-      ['a counter', [before.counter, after.counter]],
-      ['a document', [before.document]],
-      ['a multi-value register', [before.multiRegister]],
-    ],
-  ),
-)('I11: a value is deleted, not left empty, if it and its delete rejoin through different regions: %s', (_, writes) => {
-  const world = meetsItsDelete(writes);
-  const [{ type }] = writes as readonly [ValueChange];
-  const view = (region: string): unknown => {
-    const answer = world.ask(region, { kind: 'read', key: 'k', type, consistent: true });
-    return answer.kind === 'key' ? (answer.view ?? null) : answer;
-  };
-  for (const region of world.regions) expect([region, view(region)]).toEqual([region, null]);
-});
+it.each<[string, readonly ValueChange[]]>([
+  ['a set', [before.set]],
+  ['a flag', [{ type: 'flag', action: 'enable' }]],
+  ['a counter', [before.counter, after.counter]],
+  ['a document', [before.document]],
+  ['a multi-value register', [before.multiRegister]],
+])(
+  'I11: a value is deleted, not left empty, if it and its delete rejoin through different regions: %s',
+  (_, writes) => {
+    const world = meetsItsDelete(writes);
+    const [{ type }] = writes as readonly [ValueChange];
+    const view = (region: string): unknown => {
+      const answer = world.ask(region, { kind: 'read', key: 'k', type, consistent: true });
+      return answer.kind === 'key' ? (answer.view ?? null) : answer;
+    };
+    for (const region of world.regions) expect([region, view(region)]).toEqual([region, null]);
+  },
+);
 
-it.each<[string, readonly ValueChange[], readonly ValueChange[]]>(
-  casesInCi(
-    [0],
-    [
-      ['a set', [before.set], [{ type: 'set', action: 'remove', element: utf8Encode('x') }]],
-      ['a flag', [{ type: 'flag', action: 'enable' }], [{ type: 'flag', action: 'disable' }]],
-      ['a counter', [before.counter], [{ type: 'counter', action: 'reset' }]],
-    ],
-  ),
-)(
+it.each<[string, readonly ValueChange[], readonly ValueChange[]]>([
+  ['a set', [before.set], [{ type: 'set', action: 'remove', element: utf8Encode('x') }]],
+  ['a flag', [{ type: 'flag', action: 'enable' }], [{ type: 'flag', action: 'disable' }]],
+  ['a counter', [before.counter], [{ type: 'counter', action: 'reset' }]],
+])(
   "I11: a returning region's removal does not recreate a deleted and collected key as an empty value: %s",
   (_, first, writes) => {
     const world = meetsItsDelete(writes, { before: first });

@@ -1,7 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation, ValueType } from '@skerry/api';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import {
   addElement,
   del,
@@ -53,33 +52,28 @@ function shownAfter(type: ValueType, write: (ask: (operation: Operation) => Retu
 
 const [x, y] = [utf8Encode('x'), utf8Encode('y')];
 
-it.each<[string, ValueType, Operation, (context: string) => Operation]>(
-  casesInCi(
-    [0, 1],
-    [
-      ['a register that was set twice', 'register', set('k', 'x'), () => set('k', 'y')],
-      ['an element that was added twice', 'set', addElement('k', 'x'), () => addElement('k', 'x')],
-      [
-        'a flag that was enabled twice',
-        'flag',
-        update('k', { type: 'flag', action: 'enable' }),
-        () => update('k', { type: 'flag', action: 'enable' }),
-      ],
-      [
-        'a multi-value register of which the value was replaced',
-        'multiRegister',
-        update('k', { type: 'multiRegister', value: x, context: null }),
-        (context) => update('k', { type: 'multiRegister', value: y, context }),
-      ],
-      [
-        'a document that was compacted',
-        'document',
-        update('k', { type: 'document', action: 'change', bytes: x, operations: 1 }),
-        (context) => update('k', { type: 'document', action: 'compact', bytes: x, operations: 1, context }),
-      ],
-    ],
-  ),
-)(
+it.each<[string, ValueType, Operation, (context: string) => Operation]>([
+  ['a register that was set twice', 'register', set('k', 'x'), () => set('k', 'y')],
+  ['an element that was added twice', 'set', addElement('k', 'x'), () => addElement('k', 'x')],
+  [
+    'a flag that was enabled twice',
+    'flag',
+    update('k', { type: 'flag', action: 'enable' }),
+    () => update('k', { type: 'flag', action: 'enable' }),
+  ],
+  [
+    'a multi-value register of which the value was replaced',
+    'multiRegister',
+    update('k', { type: 'multiRegister', value: x, context: null }),
+    (context) => update('k', { type: 'multiRegister', value: y, context }),
+  ],
+  [
+    'a document that was compacted',
+    'document',
+    update('k', { type: 'document', action: 'change', bytes: x, operations: 1 }),
+    (context) => update('k', { type: 'document', action: 'compact', bytes: x, operations: 1, context }),
+  ],
+])(
   'I11: a returning region does not restore an overwritten value whose successor was deleted: %s',
   (_, type, first, second) => {
     const shown = shownAfter(type, (ask) => {
@@ -132,32 +126,28 @@ it.each<[string, Operation, string | null]>([
 
 // The delete lists only the dot of the second addition, which is in r3's log. r3 is permanently lost, and r2 keeps no
 // log for r1.
-it(
-  'I11: a returning region does not restore an overwritten value whose successor was deleted, even if the overwriting region is lost',
-  { tags: 'slow' },
-  () => {
-    const world = started(3);
-    connectOnly(world, 'r2r3');
-    evict(world, 'r1', 'r2', 'r3');
-    evict(world, 'r2', 'r1');
-    evict(world, 'r3', 'r1');
-    world.run(1_000);
-    world.ask('r2', addElement('k', 'x'));
-    world.until(() => hasRecord(world, 'r3', 'k'), 10_000, 'r3 has it');
-    world.ask('r3', addElement('k', 'x'));
-    const l3 = header(world, 'r3').origin;
-    const end = header(world, 'r3').origins.get(l3)!.applied;
-    world.until(() => header(world, 'r2').origins.get(l3)!.applied === end, 10_000, 'r2 has that');
-    world.ask('r2', del('k'));
-    world.until(() => ['r2', 'r3'].every((region) => elements(world, region) === null), 10_000, 'deleted');
-    world.until(() => header(world, 'r2').stable?.get(l3) === end, 20_000, 'the stable position at r2');
-    world.run(20_000);
-    world.stopRegion('r3');
-    world.heal();
-    world.run(30_000);
-    for (const region of ['r1', 'r2']) expect([region, elements(world, region)]).toEqual([region, null]);
-  },
-);
+it('I11: a returning region does not restore an overwritten value whose successor was deleted, even if the overwriting region is lost', () => {
+  const world = started(3);
+  connectOnly(world, 'r2r3');
+  evict(world, 'r1', 'r2', 'r3');
+  evict(world, 'r2', 'r1');
+  evict(world, 'r3', 'r1');
+  world.run(1_000);
+  world.ask('r2', addElement('k', 'x'));
+  world.until(() => hasRecord(world, 'r3', 'k'), 10_000, 'r3 has it');
+  world.ask('r3', addElement('k', 'x'));
+  const l3 = header(world, 'r3').origin;
+  const end = header(world, 'r3').origins.get(l3)!.applied;
+  world.until(() => header(world, 'r2').origins.get(l3)!.applied === end, 10_000, 'r2 has that');
+  world.ask('r2', del('k'));
+  world.until(() => ['r2', 'r3'].every((region) => elements(world, region) === null), 10_000, 'deleted');
+  world.until(() => header(world, 'r2').stable?.get(l3) === end, 20_000, 'the stable position at r2');
+  world.run(20_000);
+  world.stopRegion('r3');
+  world.heal();
+  world.run(30_000);
+  for (const region of ['r1', 'r2']) expect([region, elements(world, region)]).toEqual([region, null]);
+});
 
 it("I12: a returning region's register does not win over its successor, even if the key also holds another type", () => {
   const world = started(4);

@@ -42,31 +42,27 @@ function shown(world: RegionsWorld): unknown[] {
   });
 }
 
-it('I9: regions agree about a deleted key after a rejoin, although writes never pause', { tags: 'slow' }, () => {
+it('I9: regions agree about a deleted key after a rejoin, although writes never pause', () => {
   const world = forgottenByOne();
   world.heal();
   runUnderLoad(world, 6_000);
   expect(shown(world)).toEqual([0, 0, 0]);
 });
 
-it(
-  'I9: a key that reappeared in two regions is deleted there once they reach the third, also after a restart',
-  { tags: 'slow' },
-  () => {
-    const world = forgottenByOne();
-    syncPair(world, 'r1', 'r3');
-    world.run(3_000);
-    expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual(['late', null, 'late']);
-    for (const region of world.regions) world.stopRegion(region);
-    for (const region of world.regions) world.startRegion(region);
-    runUnderLoad(world, 1_000);
-    world.heal();
-    runUnderLoad(world, 6_000);
-    expect(shown(world)).toEqual([0, 0, 0]);
+it('I9: a key that reappeared in two regions is deleted there once they reach the third, also after a restart', () => {
+  const world = forgottenByOne();
+  syncPair(world, 'r1', 'r3');
+  world.run(3_000);
+  expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual(['late', null, 'late']);
+  for (const region of world.regions) world.stopRegion(region);
+  for (const region of world.regions) world.startRegion(region);
+  runUnderLoad(world, 1_000);
+  world.heal();
+  runUnderLoad(world, 6_000);
+  expect(shown(world)).toEqual([0, 0, 0]);
 
-    // The comparisons have ended, and mistook no write in flight for a conflict.
-    expect(world.regions.map((region) => header(world, region).uncompared)).toEqual([undefined, undefined, undefined]);
-    for (const region of world.regions)
-      expect(world.ask(region, { kind: 'conflicts', prefix: 'busy', limit: 10 })).toMatchObject({ entries: [] });
-  },
-);
+  // The comparisons have ended, and mistook no write in flight for a conflict.
+  expect(world.regions.map((region) => header(world, region).uncompared)).toEqual([undefined, undefined, undefined]);
+  for (const region of world.regions)
+    expect(world.ask(region, { kind: 'conflicts', prefix: 'busy', limit: 10 })).toMatchObject({ entries: [] });
+});

@@ -162,7 +162,7 @@ describe('a key attached to a lease of a lost region', () => {
 });
 
 describe('a region that is unreachable but still running', () => {
-  it('keeps its locks as long as it is not evicted', { tags: 'slow' }, () => {
+  it('keeps its locks as long as it is not evicted', () => {
     const world = started();
     grant(world, 200_000);
     world.ask('r1', onLease(set('lock', 'r1')));

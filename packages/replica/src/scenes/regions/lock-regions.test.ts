@@ -240,26 +240,22 @@ describe('a change of a lock-region rule', () => {
     expect(accepting(world, 'k')).toEqual(['r1']);
   });
 
-  it(
-    'that arrives by state exchange takes effect only when the earlier writes have arrived too',
-    { tags: 'slow' },
-    () => {
-      const world = withRule(['', 'r1'], 2, { limits: { regionLogBytesMax: 400 } });
-      connectOnly(world);
-      for (let at = 0; at < 6; at++) world.ask('r1', set(`z${at}`, 'x'.repeat(400_000)));
-      assign(world, 'r1', ['', 'r2']);
-      world.run(2_000);
-      let pages = 0;
-      world.passes = (_, to, { kind }) => to !== 'r2' || kind !== 'values' || pages++ === 0;
-      world.heal();
-      world.until(() => rules(world, 'r2')[0]?.region === 'r2');
-      // An operator's command makes the region take a step, which its leader would otherwise postpone.
-      assign(world, 'r2', ['other/', 'r2']);
-      expect(acceptingLater(world, 'z5')).toEqual([]);
-      healed(world);
-      expect(accepting(world, 'z5')).toEqual(['r2']);
-    },
-  );
+  it('that arrives by state exchange takes effect only when the earlier writes have arrived too', () => {
+    const world = withRule(['', 'r1'], 2, { limits: { regionLogBytesMax: 400 } });
+    connectOnly(world);
+    for (let at = 0; at < 6; at++) world.ask('r1', set(`z${at}`, 'x'.repeat(400_000)));
+    assign(world, 'r1', ['', 'r2']);
+    world.run(2_000);
+    let pages = 0;
+    world.passes = (_, to, { kind }) => to !== 'r2' || kind !== 'values' || pages++ === 0;
+    world.heal();
+    world.until(() => rules(world, 'r2')[0]?.region === 'r2');
+    // An operator's command makes the region take a step, which its leader would otherwise postpone.
+    assign(world, 'r2', ['other/', 'r2']);
+    expect(acceptingLater(world, 'z5')).toEqual([]);
+    healed(world);
+    expect(accepting(world, 'z5')).toEqual(['r2']);
+  });
 
   it('can remove the rule, so that the rule for a shorter prefix applies again', () => {
     const world = withRule(['', 'r1'], 2);
@@ -309,7 +305,7 @@ describe('a lost lock region', () => {
     expect(acceptingLater(world, 'k', 5_000)).toEqual(['r1']);
   });
 
-  it('that is restored does not use a prefix that it has handed over since the backup', { tags: 'slow' }, () => {
+  it('that is restored does not use a prefix that it has handed over since the backup', () => {
     const world = withRule(['', 'r1'], 2);
     const r1 = world.world('r1');
     const backup = r1.backup('n1');

@@ -208,7 +208,7 @@ describe.each(links)('regions that reach only r1, with %s,', (_, linkHasLog) => 
     expect(write(world, 'r2', 'all')).toMatchObject({ valid: true });
   });
 
-  it('become voters one at a time, each after the previous one has caught up', { tags: 'slow' }, () => {
+  it('become voters one at a time, each after the previous one has caught up', () => {
     const world = started(6, { joined: 3, linkHasLog });
     const spokes = ['r4', 'r5', 'r6'];
     cutSpokes(world, spokes);
@@ -240,7 +240,7 @@ it('an idle leader checks about once a second whether the set of voting regions 
   expect(count).toBeLessThanOrEqual(16);
 });
 
-it('24 regions that all vote agree on the first voter set', { tags: 'slow' }, () => {
+it('24 regions that all vote agree on the first voter set', () => {
   const world = started(24);
   untilVoters(world, world.regions.toSorted().join(' '));
   expect(write(world, 'r24', 'majority')).toMatchObject({ valid: true });

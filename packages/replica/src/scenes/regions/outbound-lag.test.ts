@@ -20,7 +20,6 @@ describe('the writes that another region has not confirmed', () => {
     ['partitions are placed', { nodes: [3, 1], partitionCount: 4, replication: 1 }],
   ])(
     'are counted exactly during a 30 s network partition, with an age that is right within 1 s, where %s',
-    { tags: 'slow' },
     (_, options) => {
       const world = started(options);
       world.ask('r1', set('confirmed', '1'));

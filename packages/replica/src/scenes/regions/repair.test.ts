@@ -1,7 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ValueChange } from '@skerry/api';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import type { Partition } from '../../partition.ts';
 import { defaultLimits } from '../../turn/replica-api.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
@@ -48,7 +47,7 @@ describe('a region that lags beyond the retention of the region logs', () => {
     expect(exchanged).toBeLessThan(160);
   });
 
-  it('catches up over links whose round trip exceeds the retry timeout', { tags: 'slow' }, () => {
+  it('catches up over links whose round trip exceeds the retry timeout', () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const world = new RegionsWorld({
       nodes: [1, 1, 1],
@@ -273,7 +272,7 @@ function* partitionsOf(world: RegionsWorld, region: string): Generator<Partition
 describe('an evicted region', () => {
   const timing = { tombstoneKeepMs: 100 };
 
-  it.each(casesInCi([1], [1, 2]))(
+  it.each([1, 2])(
     'delivers its unsent writes when it returns, and restores no deleted key (%i partitions)',
     (partitionCount) => {
       const world = new RegionsWorld({ nodes: [1, 1, 3], timing, partitionCount });

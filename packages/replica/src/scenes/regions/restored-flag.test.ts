@@ -83,25 +83,21 @@ it('after --restored, a lease from the backup is reported as ended and its lock 
   expect(world.ask('r1', { kind: 'renewLeases', leases: ['l'], key: 'lock' })).toMatchObject({ ended: ['l'] });
 });
 
-it(
-  'I12: a restored region accepts writes while a node is missing, and reuses no dots even if partitions move',
-  { tags: 'slow' },
-  () => {
-    const partitionCount = 4;
-    const world = new RegionsWorld({ nodes: [5, 1], partitionCount, replication: 3 });
-    world.awaitLeaders();
-    world.run(15_000);
-    const keys = [0, 1, 2, 3].map((one) => manyKeys.find((key) => partitionOf(key, partitionCount) === one)!);
-    const restore = backUp(world);
-    for (const key of keys) world.ask('r1', addElement(key, 'b'));
-    world.run(2_000);
-    restore('n5');
-    world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')] }, { client: 'operator' });
-    world.run(20_000);
-    for (const key of keys)
-      expect(world.ask('r1', addElement(key, 'c'), { client: key })).toMatchObject({ outcome: 'applied' });
-    world.heal();
-    world.run(15_000);
-    expect(keys.map((key) => elements(world, 'r2', key)?.join())).toEqual(keys.map(() => 'b,c'));
-  },
-);
+it('I12: a restored region accepts writes while a node is missing, and reuses no dots even if partitions move', () => {
+  const partitionCount = 4;
+  const world = new RegionsWorld({ nodes: [5, 1], partitionCount, replication: 3 });
+  world.awaitLeaders();
+  world.run(15_000);
+  const keys = [0, 1, 2, 3].map((one) => manyKeys.find((key) => partitionOf(key, partitionCount) === one)!);
+  const restore = backUp(world);
+  for (const key of keys) world.ask('r1', addElement(key, 'b'));
+  world.run(2_000);
+  restore('n5');
+  world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')] }, { client: 'operator' });
+  world.run(20_000);
+  for (const key of keys)
+    expect(world.ask('r1', addElement(key, 'c'), { client: key })).toMatchObject({ outcome: 'applied' });
+  world.heal();
+  world.run(15_000);
+  expect(keys.map((key) => elements(world, 'r2', key)?.join())).toEqual(keys.map(() => 'b,c'));
+});

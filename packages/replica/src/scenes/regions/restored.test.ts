@@ -1,6 +1,5 @@
 import { partitionId, type RegionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import type { StateHeader } from '../../state/header.ts';
 import { addElement, del, elements, evict, hasRecord, connectOnly } from '../../testing/evictions.ts';
@@ -116,17 +115,12 @@ describe('a region whose nodes were all restored from a backup that predates its
     return { world, first, restore };
   }
 
-  it.each(
-    casesInCi(
-      [0, 3],
-      [
-        [1, 1, 'among the others'],
-        [3, 1, 'among the others'],
-        [1, 2, 'among the others'],
-        [1, 1, 'while it is alone'],
-      ],
-    ),
-  )(
+  it.each([
+    [1, 1, 'among the others'],
+    [3, 1, 'among the others'],
+    [1, 2, 'among the others'],
+    [1, 1, 'while it is alone'],
+  ])(
     '%i nodes, %i partitions: starts a new log automatically when it is restored %s (I9, I11, I12)',
     (nodes, partitions, where) => {
       const { world, first, restore } = rebuiltAfterBackup(nodes, partitions);

@@ -61,23 +61,19 @@ function costsOf(world: RegionsWorld): Record<string, number> {
 }
 
 describe('the log of a removed or rebuilt region', () => {
-  it(
-    'adds little to the size of traffic, full heartbeats, writes and session tokens after twenty rebuilds',
-    { tags: 'slow', timeout: 120_000 },
-    () => {
-      const world = startedWithQuickVoters(3);
-      const before = costsOf(world);
-      const logs = Array.from({ length: 20 }, () => rebuildAndWrite(world));
-      for (const log of [logs[0]!, logs[19]!]) awaitRetirement(world, log, world.regions);
-      const after = costsOf(world);
-      expect(world.isConverged()).toBe(true);
-      expect(after.tokenLength).toBe(3);
-      for (const [name, cost] of Object.entries(after)) {
-        expect(cost, name).toBeGreaterThan(0);
-        expect(cost, name).toBeLessThan(1.2 * before[name]!);
-      }
-    },
-  );
+  it('adds little to the size of traffic, full heartbeats, writes and session tokens after twenty rebuilds', () => {
+    const world = startedWithQuickVoters(3);
+    const before = costsOf(world);
+    const logs = Array.from({ length: 20 }, () => rebuildAndWrite(world));
+    for (const log of [logs[0]!, logs[19]!]) awaitRetirement(world, log, world.regions);
+    const after = costsOf(world);
+    expect(world.isConverged()).toBe(true);
+    expect(after.tokenLength).toBe(3);
+    for (const [name, cost] of Object.entries(after)) {
+      expect(cost, name).toBeGreaterThan(0);
+      expect(cost, name).toBeLessThan(1.2 * before[name]!);
+    }
+  });
 
   it("still satisfies old session tokens after a restart, and a token that points beyond the log's end gets `behind` immediately", () => {
     const world = startedWithQuickVoters(3);
@@ -139,47 +135,39 @@ describe('the log of a removed or rebuilt region', () => {
     }
   });
 
-  it(
-    'reaches a region that is restored from an older backup, without bringing back a key that the log deleted',
-    { tags: 'slow' },
-    () => {
-      const world = startedWithQuickVoters(3);
-      const backup = world.world('r2').backup('n1');
-      world.ask('r3', del('by-r1'));
-      world.ask('r3', set('tail', 'x'));
-      world.run(500);
-      const token = tokenOf(world, 'r3');
-      const log = rebuildAndWrite(world);
-      awaitRetirement(world, log, world.regions);
-      world.stopRegion('r2');
-      world.world('r2').restore('n1', backup);
-      world.startRegion('r2');
-      world.until(() => world.isConverged() && tokenOf(world, 'r2').length === 3, 30_000, 'convergence');
-      for (const at of world.regions) {
-        const answer = readAfter(world, at, { key: 'tail', token });
-        expect([valueOf(answer), 'behind' in answer, hasRecord(world, at, 'by-r1')]).toEqual(['x', false, false]);
-      }
-    },
-  );
+  it('reaches a region that is restored from an older backup, without bringing back a key that the log deleted', () => {
+    const world = startedWithQuickVoters(3);
+    const backup = world.world('r2').backup('n1');
+    world.ask('r3', del('by-r1'));
+    world.ask('r3', set('tail', 'x'));
+    world.run(500);
+    const token = tokenOf(world, 'r3');
+    const log = rebuildAndWrite(world);
+    awaitRetirement(world, log, world.regions);
+    world.stopRegion('r2');
+    world.world('r2').restore('n1', backup);
+    world.startRegion('r2');
+    world.until(() => world.isConverged() && tokenOf(world, 'r2').length === 3, 30_000, 'convergence');
+    for (const at of world.regions) {
+      const answer = readAfter(world, at, { key: 'tail', token });
+      expect([valueOf(answer), 'behind' in answer, hasRecord(world, at, 'by-r1')]).toEqual(['x', false, false]);
+    }
+  });
 
-  it(
-    'reaches a region that is added later, which learns of the removal and retires the log too',
-    { tags: 'slow' },
-    () => {
-      const world = startedWithLateRegion();
-      const [log, token] = [header(world, 'r3').origin, tokenOf(world, 'r3')];
-      world.stopRegion('r3');
-      evictAndRemove(world, 'r1', 'r3');
-      awaitRetirement(world, log, ['r1', 'r2']);
-      world.ask('r1', { kind: 'addRegion', region: regionId('r4'), urls: ['ws://r4'] });
-      for (const region of ['r3', 'r1']) world.ask('r4', { kind: 'addRegion', region: regionId(region), urls: [] });
-      awaitRetirement(world, log, ['r4']);
-      expect([...header(world, 'r4').regions.keys()].sort()).toEqual(['r1', 'r2']);
-      const answer = readAfter(world, 'r4', { key: 'by-r3', token });
-      expect([valueOf(answer), 'behind' in answer]).toEqual(['1', false]);
-      expect(world.isConverged()).toBe(true);
-    },
-  );
+  it('reaches a region that is added later, which learns of the removal and retires the log too', () => {
+    const world = startedWithLateRegion();
+    const [log, token] = [header(world, 'r3').origin, tokenOf(world, 'r3')];
+    world.stopRegion('r3');
+    evictAndRemove(world, 'r1', 'r3');
+    awaitRetirement(world, log, ['r1', 'r2']);
+    world.ask('r1', { kind: 'addRegion', region: regionId('r4'), urls: ['ws://r4'] });
+    for (const region of ['r3', 'r1']) world.ask('r4', { kind: 'addRegion', region: regionId(region), urls: [] });
+    awaitRetirement(world, log, ['r4']);
+    expect([...header(world, 'r4').regions.keys()].sort()).toEqual(['r1', 'r2']);
+    const answer = readAfter(world, 'r4', { key: 'by-r3', token });
+    expect([valueOf(answer), 'behind' in answer]).toEqual(['1', false]);
+    expect(world.isConverged()).toBe(true);
+  });
 });
 
 it('a node that does not host a partition forgets a retired region log only when a replica reports newer positions that omit the log', () => {

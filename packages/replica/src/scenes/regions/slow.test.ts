@@ -43,7 +43,7 @@ describe('a slow response from a region', () => {
     expect(bytes / (keys * valueBytes)).toBeLessThan(1.1);
   });
 
-  it('does not cause the values of a state exchange to be sent twice', { tags: 'slow' }, () => {
+  it('does not cause the values of a state exchange to be sent twice', () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const bytes = catchUp({ limits }, (message) =>
       message.kind === 'values' ? sum(message.values.map(({ value }) => value)) : 0,

@@ -98,7 +98,7 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
     world.until(() => world.isConverged());
   });
 
-  it('is atomic for readers in another region, while many transactions are in flight', { tags: 'slow' }, () => {
+  it('is atomic for readers in another region, while many transactions are in flight', () => {
     const world = regions({ nodes: [3, 3], delayMsMax: 40, lossPerMille: 20 });
     const { names } = world.world('r1');
     const keys = [k0, k1, k2];
@@ -146,7 +146,7 @@ describe('in a cluster of several regions, a cross-partition transaction', () =>
     expect(valueOf(world.ask('r2', get(k0)))).toBe('x');
   });
 
-  it('is relayed by a third region', { tags: 'slow' }, () => {
+  it('is relayed by a third region', () => {
     const world = regions({ nodes: [1, 1, 1] });
     world.cut('r1', 'r2');
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x'), put(k2, 'x')]));

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { Causality } from '@skerry/api';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { header } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { put, read, txn, valuesOf } from '../../testing/spanning.ts';
@@ -33,7 +32,7 @@ function splitApart(all: RegionsWorld, count: number): void {
 }
 
 describe('regions whose partitions split', () => {
-  it.each(casesInCi([1], [false, true]))(
+  it.each([false, true])(
     "adopt each other's splits, and continue replicating from their logs (link with a log: %s)",
     (linkHasLog) => {
       const all = regions(linkHasLog);

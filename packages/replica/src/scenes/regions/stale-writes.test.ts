@@ -1,7 +1,6 @@
 import type { Operation, ValueChange, ValueView } from '@skerry/api';
 import { nodeId, utf8Decode, utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { addElement, del, hasRecord, healed, connectOnly, started, update } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
@@ -130,13 +129,11 @@ const overwrites = (world: RegionsWorld): Operation[] => [
 const untouched = { register: 'old', multiRegister: 'old', set: 'old', flag: true, document: 'old' };
 const others = (count: number): Operation[] => Array.from({ length: count }, (_, i) => set(`other${i}`, 'v'));
 
-it.each(
-  casesInCi([0], [
-    ['more', 'a crashed leader', 'n1', 3, 0],
-    ['as many', 'a follower', 'n5', 1, 0],
-    ['fewer', 'a crashed leader', 'n1', 1, 9],
-  ] as const),
-)('%s uncommitted writes of %s do not displace acknowledged ones', (_count, _role, leader, rounds, more) => {
+it.each([
+  ['more', 'a crashed leader', 'n1', 3, 0],
+  ['as many', 'a follower', 'n5', 1, 0],
+  ['fewer', 'a crashed leader', 'n1', 1, 9],
+] as const)('%s uncommitted writes of %s do not displace acknowledged ones', (_count, _role, leader, rounds, more) => {
   const world = prepared(leader);
   const round = (text: string, amount: number): Operation[] => [
     set('register', text),
@@ -168,19 +165,15 @@ it("when never-committed writes that a region's sole survivor applied are discar
   expectEverywhere(world, { ...untouched, counter: 10_100 });
 });
 
-it(
-  "a region that has received only a sole survivor's never-committed writes does not spread their effect",
-  { tags: 'slow' },
-  () => {
-    const world = prepared('n1', [1, 1]);
-    connectOnly(world, 'r1r2');
-    fork(world, { stale: [add(1), ...overwrites(world)], real: [add(100), ...others(9)] });
-    connectOnly(world, 'r1r3');
-    world.run(3_000);
-    healed(world);
-    expectEverywhere(world, { ...untouched, counter: 10_100 });
-  },
-);
+it("a region that has received only a sole survivor's never-committed writes does not spread their effect", () => {
+  const world = prepared('n1', [1, 1]);
+  connectOnly(world, 'r1r2');
+  fork(world, { stale: [add(1), ...overwrites(world)], real: [add(100), ...others(9)] });
+  connectOnly(world, 'r1r3');
+  world.run(3_000);
+  healed(world);
+  expectEverywhere(world, { ...untouched, counter: 10_100 });
+});
 
 it('the conflict ledger keeps a document whose later changes may depend on a never-committed change', () => {
   const world = prepared('n1');

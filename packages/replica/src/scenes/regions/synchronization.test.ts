@@ -1,6 +1,5 @@
 import type { WatchAnswer } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { synchronizedKey } from '../../store/keys.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { get, set, valueOf, type Call } from '../../testing/world.ts';
@@ -26,20 +25,17 @@ function rebuilt(options: RegionsOptions = {}): RegionsWorld {
 }
 
 describe('a region that starts empty', () => {
-  it.each(casesInCi([0], [{}, { partitionCount: 4, replication: 1 }]))(
-    'is synchronized only once it has the data (%j)',
-    (options) => {
-      const world = rebuilt(options);
-      expect(synchronized(world, 'r2')).toEqual([false, false, false]);
-      world.passes = (_, __, { kind }) => kind !== 'entries' && kind !== 'values';
-      world.heal();
-      world.run(3_000);
-      expect(synchronized(world, 'r2')).toEqual([false, false, false]);
-      world.passes = () => true;
-      world.until(() => synchronized(world, 'r2').every(Boolean));
-      expect(valueOf(world.ask('r2', get('k', false)))).toBe('before');
-    },
-  );
+  it.each([{}, { partitionCount: 4, replication: 1 }])('is synchronized only once it has the data (%j)', (options) => {
+    const world = rebuilt(options);
+    expect(synchronized(world, 'r2')).toEqual([false, false, false]);
+    world.passes = (_, __, { kind }) => kind !== 'entries' && kind !== 'values';
+    world.heal();
+    world.run(3_000);
+    expect(synchronized(world, 'r2')).toEqual([false, false, false]);
+    world.passes = () => true;
+    world.until(() => synchronized(world, 'r2').every(Boolean));
+    expect(valueOf(world.ask('r2', get('k', false)))).toBe('before');
+  });
 
   it("stays unsynchronized across a restart, and stays synchronized once an operator has declared it the cluster's first region", () => {
     const world = rebuilt();

@@ -1,6 +1,5 @@
 import { randomChance, randomInt, randomPick, regionId, replicaId, SeededRandom, type RegionId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { nextRecord, withRule, type ClaimView } from './claims.ts';
 import { blankRecord, claimOn, isAccepting, lockRegionOf, type LockRecord } from './record.ts';
 
@@ -145,7 +144,7 @@ function conflictIn({ live }: Model): string | null {
   return null;
 }
 
-const seedCount = Number(process.env['CLAIM_SEEDS'] ?? quarterInCi(300));
+const seedCount = Number(process.env['CLAIM_SEEDS'] ?? 300);
 
 it('no region accepts a key that another region owns exclusively or has leased, and every lock-region rule eventually takes effect', () => {
   let exclusiveCount = 0;

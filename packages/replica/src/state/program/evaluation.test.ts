@@ -11,7 +11,6 @@ import {
 } from '@skerry/api';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { StateBench } from '../../testing/state-bench.ts';
 import { readProgram } from '../commands/program.ts';
 import type { ProgramResult } from './layout.ts';
@@ -270,6 +269,6 @@ it('programs give the results and the state of a naive model, however they are g
           expect(readProgram(bench.state, steps)).toEqual(model.run(steps));
       }
     }),
-    { numRuns: quarterInCi(100) },
+    { numRuns: 100 },
   );
 });

@@ -1,7 +1,6 @@
 import { isJwt, jwtExpiryMs } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { BindingIndex } from './bindings.ts';
 import { mismatchOf, quote } from './claims.ts';
 import { parseJwt, timeRefusal } from './jwt.ts';
@@ -97,6 +96,6 @@ test('no header or claims make parsing throw', () => {
     const refusal = 'reason' in jwt ? jwt : timeRefusal(jwt.claims, 0);
     expect(refusal !== null || (isJwt(text) && jwtExpiryMs(text) !== null)).toBe(true);
   });
-  fc.assert(property, { numRuns: quarterInCi(2_000) });
+  fc.assert(property, { numRuns: 2_000 });
   expect(quote(JSON.parse('['.repeat(6_000) + ']'.repeat(6_000))).length).toBeLessThan(400);
 });
