@@ -112,7 +112,7 @@ export async function startServer(
   });
   const server = new NodeServer({
     config,
-    version: parts.version ?? '0.5.0',
+    version: parts.version ?? '0.6.0',
     storage,
     log,
     logLinesDropped,

@@ -73,17 +73,17 @@ export async function downgrade(config: ServerConfig, options: RunServerOptions)
   }
   if (outcome.kind === 'refused') {
     terminal.err(
-      `skerry: ${config.node} cannot be downgraded: the cluster version of ${directory} is 0.5, which 0.4 cannot read\n` +
-        'Nothing was changed. Start this version again. To move the data to a new 0.4 cluster, use skerry backup save and ' +
+      `skerry: ${config.node} cannot be downgraded: the cluster version of ${directory} is 0.6, which 0.5 cannot read\n` +
+        'Nothing was changed. Start this version again. To move the data to a new 0.5 cluster, use skerry backup save and ' +
         'skerry backup restore (docs/upgrading.md).\n',
     );
     return 1;
   }
   if (outcome.kind === 'previousOnly') {
-    terminal.out(`${directory} is ready for version 0.4 and needed no conversion. Earlier versions cannot open it\n`);
+    terminal.out(`${directory} is ready for version 0.5\n`);
     return 0;
   }
-  if (config.clusterVersion !== '0.5')
+  if (config.clusterVersion !== '0.6')
     terminal.err('Remove the setting clusterVersion before you start 0.3 or earlier, which do not know it.\n');
   if (outcome.kind === 'converted')
     terminal.out(`${directory} has format ${formatWithoutJournal} and is ready for version 0.4, 0.3, 0.2 or 0.1\n`);

@@ -37,7 +37,8 @@ export const rosterAgeMsMax = 3_000;
 
 /** Why two regions do not replicate. The other side gets the text as a WebSocket close reason, which leaves 105 bytes. */
 const rejections = {
-  unsupported: `the region has a node of ${releaseText(unversionedRelease)}, which ${releaseText(currentRelease)} does not support: upgrade all of its nodes`,
+  unsupported: (release: Release): string =>
+    `the region has a node of ${releaseText(release)}, which ${releaseText(currentRelease)} does not support: upgrade all of its nodes`,
   oldRegion: (version: string): string =>
     `the cluster version is ${version}, and the region has an older node: upgrade all of its nodes to ${version}`,
   olderCluster: (version: string): string =>
@@ -87,7 +88,7 @@ export class RegionVersions {
     if (isCurrent) return void this.#byRegion.set(region, { ...known, readsAnnouncements: true, atMs });
     // A recent roster that names an old node already accounts for this leader.
     const { roster } = known;
-    if (roster === null || atMs - roster.atMs > rosterAgeMsMax || !hasMemberBelow(roster, 4))
+    if (roster === null || atMs - roster.atMs > rosterAgeMsMax || oldestRelease(roster) > unversionedRelease)
       this.#byRegion.set(region, { ...unannounced, lineage: unversionedRelease, atMs });
   }
 
@@ -97,8 +98,9 @@ export class RegionVersions {
     if (other === undefined) return null;
     const { cluster, lineage } = this.#own;
     const theirs = other.clusterVersion;
-    if (!other.readsAnnouncements || (!isAtLeast(theirs, 4) && hasMemberBelow(other.roster, previousRelease)))
-      return rejections.unsupported;
+    const oldest = other.readsAnnouncements ? oldestRelease(other.roster) : unversionedRelease;
+    // A region excludes the nodes that are older than its own cluster version, so those do not count.
+    if (Math.max(oldest, theirs.release) < previousRelease) return rejections.unsupported(oldest);
     if (theirs.release === cluster.release) return null;
     // A version that no operator has ordered binds only the new regions that chose it.
     if (theirs.release > cluster.release)
@@ -107,7 +109,7 @@ export class RegionVersions {
         : rejections.olderCluster(releaseText(Math.max(lineage, cluster.release)));
     if (!cluster.isOrdered && other.lineage !== undefined && other.lineage < cluster.release)
       return rejections.olderCluster(releaseText(other.lineage));
-    return hasMemberBelow(other.roster, cluster.release) ? rejections.oldRegion(releaseText(cluster.release)) : null;
+    return oldest < cluster.release ? rejections.oldRegion(releaseText(cluster.release)) : null;
   }
 
   /**
@@ -123,6 +125,7 @@ export class RegionVersions {
   }
 }
 
-function hasMemberBelow(roster: Roster | null, needed: Release): boolean {
-  return roster?.members.some(({ release }) => release !== null && release < needed) === true;
+/** The oldest release among the reachable members. Infinite if none is known. */
+function oldestRelease(roster: Roster | null): Release {
+  return Math.min(...(roster?.members ?? []).map(({ release }) => release ?? Number.POSITIVE_INFINITY));
 }

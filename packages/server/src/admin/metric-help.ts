@@ -132,7 +132,7 @@ export const metricGroups: readonly MetricGroup[] = [
         'Writes that remote_region has not confirmed, which an outage would lose; NaN if unknown.',
       region_unconfirmed_age_seconds: 'Age of the oldest write that remote_region has not confirmed; NaN if unknown.',
       cluster_version:
-        'The minor number of the release whose formats the region writes. It is 5 once the upgrade to 0.5 is finalized.',
+        'The minor number of the release whose formats the region writes. It is 6 once the upgrade to 0.6 is finalized.',
       region_synchronized: '0 while a region that started empty has not caught up with another region.',
       region_entries_total: "Entries in this region's log.",
       region_log_bytes: 'Size of the retained region logs.',

@@ -205,7 +205,7 @@ export class FakeReplica implements ReplicaLike {
   }
 
   upgradeStatus(): UpgradeStatus {
-    return { release: '0.5', clusterVersion: '0.5', state: 'finalized', obstacles: [], regions: [] };
+    return { release: '0.6', clusterVersion: '0.6', state: 'finalized', obstacles: [], regions: [] };
   }
 
   msSinceOtherWriter(): number {
