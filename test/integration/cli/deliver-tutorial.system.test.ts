@@ -44,11 +44,15 @@ ${script}`,
 // The tutorial encrypts its secret with the real age.
 test.skipIf(!hasAge)(
   'every step of the delivery tutorial prints what the page shows (skipped without age)',
+  { timeout: 240_000 },
   async () => {
     const basePort = await freeBasePort();
-    // The services get the ports from base + 1 to base + 3, which no node uses.
-    const page = readFileSync(join(repository, 'docs', 'deliver-tutorial.md'), 'utf8');
-    const [install, ...steps] = stepsOf(page.replaceAll(/\b808(?=[$[])/g, String(basePort / 10)));
+    const page = readFileSync(join(repository, 'docs', 'deliver-tutorial.md'), 'utf8')
+      // The services get the ports from base + 1 to base + 3, which no node uses.
+      .replaceAll(/\b808(?=[$[])/g, String(basePort / 10))
+      // The page's bake time only lets the reader watch the stages.
+      .replace('bake: 5s', 'bake: 200ms');
+    const [install, ...steps] = stepsOf(page);
     expect(steps.length).toBeGreaterThan(15);
 
     const root = installedDirectory();

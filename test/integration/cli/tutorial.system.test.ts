@@ -4,8 +4,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, entry } from '../cli/dev-process.ts';
-import { patternOf, stepsOf, type Step } from '../cli/tutorial-steps.ts';
+import { DevProcess, entry } from './dev-process.ts';
+import { patternOf, stepsOf, type Step } from './tutorial-steps.ts';
 import { repository } from '../packages/project.ts';
 
 /** Runs the commands of docs/tutorial.md and checks their output, in three regions with mutual TLS and access rules. */
@@ -50,6 +50,7 @@ async function shell(line: string): Promise<{ code: number | null; out: string; 
 test('every command of the tutorial works at the first attempt and prints what the page shows', async () => {
   const steps = tutorialSteps();
   expect(steps.flatMap(({ script }) => linesOf(script)).length).toBeGreaterThan(25);
+  let transcript = '';
   for (const { script, code, output } of steps) {
     let printed = '';
     for (const line of linesOf(script)) {
@@ -58,7 +59,14 @@ test('every command of the tutorial works at the first attempt and prints what t
       printed += result.out + result.err;
     }
     if (output !== undefined) expect(printed).toMatch(patternOf(output));
+    transcript += printed;
   }
+  // The page has this command in its text, because each reader gets another receipt.
+  const receipt = /receipt (\S+)/.exec(transcript)?.[1];
+  expect(await shell(`./skerry receipt wait ${receipt}`)).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^promoted/),
+  });
 });
 
 test('the documented commands for status, flags, files, logs, locks and backups succeed', async () => {
