@@ -1,28 +1,21 @@
-import { availableParallelism } from 'node:os';
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { compiledModules, compiledSources } from './test/setup/compiled-sources.ts';
 import { ReportWriter } from './test/setup/report-writer.ts';
 
 /*
- * A test file's name selects its tier:
+ * A test file's name states its kind. CONTRIBUTING.md has the rule, and `infra/lib/test-files.mjs` selects `npm test`.
  *
- *   *.test.ts                 npm test              virtual time or no I/O; in test/integration, a few real processes
- *   *.long.test.ts            npm run test:long     virtual time, in files that take more than about three seconds
- *   *.check.test.ts           npm run check         repository rules
- *   *.system.test.ts          npm run test:system   real sockets, disks, timers and programs
- *   *.timed.system.test.ts    the same, and npm run soak, which also asserts their times
- *   *.alone.system.test.ts    npm run test:system   tests whose calls have short deadlines; nothing runs beside them
- *   *.release.test.ts         npm run test:release  system tests that are too slow for CI, or need more programs
- *   *.soak.test.ts            npm run soak          long tests
- *   *.compat.test.ts          npm run compat        slow etcd and Consul clients; it also runs the other tests in test/compat
+ *   *.test.ts                 CI                    deterministic: virtual time or no I/O
+ *   *.system.test.ts          CI                    real sockets, disks, timers and programs
+ *   *.timed.system.test.ts    CI                    the same; npm run soak also asserts their times
+ *   *.check.test.ts           CI, npm run check     repository rules
+ *   *.release.test.ts         npm run test:release  scale, long faults, other languages, older releases, more seeds
+ *   *.soak.test.ts            npm run soak          random search, and wall-clock limits
+ *   *.compat.test.ts          npm run compat        third-party etcd and Consul software; it runs all tests in test/compat
  *
- * CI leaves out the tests with the option `tags: 'slow'`. The release tier runs every file that contains this text, whole.
- * It does the same for the files that shorten their CI run with `test/lib/short-run.ts`.
- *
- * The projects within a tier differ only in how their files are scheduled.
+ * The three system projects differ only in how their files are loaded.
  */
-const otherTiers = '**/*.{long,check,system,release,soak,compat}.test.ts';
-const integration = 'test/integration/**';
+const otherKinds = '**/*.{check,system,release,soak,compat}.test.ts';
 
 const workerFlags = [
   // Simulations make much short-lived garbage, and run faster with a larger young generation.
@@ -33,8 +26,11 @@ const workerFlags = [
   '--max-inlined-bytecode-size-cumulative=300',
 ];
 
-/** The tiers in `infra/lib` set this after they have built. Watch mode and `npm run planted` need the sources. */
+/** The commands in `infra/lib` set this after they have built. Watch mode and `npm run planted` need the sources. */
 const isBuilt = process.env['SKERRY_TEST_BUILT'] === '1';
+
+/** CI runs the tests without real timeouts at a low priority, where they can wait long for the CPU. */
+const timeoutMs = process.env['SKERRY_TEST_BACKGROUND'] === '1' ? 900_000 : 120_000;
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
@@ -56,11 +52,12 @@ function project(
       // The projects and tiers share the transformed sources, which each would otherwise produce again.
       experimental: { fsModuleCache: true },
       tags: [{ name: 'slow', description: 'runs in the release tier instead of CI' }],
+      // A file runs one cluster at a time, and a cluster with real timeouts needs a core. All projects share these workers.
       maxWorkers: '100%',
       execArgv: workerFlags,
       // Timeouts only end a test that hangs. They leave room for a machine that is busy with other work.
-      testTimeout: 120_000,
-      hookTimeout: 120_000,
+      testTimeout: timeoutMs,
+      hookTimeout: timeoutMs,
       exclude: [...defaultExclude, '**/dist/**', '.cache/**', ...exclude],
       setupFiles: [
         './test/setup/no-stray-output.ts',
@@ -81,12 +78,7 @@ const virtual: Options = {
   // Files share a process, because loading and optimizing the modules for each would double the time.
   isolate: false,
 };
-const system: Options = {
-  setupFiles: './test/setup/system.ts',
-  // These tests wait for timers and other processes about a third of the time.
-  maxWorkers: Math.ceil(1.5 * availableParallelism()),
-  sequence: { groupOrder: 1 },
-};
+const system: Options = { setupFiles: './test/setup/system.ts' };
 /** Loading and optimizing the server and the CLI takes longer than most of these files, so they share their processes. */
 const sharing = [
   // The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file.
@@ -103,37 +95,26 @@ const mocking = [
   'packages/storage-lmdb/src/folder-lock.system.test.ts',
 ];
 
-/** The tiers in `infra/lib` set this, and count the tests in that file. */
+/** The commands in `infra/lib` set this, and count the tests in that file. */
 const reportFile = process.env['SKERRY_TEST_REPORT'];
 
 export default defineConfig({
   test: {
     ...(reportFile !== undefined && { reporters: ['default', new ReportWriter(reportFile)] }),
     projects: [
-      project('fast:virtual', { ...virtual, include: all(''), exclude: [otherTiers, integration] }),
-      project('fast:processes', {
-        include: [`${integration}/*.test.ts`],
-        exclude: [otherTiers],
-        setupFiles: './test/setup/system.ts',
-      }),
-      project('long', { ...virtual, include: all('.long') }),
+      project('virtual', { ...virtual, include: all(''), exclude: [otherKinds] }),
       project('check', { include: all('.check') }),
-      project('system', {
-        ...system,
-        include: all('.system'),
-        exclude: [...all('.alone.system'), ...sharing, ...mocking],
-      }),
+      project('system', { ...system, include: all('.system'), exclude: [...sharing, ...mocking] }),
       project('system:mocks', { ...system, include: mocking }, false),
-      project('system:shared', { ...system, include: sharing, exclude: all('.alone.system'), isolate: false }),
-      project('system:alone', { include: all('.alone.system'), setupFiles: './test/setup/system.ts', ...serially(5) }),
-      project('release', { include: all('.release'), testTimeout: 600_000, sequence: { groupOrder: 2 } }),
+      project('system:shared', { ...system, include: sharing, isolate: false }),
+      project('release', { ...system, include: all('.release'), testTimeout: 600_000 }),
       project('soak', {
         include: [...all('.soak'), ...all('.timed.system')],
         env: { SKERRY_ASSERT_TIMES: '1' },
         testTimeout: 600_000,
-        ...serially(3),
+        ...serially(1),
       }),
-      project('compat', { include: all('.compat'), testTimeout: 600_000, ...serially(4) }),
+      project('compat', { include: all('.compat'), testTimeout: 600_000, ...serially(2) }),
     ],
   },
 });

@@ -3,4 +3,6 @@ import { installPrograms } from '../infra/lib/install-programs.mjs';
 import { extendPath, programsOfTier } from '../infra/lib/system-programs.mjs';
 
 extendPath();
-process.exitCode = await runCi(process.argv.slice(2), () => installPrograms(programsOfTier('system')));
+const [first = '', foreground = '', ...background] = process.argv.slice(2);
+const install = () => installPrograms(programsOfTier('system'));
+process.exitCode = await runCi({ first, install, foreground, background });

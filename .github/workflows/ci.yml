@@ -32,6 +32,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The rolling upgrade builds the previous release from the history.
+          fetch-depth: 0
       # The checkout belongs to the runner's user, so git would refuse to read it as root.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       # .ci/run builds nats-server with Go, and installs Helm, SOPS and other programs with micromamba.

@@ -1,43 +1,59 @@
-// Runs the tiers of CI in order, and adds up their summary lines.
+// Runs the commands of CI, and adds up their summary lines.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
 import { addCounts, noTests, summaryLine } from './counts.mjs';
 import { slowestLines } from './report.mjs';
-import { countsOf, runCounted } from './tiers.mjs';
+import { countsOf, runCounted } from './steps.mjs';
 
 /**
- * Runs the shell commands until one fails, and resolves to the exit code. `install` runs meanwhile, and only the last
- * command waits for it.
- * @param {readonly string[]} commands
- * @param {() => Promise<void>} install
+ * The shell commands of CI.
+ * @typedef {object} CiPlan
+ * @property {string} first If it fails, nothing else runs.
+ * @property {() => Promise<void>} install Runs beside `first`. Only `foreground` needs it.
+ * @property {string} foreground Starts real clusters, whose timeouts need the CPU as soon as they ask for it.
+ * @property {readonly string[]} background These have no real timeouts. They run in order at a low priority, on the CPU
+ * time that `foreground` leaves idle.
  */
-export async function runCi(commands, install) {
+
+/**
+ * Resolves to the exit code.
+ * @param {CiPlan} plan
+ */
+export async function runCi({ first, install, foreground, background }) {
   const directory = createTestDirectory('ci');
   const timesFile = join(directory, 'times.jsonl');
   writeFileSync(timesFile, '');
   const installing = countsOf(() => install().then(() => noTests));
   let total = noTests;
-  const lines = [];
-  for (const command of commands) {
-    if (total.failed > 0 || (command === commands.at(-1) && (await installing).failed > 0)) {
-      lines.push(`${command}: not run`);
-      continue;
-    }
+  const lines = new Map([first, foreground, ...background].map((command) => [command, `${command}: not run`]));
+  /** @param {string} command */
+  const runCommand = async (command, isBackground = false) => {
     const startMs = performance.now();
-    const counts = await runCounted(['sh', '-c', command], { SKERRY_TEST_TIMES: timesFile });
+    const counts = await runCounted([...(isBackground ? ['nice', '-n', '10'] : []), 'sh', '-c', command], {
+      env: isBackground ? { SKERRY_TEST_BACKGROUND: '1' } : { SKERRY_TEST_TIMES: timesFile },
+      isBuffered: isBackground,
+    });
     total = addCounts(total, counts);
-    lines.push(`${command} (${Math.round((performance.now() - startMs) / 1_000)} s): ${summaryLine(counts)}`);
-  }
+    lines.set(command, `${command} (${Math.round((performance.now() - startMs) / 1_000)} s): ${summaryLine(counts)}`);
+  };
+  const runForeground = async () => {
+    if ((await installing).failed === 0) await runCommand(foreground);
+  };
+  const runBackground = async () => {
+    for (const command of background) await runCommand(command, true);
+  };
+  await runCommand(first);
+  if (total.failed === 0) await Promise.all([runForeground(), runBackground()]);
   // An installation that is abandoned could leave the system's package database half updated.
   const installed = await installing;
-  if (installed.failed > 0) lines.push('Installing the system programs failed.');
+  if (installed.failed > 0) lines.set('installation', 'Installing the system programs failed.');
   total = addCounts(total, installed);
 
   const times = readFileSync(timesFile, 'utf8').split('\n').slice(0, -1);
   removeTestDirectory(directory);
   console.log(['\nSlowest test files:', ...slowestLines(times.map((line) => JSON.parse(line)))].join('\n'));
-  console.log(`\n${lines.join('\n')}\nTotal time: ${Math.round(process.uptime())} s`);
+  console.log(`\n${[...lines.values()].join('\n')}\nTotal time: ${Math.round(process.uptime())} s`);
   console.log(`\n${total.passed} passed, ${total.failed} failed`);
   return total.failed === 0 ? 0 : 1;
 }

@@ -9,17 +9,17 @@ import { pack } from './pack.mjs';
 import { CommandError, printError, root, run, runTool } from './process.mjs';
 import { releaseTier } from './release.mjs';
 import { extendPath } from './system-programs.mjs';
-import { checkTier, fastTier, longTier, systemTier } from './tiers.mjs';
+import { checkTier, systemTier, testTier, virtualTier } from './tiers.mjs';
 
 /** @typedef {(args: readonly string[]) => Promise<number>} Command Resolves to the exit code. */
 
 /** @type {Record<string, Command>} */
 const commands = {
   start,
-  test: fastTier,
+  test: testTier,
   check: checkTier,
-  'test:long': longTier,
-  'test:system': systemTier,
+  'ci:virtual': virtualTier,
+  'ci:system': systemTier,
   'test:release': releaseTier,
   compat,
   soak: testProgram('soak'),

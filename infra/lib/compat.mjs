@@ -4,8 +4,9 @@ import { buildCompatGoPrograms, installCondaPrograms, installPythonPrograms } fr
 import { compatPrograms } from './compat-programs.mjs';
 import { compatTable, compatTests } from './compat-table.mjs';
 import { CommandError, printError } from './process.mjs';
+import { runSteps } from './steps.mjs';
 import { findTestFiles, parseSelection } from './test-selection.mjs';
-import { runSteps, vitestReport } from './tiers.mjs';
+import { vitestReport } from './vitest.mjs';
 
 /** @import { CompatProgram } from './compat-programs.mjs' */
 

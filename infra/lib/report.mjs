@@ -34,6 +34,20 @@ export function countsOfReport(report, exitCode) {
 }
 
 /**
+ * The counts of each file of a run. A failure that belongs to no file, such as a crash of vitest, fails all of them.
+ * @param {readonly string[]} files
+ * @param {Report | null} report
+ * @param {Counts} total The counts of the whole run.
+ * @returns {Map<string, Counts>}
+ */
+export function countsByFile(files, report, total) {
+  const resultsOf = (/** @type {string} */ file) => (report ?? []).filter(({ path }) => path === file);
+  const counts = new Map(files.map((file) => [file, countsOfReport(resultsOf(file), 0)]));
+  const isExplained = total.failed === 0 || [...counts.values()].some(({ failed }) => failed > 0);
+  return isExplained ? counts : new Map([...counts].map(([file, own]) => [file, { ...own, failed: 1 }]));
+}
+
+/**
  * One line for each skipped test.
  * @param {Report} report
  */

@@ -106,3 +106,9 @@ function isOnPath(program) {
     }
   });
 }
+
+/** @param {readonly SystemProgram[]} programs */
+export function printMissing(programs) {
+  for (const { name, source, package: from, tests } of programs)
+    console.log(`${name} is missing (${source} package ${from}), so the tests of ${tests} are skipped.`);
+}

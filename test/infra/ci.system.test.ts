@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { root } from '../../infra/lib/process.mjs';
@@ -17,38 +18,41 @@ function runModule(text: string): { status: number | null; lines: string[] } {
   return { status, lines: stdout.trimEnd().split('\n') };
 }
 
-function ci(commands: string[], install = '') {
-  return runModule(
-    `process.exitCode = await (await lib('ci.mjs')).runCi(${JSON.stringify(commands)}, async () => {${install}});`,
-  );
+const passes = `echo '1 passed, 0 failed'`;
+
+function ci({ first = passes, foreground = `${passes} # system`, background = [`${passes} # virtual`], install = '' }) {
+  const plan = `{ ...${JSON.stringify({ first, foreground, background })}, install: async () => {${install}} }`;
+  return runModule(`process.exitCode = await (await lib('ci.mjs')).runCi(${plan});`);
 }
 
-test('CI adds up its tiers, and lists the ten slowest files of all of them', () => {
-  const tier = (seconds: string): string =>
-    `printf '{"path":"f%s","durationMs":%s000}\\n' ${seconds.replaceAll(/\d+/g, '$& $&')} >> "$SKERRY_TEST_TIMES"; echo '2 passed, 0 failed, 1 skipped'`;
-  const { status, lines } = ci([tier('1 3 5 7 9 11'), tier('2 4 6 8 10 12')]);
+test('CI adds up its commands, and runs only those of the background at a low priority', () => {
+  const priority = (name: string): string => `echo ${name} $(nice); ${passes}`;
+  const { status, lines } = ci({ foreground: priority('system'), background: [priority('check'), priority('virtual')] });
   expect([status, lines.at(-1)]).toEqual([0, '4 passed, 0 failed']);
-  expect(lines.flatMap((line) => /^ +\d+ s {2}f(\d+)$/.exec(line)?.[1] ?? []).join(' ')).toBe('12 11 10 9 8 7 6 5 4 3');
+  const low = Math.min(19, getPriority() + 10);
+  expect(lines).toEqual(expect.arrayContaining([`system ${getPriority()}`, `check ${low}`, `virtual ${low}`]));
 });
 
 test.each([
-  ['reports a failure', `echo '1 passed, 1 failed'`, '1 passed, 1 failed'],
-  ['exits with an error', `echo '1 passed, 0 failed'; exit 3`, '1 passed, 1 failed'],
-  ['prints no summary', 'true', '0 passed, 1 failed'],
-])('CI stops at a tier that %s', (_, command, summary) => {
-  const { status, lines } = ci([command, 'echo later']);
-  expect([status, lines.at(-1)]).toEqual([1, summary]);
-  expect(lines).toContain('echo later: not run');
-  expect(lines).not.toContain('later');
+  ['reports a failure', `echo '1 passed, 1 failed'`, 1],
+  ['exits with an error', `${passes}; exit 3`, 1],
+  ['prints no summary', 'true', 0],
+])('CI fails if any of its commands %s, and stops if that is the first', (_, command, passed) => {
+  const results = [{ first: command }, { foreground: command }, { background: [command] }].map(ci);
+  expect(results.map(({ status, lines }) => [status, lines.at(-1)])).toEqual([
+    [1, `${passed} passed, 1 failed`],
+    [1, `${passed + 2} passed, 1 failed`],
+    [1, `${passed + 2} passed, 1 failed`],
+  ]);
 });
 
-test('CI fails, without running its last tier, if the installation fails', () => {
-  const { status, lines } = ci([`echo '1 passed, 0 failed'`, 'echo later'], `throw new Error('no package');`);
-  expect([status, lines.at(-1)]).toEqual([1, '1 passed, 1 failed']);
+test('CI fails, without running the system tests, if the installation fails', () => {
+  const { status, lines } = ci({ foreground: 'echo later', install: `throw new Error('no package');` });
+  expect([status, lines.at(-1)]).toEqual([1, '2 passed, 1 failed']);
   expect(lines).toContain('echo later: not run');
 });
 
-test('an expected failure counts as skipped, and skipped tests are listed with their reasons', () => {
+test('an expected failure counts as skipped, skipped tests are listed with their reasons, and an unhandled error fails its file', () => {
   const directory = createTestDirectory('report');
   onTestFinished(() => removeTestDirectory(directory));
   writeFileSync(
@@ -63,12 +67,14 @@ test('an expected failure counts as skipped, and skipped tests are listed with t
     "test('mounts', (context) => context.skip('needs root'));",
   ];
   writeFileSync(join(directory, 'a.test.mjs'), tests.join('\n'));
+  const leak = "test('leaks', () => { Promise.reject(new Error('unhandled')); return new Promise(setImmediate); });";
+  writeFileSync(join(directory, 'b.test.mjs'), leak);
   const { lines } = runModule(`
-    const { counts } = await (await lib('tiers.mjs')).vitestReport(['--root', ${JSON.stringify(directory)}]);
+    const { counts } = await (await lib('vitest.mjs')).vitestReport(['--root', ${JSON.stringify(directory)}]);
     console.log(JSON.stringify(counts));`);
   expect(lines.filter((line) => line.startsWith('Skipped'))).toEqual([
     'Skipped: a.test.mjs > is broken [expected failure]',
     'Skipped: a.test.mjs > mounts [needs root]',
   ]);
-  expect(JSON.parse(lines.at(-1)!)).toEqual({ passed: 1, failed: 1, skipped: 2 });
+  expect(JSON.parse(lines.at(-1)!)).toEqual({ passed: 2, failed: 2, skipped: 2 });
 });

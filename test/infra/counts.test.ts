@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { addCounts, parseSummary, summaryLine } from '../../infra/lib/counts.mjs';
-import { countsOfReport, type FileResult, type TestResult } from '../../infra/lib/report.mjs';
+import { countsByFile, countsOfReport, type FileResult, type TestResult } from '../../infra/lib/report.mjs';
 
 function file(status: string, ...results: TestResult['status'][]): FileResult {
   const tests = results.map((result) => ({ name: 'test', status: result, meta: {} }));
@@ -42,6 +42,15 @@ describe('the totals of a test run', () => {
 
   test('count a missing report as one failure', () => {
     expect(countsOfReport(null, 0)).toEqual({ passed: 0, failed: 1, skipped: 0 });
+  });
+
+  test('fail a file that is missing from the report, and fail every file if no file explains a failure', () => {
+    const report = [file('passed', 'passed')];
+    const failures = (files: string[], failed: number) =>
+      [...countsByFile(files, report, { passed: 1, failed, skipped: 0 }).values()].map((counts) => counts.failed);
+    expect(failures(['file'], 0)).toEqual([0]);
+    expect(failures(['file', 'missing'], 0)).toEqual([0, 1]);
+    expect(failures(['file'], 1)).toEqual([1]);
   });
 
   test('are read only from the last line of the output', () => {

@@ -5,7 +5,7 @@ import net from 'node:net';
 import { afterAll } from 'vitest';
 
 /*
- * Keeps the fast tier deterministic: a file fails if its tests open a socket, start a process or create a temporary
+ * Keeps the `*.test.ts` files deterministic: a file fails if its tests open a socket, start a process or create a temporary
  * directory. The calls themselves still succeed. Making them throw would run cleanup hooks after a half-finished
  * setup, and those hooks delete files.
  */

@@ -1,35 +1,29 @@
 import { writeFileSync } from 'node:fs';
-import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
+import type { Reporter, SerializedError, TestCase, TestModule } from 'vitest/node';
 import type { FileResult, TestResult } from '../../infra/lib/report.mjs';
 
 /** Writes the report that the tiers read. Vitest's JSON report lacks skip reasons and hook times, and passes expected failures. */
 export class ReportWriter implements Reporter {
   readonly #file: string;
-  #isFilteredByTags = false;
 
   constructor(file: string) {
     this.#file = file;
   }
 
-  onInit({ config }: Vitest): void {
-    this.#isFilteredByTags = (config.tagsFilter?.length ?? 0) > 0;
-  }
-
-  onTestRunEnd(modules: readonly TestModule[]): void {
-    // A test of another tier does not count as skipped.
-    const isInTier = (test: TestCase): boolean =>
-      !(this.#isFilteredByTags && test.tags.includes('slow') && test.result().state === 'skipped');
-    writeFileSync(this.#file, JSON.stringify(modules.map((module) => fileResultOf(module, isInTier))));
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly SerializedError[]): void {
+    const withErrors = new Set(unhandledErrors.map((error) => error['VITEST_TEST_PATH']));
+    const results = modules.map((module) => fileResultOf(module, withErrors.has(module.moduleId)));
+    writeFileSync(this.#file, JSON.stringify(results));
   }
 }
 
-function fileResultOf(module: TestModule, isInTier: (test: TestCase) => boolean): FileResult {
+function fileResultOf(module: TestModule, hasUnhandledError: boolean): FileResult {
   const { collectDuration, duration } = module.diagnostic();
   return {
     path: module.relativeModuleId,
-    hasFailed: module.state() === 'failed',
+    hasFailed: hasUnhandledError || module.state() === 'failed',
     durationMs: collectDuration + duration,
-    tests: [...module.children.allTests()].filter(isInTier).map(testResultOf),
+    tests: [...module.children.allTests()].map(testResultOf),
   };
 }
 

@@ -57,7 +57,14 @@ export class ForeignClients {
         timeout: msMax,
         maxBuffer: 64 * 1_024 * 1_024,
         // A proxy of the machine is not asked for what is on it.
-        env: { ...process.env, NO_PROXY: '127.0.0.1', no_proxy: '127.0.0.1', PYTHONPATH: this.folder },
+        env: {
+          // `test/setup/system.ts` has set these certificates aside, but npm needs them.
+          NODE_EXTRA_CA_CERTS: process.env['SKERRY_TEST_EXTRA_CA_CERTS'],
+          ...process.env,
+          NO_PROXY: '127.0.0.1',
+          no_proxy: '127.0.0.1',
+          PYTHONPATH: this.folder,
+        },
       });
       return stdout;
     } catch (error) {

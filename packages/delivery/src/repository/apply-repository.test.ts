@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
 import type { ChangeSet } from '../change-set.ts';
-import { runEntries } from './apply-repository.ts';
+import { filesOf, MemoryStore } from '../testing/memory-store.ts';
+import { applyRepository, runEntries } from './apply-repository.ts';
 import { resultOf } from './apply-target.ts';
+import type { RepositoryClient } from './plan-repository.ts';
+import { planTarget } from './plan-target.ts';
+import type { Target } from './repository-types.ts';
 import type { TargetPlan, TargetState } from './run-types.ts';
 
 type Variables = Record<string, string>;
@@ -72,4 +76,41 @@ test('a target that is skipped, or whose rollout is held, blocks only the later 
 test('a skipped target that has no path variables blocks only the later targets that have none either', async () => {
   const { ends } = await run([{ 'staging/': {} }, services('p', 'a'), { 'prod/': {} }], { 'staging/': 'skipped' });
   expect(ends).toEqual({ 'staging/': 'skipped', 'p/a/': 'promoted', 'prod/': 'earlier-skipped' });
+});
+
+/** Plans and applies one `app.json` for each prefix, in this order. The schema refuses the text `bad`. */
+async function applyTexts(store: MemoryStore, texts: Record<string, string>) {
+  const violation = { schema: '', path: '', line: 1, rule: 'type', message: 'is bad' };
+  const targets = Object.entries(texts).map(
+    ([prefix, text], entry): Target => ({
+      prefix,
+      entry,
+      variables: {},
+      files: filesOf([['app.json', text]]),
+      sources: new Map(),
+      directories: [],
+      prune: false,
+      schemas: [],
+      rollout: {},
+      problems: [],
+      executables: [],
+      isExcluded: () => false,
+      isUnmanaged: () => false,
+      isSecret: () => false,
+      check: () => (text === 'bad' ? [violation] : []),
+    }),
+  );
+  const plans = await Promise.all(targets.map((target) => planTarget(store.db, target, { checkout: null })));
+  const plan = { targets: plans, commit: null, abandoned: [], warnings: [] };
+  return (await applyRepository(store.db as RepositoryClient, plan)).map(({ state }) => state);
+}
+
+test('an apply writes its targets in order, and writes none of them if the last one is invalid', async () => {
+  const store = new MemoryStore();
+  expect(await applyTexts(store, { 'staging/': '1', 'prod/': '1' })).toEqual(['applied', 'applied']);
+  const writes = [...store.writes];
+  expect(writes.filter((key) => /^(staging|prod)\//.test(key))).toEqual(['staging/app.json', 'prod/app.json']);
+
+  await expect(applyTexts(store, { 'staging/': '2', 'prod/': 'bad' })).rejects.toThrow('prod/ cannot be applied');
+  expect(store.writes).toEqual(writes);
 });
