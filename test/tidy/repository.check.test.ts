@@ -5,6 +5,7 @@ import layersFile from '../../infra/layers.json' with { type: 'json' };
 import { layerFindings, manifestFindings, layerGraphProblems, type Layers } from './layers.ts';
 import { cycleFindings, moduleFindings } from './modules.ts';
 import {
+  concurrentTestFindings,
   defaultExportFindings,
   enumFindings,
   impureFindings,
@@ -80,6 +81,7 @@ describe('repository rules:', () => {
     ['no enums', enumFindings],
     ['sockets are opened in one place', socketFindings],
     ['no skipped test without a reason', skippedTestFindings],
+    ['no concurrent tests', concurrentTestFindings],
     ['no suppression without a reason', suppressionFindings],
     ['tests create and remove directories through one helper', testDirectoryFindings],
     ['no test that sleeps without a reason', sleepingTestFindings],

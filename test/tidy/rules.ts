@@ -111,6 +111,16 @@ export function machinePathFindings(file: SourceFile): Finding[] {
   );
 }
 
+/** The runner starts one file per core, which limits the running clusters only if each file runs one test at a time. */
+export function concurrentTestFindings(file: SourceFile): Finding[] {
+  return findLines(
+    file,
+    codeOnly(file.text),
+    /\b(?:test|it|describe|suite)(?:\.\w+)*\.concurrent\b|\{ concurrent: true\b/,
+    () => 'concurrent tests can start more clusters than the machine has cores: run them in turn, or split the file',
+  );
+}
+
 /** A test that waits for time to pass is slow when it passes and wrong when the machine is busy. */
 export function sleepingTestFindings(file: SourceFile): Finding[] {
   if (!isTest(file.path)) return [];
