@@ -46,7 +46,10 @@ export function releaseParts() {
   };
   /** @type {Record<string, Part>} */
   const parts = {
-    seeds: ofFiles(/^packages\/(?:raft|crdt|replica|simulator|checkers|client)\//, 'more seeds and larger sizes in virtual time'),
+    seeds: ofFiles(
+      /^packages\/(?:raft|crdt|replica|simulator|checkers|client)\//,
+      'more seeds and larger sizes in virtual time',
+    ),
     properties: {
       summary: 'the property tests with other seeds',
       items: propertySeeds,
@@ -54,7 +57,10 @@ export function releaseParts() {
     },
     node: ofCommand("the README's examples on the newest Node.js", onNewestNode),
     clients: {
-      ...ofFiles(/^test\/compat\//, 'etcd and Consul tools, differential tests against the real servers, and file watchers'),
+      ...ofFiles(
+        /^test\/compat\//,
+        'etcd and Consul tools, differential tests against the real servers, and file watchers',
+      ),
       prepare: async (files) => installCompatPrograms(await programsNeededBy(files)),
     },
     versions: {
@@ -62,7 +68,10 @@ export function releaseParts() {
       prepare: () => buildReleases([]),
     },
     faults: ofFiles(/^test\/integration\/faults\//, 'the fault scenarios that CI does not run'),
-    fleet: ofFiles(/^test\/integration\/fleet\//, 'thousands of instances, 24 regions and 200 prefixes, with time limits'),
+    fleet: ofFiles(
+      /^test\/integration\/fleet\//,
+      'thousands of instances, 24 regions and 200 prefixes, with time limits',
+    ),
     http: ofFiles(/^test\/integration\/http\//, 'schemathesis, and the Go and Java examples'),
     monitoring: ofFiles(/^test\/integration\/monitoring\//, 'the metrics gate and the alerts, with a real Prometheus'),
     system: ofFiles(/^/, 'all other tests of scale and of long faults'),
@@ -77,7 +86,11 @@ export function releaseParts() {
  * @returns {Part}
  */
 function ofCommand(summary, command) {
-  return { summary, items: ['command'], run: async (_, onResults) => onResults(new Map([['command', await command()]])) };
+  return {
+    summary,
+    items: ['command'],
+    run: async (_, onResults) => onResults(new Map([['command', await command()]])),
+  };
 }
 
 /** @type {Part['run']} */
@@ -93,7 +106,9 @@ async function runFiles(files, onResults) {
 
 /** @type {Part['run']} */
 async function runProperties(seeds, onResults) {
-  const files = filesOfKind('virtual').filter((file) => readFileSync(join(root, file), 'utf8').includes("'fast-check'"));
+  const files = filesOfKind('virtual').filter((file) =>
+    readFileSync(join(root, file), 'utf8').includes("'fast-check'"),
+  );
   for (const seed of seeds) {
     console.log(`PROPERTY_SEED=${seed}`);
     const { counts } = await vitestReport(files, { env: { PROPERTY_SEED: seed } });

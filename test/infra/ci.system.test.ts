@@ -27,7 +27,10 @@ function ci({ first = passes, foreground = `${passes} # system`, background = [`
 
 test('CI adds up its commands, and runs only those of the background at a low priority', () => {
   const priority = (name: string): string => `echo ${name} $(nice); ${passes}`;
-  const { status, lines } = ci({ foreground: priority('system'), background: [priority('check'), priority('virtual')] });
+  const { status, lines } = ci({
+    foreground: priority('system'),
+    background: [priority('check'), priority('virtual')],
+  });
   expect([status, lines.at(-1)]).toEqual([0, '4 passed, 0 failed']);
   const low = Math.min(19, getPriority() + 10);
   expect(lines).toEqual(expect.arrayContaining([`system ${getPriority()}`, `check ${low}`, `virtual ${low}`]));

@@ -81,25 +81,23 @@ test('a skipped target that has no path variables blocks only the later targets 
 /** Plans and applies one `app.json` for each prefix, in this order. The schema refuses the text `bad`. */
 async function applyTexts(store: MemoryStore, texts: Record<string, string>) {
   const violation = { schema: '', path: '', line: 1, rule: 'type', message: 'is bad' };
-  const targets = Object.entries(texts).map(
-    ([prefix, text], entry): Target => ({
-      prefix,
-      entry,
-      variables: {},
-      files: filesOf([['app.json', text]]),
-      sources: new Map(),
-      directories: [],
-      prune: false,
-      schemas: [],
-      rollout: {},
-      problems: [],
-      executables: [],
-      isExcluded: () => false,
-      isUnmanaged: () => false,
-      isSecret: () => false,
-      check: () => (text === 'bad' ? [violation] : []),
-    }),
-  );
+  const targets = Object.entries(texts).map(([prefix, text], entry): Target => ({
+    prefix,
+    entry,
+    variables: {},
+    files: filesOf([['app.json', text]]),
+    sources: new Map(),
+    directories: [],
+    prune: false,
+    schemas: [],
+    rollout: {},
+    problems: [],
+    executables: [],
+    isExcluded: () => false,
+    isUnmanaged: () => false,
+    isSecret: () => false,
+    check: () => (text === 'bad' ? [violation] : []),
+  }));
   const plans = await Promise.all(targets.map((target) => planTarget(store.db, target, { checkout: null })));
   const plan = { targets: plans, commit: null, abandoned: [], warnings: [] };
   return (await applyRepository(store.db as RepositoryClient, plan)).map(({ state }) => state);
