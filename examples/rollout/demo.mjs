@@ -37,9 +37,9 @@ async function tellStory() {
   const page = given ? "on a node's admin port" : 'at http://127.0.0.1:7112/';
   console.log(`Follow along on the Rollouts page of the console, ${page}`);
 
-  console.log('\n1. Store a schema and the first version, and start two instances in each region.\n');
-  await skerry('schema set demo schema.json --keys "demo/app.json"');
+  console.log('\n1. Store the first version and a schema, and start two instances in each region.\n');
   await skerry('apply v1 --prefix demo/ -m "first version" --drift overwrite');
+  await skerry('schema set demo schema.json --keys "demo/app.json"');
   await startServices();
   await showServices(2000);
 

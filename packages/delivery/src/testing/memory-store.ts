@@ -87,7 +87,7 @@ export class MemoryStore {
         'set' in step ? this.write(step.set, step.value) : 'delete' in step ? this.write(step.delete, null) : null,
     }));
     return interruption === null
-      ? { timeout: false, outcome: 'applied', succeeded: holds, results }
-      : { timeout: true, outcome: 'undecided', succeeded: false, results: [] };
+      ? { valid: true, timeout: false, outcome: 'applied', succeeded: holds, results }
+      : { valid: false, timeout: true, outcome: 'undecided', succeeded: false, results: [] };
   }
 }
