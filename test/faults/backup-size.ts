@@ -1,13 +1,11 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { startCli } from '../harness/cli.ts';
+import { withRegion, type Region } from '../harness/region.ts';
 import { fill } from './lib/many-keys.ts';
 import { memoryMiB } from './lib/memory.ts';
 import { PacedWriter, sharedNowMs } from './lib/paced-writers.ts';
 import { processorMs } from './lib/processor-time.ts';
-import { skerryBin } from './lib/region-node.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import { percentiles, type Figure, type Scenario } from './lib/scenario.ts';
 
 /** Ten times the keys may take so many times as long for each. */
@@ -105,12 +103,8 @@ async function measure(region: Region, words: readonly string[]): Promise<Run & 
   const endpoints = region.nodes.map(({ clientUrl }) => clientUrl).join();
   const nodesMs = (): number => region.running.reduce((sum, { pid }) => sum + processorMs(pid), 0);
   const [fromMs, nodesFromMs] = [sharedNowMs(), nodesMs()];
-  const child = spawn(process.execPath, [skerryBin, 'backup', ...words], {
-    env: { ...process.env, SKERRY_ENDPOINTS: endpoints },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let out = '';
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (out += data.toString()));
+  const command = startCli(['backup', ...words], { env: { SKERRY_ENDPOINTS: endpoints }, isAttached: true });
+  const { child } = command;
   let commandMiB = 0;
   let nodeMiB = 0;
   let commandMs = 0;
@@ -119,7 +113,8 @@ async function measure(region: Region, words: readonly string[]): Promise<Run & 
     commandMiB = Math.max(commandMiB, peakMiB(child.pid));
     nodeMiB = Math.max(nodeMiB, ...region.running.map(memoryMiB));
   }, 100);
-  await once(child, 'close');
+  await command.ended;
+  const out = command.output;
   clearInterval(sampling);
   const ms = sharedNowMs() - fromMs;
   const busyMs = commandMs + nodesMs() - nodesFromMs;

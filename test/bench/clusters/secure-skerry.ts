@@ -1,14 +1,13 @@
-import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../lib/ports.ts';
-import { repositoryRoot } from '../lib/programs.ts';
+import { skerryBin, startCli } from '../../harness/cli.ts';
+import { outputOf } from '../../harness/program.ts';
+import { Region } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
 import { openSession } from '../sessions/open.ts';
 import type { Target } from '../sessions/session.ts';
 import type { StartOptions, SystemUnderTest } from './cluster.ts';
-import { ServerProcess } from './server-process.ts';
 
-const entry = join(repositoryRoot, 'dist', 'skerry', 'skerry.cjs');
 const accessToken = 'the-token-of-the-bench';
 
 /** Skerry with TLS between all who talk, and access rules in force; or, `secure` false, the same nodes without. */
@@ -24,42 +23,46 @@ export function guardedSkerry(version: string, secure: boolean): SystemUnderTest
 }
 
 async function start({ nodes, folder, nodeArgs }: StartOptions, secure: boolean): ReturnType<SystemUnderTest['start']> {
-  const names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`);
-  const ports = await freePorts(3 * nodes);
-  const at = (i: number, use: number): string => `ws${secure ? 's' : ''}://127.0.0.1:${ports[3 * i + use]}`;
   const certs = join(folder, 'certs');
-  if (secure) {
-    const orders = names.flatMap((name) => ['--node', `r/${name}`]);
-    execFileSync(process.execPath, [entry, 'certs', 'create', certs, ...orders], { stdio: 'ignore' });
-  }
-  const servers = names.map((node, i) => {
-    const file = join(folder, `${node}.json`);
-    const [clientPort, peerPort, adminPort] = ports.slice(3 * i);
-    const peers = names.map((peer, j) => ({ node: peer, peerUrl: at(j, 1) })).filter((_, j) => j !== i);
-    const place = { node, region: 'r', dataFolder: join(folder, node), bootstrap: names, peers };
-    const guards = {
-      tlsCa: join(certs, 'ca.pem'),
-      tlsCert: join(certs, `${node}.pem`),
-      tlsKey: join(certs, `${node}-key.pem`),
-      bootstrapToken: accessToken,
-    };
-    writeFileSync(file, JSON.stringify({ ...place, clientPort, peerPort, adminPort, ...(secure ? guards : {}) }));
-    const args = [...nodeArgs, entry, 'server', '--config', file];
-    return new ServerProcess(node, process.execPath, args, join(folder, `${node}.log`));
+  const overTls = (url: string): string => (secure ? url.replace('ws:', 'wss:') : url);
+  const guardsOf = (node: string): Record<string, string> => ({
+    SKERRY_TLS_CA: join(certs, 'ca.pem'),
+    SKERRY_TLS_CERT: join(certs, `${node}.pem`),
+    SKERRY_TLS_KEY: join(certs, `${node}-key.pem`),
+    SKERRY_BOOTSTRAP_TOKEN: accessToken,
   });
+  const region = await Region.plan({
+    name: 'r',
+    nodes,
+    folder,
+    nodeArgs,
+    bin: skerryBin,
+    settings: { cluster: 'skerry', unsafeFaultInjection: false },
+    advertise: (_, own) => ({ clientUrl: overTls(own.clientUrl), peerUrl: overTls(own.peerUrl) }),
+    ...(secure && { env: guardsOf }),
+  });
+  const certified = region.nodes.flatMap(({ name }) => ['--node', `r/${name}`]);
+  if (secure) await outputOf(startCli(['certs', 'create', certs, ...certified]));
+  region.found();
   const target: Omit<Target, 'connections'> = {
     client: 'skerry',
-    endpoints: names.map((_, i) => at(i, 0)),
+    endpoints: region.nodes.map(({ clientUrl }) => clientUrl),
     ...(secure ? { credentials: { tls: { ca: readFileSync(join(certs, 'ca.pem'), 'utf8') }, accessToken } } : {}),
   };
-  await Promise.all(servers.map((server) => server.up(() => answers(target))));
+  // The harness does not trust the certificate of the admin port, so a read stands in for `/readyz`.
+  const isServing = (): Promise<boolean> => {
+    region.requireNoCrash();
+    return answers(target);
+  };
+  await until('the region to serve', isServing, 60_000);
   return {
     target,
-    processIds: () => servers.map(({ pid }) => pid),
+    processIds: () => region.nodes.map(({ pid }) => pid ?? 0),
     fillPace: { batch: 100, inFlight: 8 },
     stop: async () => {
       // A profile is written on a planned stop only.
-      await Promise.all(servers.map((server) => server.stop(nodeArgs.length > 0 ? 'SIGTERM' : 'SIGKILL')));
+      if (nodeArgs.length > 0) await Promise.all(region.nodes.map((node) => node.stop()));
+      await region.stop();
     },
   };
 }

@@ -1,13 +1,8 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
-import { until } from '../../faults/lib/until.ts';
-
-/** Ended with this process, however that ends. */
-const alive = new Set<ChildProcess>();
-process.on('exit', () => {
-  for (const child of alive) child.kill('SIGKILL');
-});
+import { spawnChild } from '../../harness/spawn.ts';
+import { until } from '../../harness/until.ts';
 
 /** A server of another system as a child process, its output in a file. */
 export class ServerProcess {
@@ -19,11 +14,10 @@ export class ServerProcess {
     this.name = name;
     this.#logFile = logFile;
     const log = openSync(logFile, 'a');
-    this.#child = spawn(program, args, { stdio: ['ignore', log, log] });
+    this.#child = spawnChild([program, ...args], { stdio: ['ignore', log, log] });
     closeSync(log);
-    alive.add(this.#child);
-    this.#child.once('exit', () => alive.delete(this.#child));
-    this.#child.once('error', () => alive.delete(this.#child));
+    // A program that cannot start has no process ID, which `up` reports.
+    this.#child.once('error', () => {});
   }
 
   get pid(): number {
@@ -49,11 +43,11 @@ export class ServerProcess {
     );
   }
 
-  /** At once unless told: nothing that a peer keeps is wanted after a run. */
-  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+  /** Kills the server, because nothing that a peer keeps is wanted after a run. */
+  async stop(): Promise<void> {
     if (this.hasEnded) return;
     const ended = once(this.#child, 'exit');
-    this.#child.kill(signal);
+    this.#child.kill('SIGKILL');
     await ended;
   }
 }

@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Region } from '../../faults/lib/region.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { Region } from '../../harness/region.ts';
 import type { SystemUnderTest } from './cluster.ts';
 
 export interface SkerryOptions {
@@ -37,16 +36,13 @@ export function skerrySystem(
     ...(goGenerator === undefined ? {} : { goGenerator, settings: 'etcd port; Go client, connected to the leader' }),
     start: async ({ nodes, folder, nodeArgs }) => {
       const settings = { ...more, unsafeFaultInjection: false, ...(partitions === null ? {} : { partitions }) };
-      const etcdPorts = await freePorts(goGenerator === undefined ? 0 : nodes);
-      // The nodes are named n1, n2 and so on.
-      const env = (node: string): Record<string, string> =>
-        goGenerator === undefined ? {} : { SKERRY_ETCD_PORT: String(etcdPorts[Number(node.slice(1)) - 1]) };
-      const region = await Region.start({ nodes, folder, nodeArgs, bin: binOf(nodeArgs), settings, env });
+      const frontEnds = goGenerator === undefined ? [] : (['etcd'] as const);
+      const region = await Region.start({ nodes, folder, nodeArgs, bin: binOf(nodeArgs), settings, frontEnds });
       return {
         target:
           goGenerator === undefined
             ? { client: 'skerry', library, endpoints: region.nodes.map(({ clientUrl }) => clientUrl) }
-            : { client: 'etcd', endpoints: etcdPorts.map((port) => `http://127.0.0.1:${port}`) },
+            : { client: 'etcd', endpoints: region.nodes.map((node) => `http://127.0.0.1:${node.frontEndPorts.etcd}`) },
         processIds: () => region.nodes.map(({ pid }) => pid ?? 0),
         fillPace: { batch: 100, inFlight: 8 },
         stop: async () => {

@@ -2,8 +2,8 @@
 import { expect, test, type TestContext } from 'vitest';
 import { compatProgram, isInstalled } from '../../../infra/lib/compat-programs.mjs';
 import type { CompatMeta } from '../../../infra/lib/compat-table.mjs';
+import { outputOf, Program, type ProgramOptions } from '../../harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { outputOf, Program, type ProgramOptions } from './programs.ts';
 import { startConsul, startEtcd, type Protocol } from './servers.ts';
 import { Skerry, type SkerryOptions } from './skerry.ts';
 
@@ -51,7 +51,11 @@ export class Sandbox {
 
   /** Starts a program in {@link directory}. */
   start(command: readonly string[], options: ProgramOptions = {}): Program {
-    const program = new Program(command, { cwd: this.directory, ...options });
+    return this.adopt(new Program(command, { cwd: this.directory, ...options }));
+  }
+
+  /** Kills a program when the test ends. */
+  adopt(program: Program): Program {
     this.defer(async () => {
       const hasTimedOut = program.isRunning && this.#context.signal.aborted;
       await program.kill();

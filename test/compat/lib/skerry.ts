@@ -1,8 +1,8 @@
-import { Cluster } from '../../faults/lib/cluster.ts';
-import { skerryBin, type RegionNode } from '../../faults/lib/region-node.ts';
-import type { Region } from '../../faults/lib/region.ts';
-import { freePorts } from '../../lib/ports.ts';
-import { outputOf, Program } from './programs.ts';
+import { startCli } from '../../harness/cli.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { outputOf } from '../../harness/program.ts';
+import type { Region } from '../../harness/region.ts';
 import type { Protocol } from './servers.ts';
 
 export interface SkerryOptions {
@@ -16,11 +16,9 @@ export interface SkerryOptions {
 /** Regions named `region-1`, `region-2` and so on, whose nodes have front ends. `cluster` injects faults. */
 export class Skerry {
   readonly cluster: Cluster;
-  readonly #ports: ReadonlyMap<string, number | undefined>;
 
-  private constructor(cluster: Cluster, ports: ReadonlyMap<string, number | undefined>) {
+  private constructor(cluster: Cluster) {
     this.cluster = cluster;
-    this.#ports = ports;
   }
 
   static async start({
@@ -28,17 +26,7 @@ export class Skerry {
     protocols = ['etcd', 'consul'],
     settings = {},
   }: SkerryOptions = {}): Promise<Skerry> {
-    const nodes = sizes.flatMap((size, region) =>
-      Array.from({ length: size }, (_, node) => `region-${region + 1}-${node + 1}`),
-    );
-    const listeners = nodes.flatMap((node) => protocols.map((protocol) => `${node} ${protocol}`));
-    const free = await freePorts(listeners.length);
-    const ports = new Map(listeners.map((listener, index) => [listener, free[index]]));
-    const env = (node: string): Record<string, string> =>
-      Object.fromEntries(
-        protocols.map((protocol) => [`SKERRY_${protocol.toUpperCase()}_PORT`, `${ports.get(`${node} ${protocol}`)}`]),
-      );
-    return new Skerry(await Cluster.start({ sizes, settings, env }), ports);
+    return new Skerry(await Cluster.start({ sizes, settings, frontEnds: protocols }));
   }
 
   /** The region with this index, counted from 0. */
@@ -48,7 +36,7 @@ export class Skerry {
 
   /** `host:port` of a node's front end. */
   endpointOf(protocol: Protocol, node: RegionNode): string {
-    const port = this.#ports.get(`${node.name} ${protocol}`);
+    const port = node.frontEndPorts[protocol];
     if (port === undefined) throw new Error(`${node.name} has no ${protocol} front end`);
     return `127.0.0.1:${port}`;
   }
@@ -62,7 +50,7 @@ export class Skerry {
   command(args: readonly string[], region = 0): Promise<string> {
     const endpoints = this.region(region).running.map(({ clientUrl }) => clientUrl);
     const env = { SKERRY_ENDPOINTS: endpoints.join(',') };
-    return outputOf(new Program([process.execPath, skerryBin, ...args], { cwd: this.cluster.folder, env }));
+    return outputOf(startCli(args, { cwd: this.cluster.folder, env }));
   }
 
   /** Kills the nodes and deletes their data. Fails, and keeps the logs, if a node has crashed. */

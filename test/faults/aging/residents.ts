@@ -1,19 +1,20 @@
 import assert from 'node:assert/strict';
-import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { rolloutKeys } from '@skerry/protocol';
 import { lock, type Hold } from '@skerry/recipes';
 import type { Etcd3 } from 'etcd3';
+import { startAgent } from '../../harness/cli.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Program } from '../../harness/program.ts';
+import { pause, until } from '../../harness/until.ts';
 import { bindInstance, type Binding } from '../lib/every-api/binding.ts';
 import { consul } from '../lib/every-api/consul.ts';
 import { hungMs, type Deployment, type Target } from '../lib/every-api/deployment.ts';
 import { connectEtcd } from '../lib/every-api/etcd.ts';
 import { EventStream } from '../lib/every-api/http.ts';
 import { useNative } from '../lib/every-api/native.ts';
-import { skerryBin, type RegionNode } from '../lib/region-node.ts';
-import { pause, until } from '../lib/until.ts';
 import { checkAll } from './checks.ts';
 
 const watchedKey = 'watched';
@@ -33,7 +34,7 @@ export class Residents {
   #target!: Target;
   #etcd!: Etcd3;
   #binding!: Binding;
-  #agent: ChildProcess | null = null;
+  #agent: Program | null = null;
   #eventId: string | null = null;
   #consulIndex = '0';
   #release = 0;
@@ -78,7 +79,7 @@ export class Residents {
   }
 
   async stop(): Promise<void> {
-    this.#agent?.kill('SIGKILL');
+    this.#agent?.signal('SIGKILL');
     this.#etcd.close();
     await this.#binding.close();
     await Promise.all(this.#clients.map(({ db }) => db.close()));
@@ -117,14 +118,11 @@ export class Residents {
   async #startAgent(): Promise<void> {
     await this.renewToken();
     const flags = `--prefix ${prefix} --dir current --instance agent --health true --no-failover`.split(' ');
-    const log = openSync(join(this.#directory, 'agent.log'), 'a');
-    const agent = spawn(process.execPath, [skerryBin, 'agent', ...flags, '--reload', 'cp current/app.json loaded'], {
-      cwd: this.#directory,
-      env: { ...process.env, SKERRY_ENDPOINTS: this.#node.clientUrl, SKERRY_ACCESS_TOKEN_FILE: 'token' },
-      stdio: ['ignore', log, log],
-    });
-    process.on('exit', () => agent.kill('SIGKILL'));
-    this.#agent = agent;
+    const env = { SKERRY_ENDPOINTS: this.#node.clientUrl, SKERRY_ACCESS_TOKEN_FILE: 'token' };
+    const reload = ['--reload', 'cp current/app.json loaded'];
+    this.#agent = startAgent([...flags, ...reload], { cwd: this.#directory, env, isAttached: true });
+    for (const stream of [this.#agent.child.stdout, this.#agent.child.stderr])
+      stream?.on('data', (text: string) => appendFileSync(join(this.#directory, 'agent.log'), text));
   }
 
   /** The event stream and the blocking query resume from their positions in the previous step. */

@@ -1,10 +1,10 @@
-import { execFile } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { startCli } from '../../harness/cli.ts';
+import { outputOf } from '../../harness/program.ts';
+import type { Region } from '../../harness/region.ts';
 import type { Author } from './feature-load.ts';
-import type { Region } from './region.ts';
 
 /** A build's `skerry` command, and the token with which it runs. */
 export interface Operator {
@@ -14,16 +14,20 @@ export interface Operator {
 
 const issuer = 'https://login.example.com';
 
+/** The flags with which a command runs against the region. */
+export function flagsOf({ nodes }: Region, { accessToken }: Operator): string[] {
+  return ['--endpoint', nodes.map(({ clientUrl }) => clientUrl).join(), '--access-token', accessToken];
+}
+
 /** The arguments of Node.js that run `line` against the region. */
-export function commandOf({ nodes }: Region, { bin, accessToken }: Operator, line: string): string[] {
-  const endpoints = nodes.map(({ clientUrl }) => clientUrl).join();
-  return [bin, ...line.split(' '), '--endpoint', endpoints, '--access-token', accessToken];
+export function commandOf(region: Region, operator: Operator, line: string): string[] {
+  return [operator.bin, ...line.split(' '), ...flagsOf(region, operator)];
 }
 
 /** Runs a command in the region's directory, and resolves to its standard output. */
 export async function runAs(region: Region, operator: Operator, line: string): Promise<string> {
-  const args = commandOf(region, operator, line);
-  return (await promisify(execFile)(process.execPath, args, { cwd: region.folder })).stdout;
+  const args = [...line.split(' '), ...flagsOf(region, operator)];
+  return outputOf(startCli(args, { bin: operator.bin, cwd: region.folder, isAttached: true }));
 }
 
 /** Writes the directory `config`, whose only file becomes the key `shop/app.json`. */

@@ -1,21 +1,16 @@
-import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from './cluster.ts';
-import { commandOf, runAs, writeRelease, type Operator } from './delivery.ts';
-import type { Region } from './region.ts';
-import { until } from './until.ts';
+import { startAgent, startCli } from '../../harness/cli.ts';
+import type { Cluster } from '../../harness/cluster.ts';
+import type { Program } from '../../harness/program.ts';
+import type { Region } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
+import { flagsOf, runAs, writeRelease, type Operator } from './delivery.ts';
 
 const waitMsMax = 120_000;
 
 interface RolloutStatus {
   readonly regions: readonly { readonly groups: readonly { readonly state: string }[] }[];
-}
-
-interface Command {
-  readonly child: ChildProcess;
-  readonly ended: Promise<unknown>;
-  output: string;
 }
 
 /**
@@ -26,8 +21,8 @@ export class OpenRollout {
   readonly #regions: readonly Region[];
   readonly #home: Region;
   readonly #operator: Operator;
-  readonly #commands: Command[] = [];
-  #apply: Command | null = null;
+  readonly #commands: Program[] = [];
+  #apply: Program | null = null;
 
   constructor(cluster: Pick<Cluster, 'regions'>, operator: Operator) {
     this.#regions = cluster.regions;
@@ -40,10 +35,9 @@ export class OpenRollout {
     const home = this.#home;
     // Dozens of agents that start together would take the CPU that the nodes need to respond.
     for (const region of this.#regions) {
-      this.#start(region, `agent --prefix shop/ --dir files-${region.name} --instance ${region.name}`, [
-        '--reload',
-        `cat files-${region.name}/app.json >> loaded-${region.name}`,
-      ]);
+      const flags = `--prefix shop/ --dir files-${region.name} --instance ${region.name}`.split(' ');
+      const reload = ['--reload', `cat files-${region.name}/app.json >> loaded-${region.name}`];
+      this.#start(startAgent, region, [...flags, ...reload]);
       const hasLoaded = (): boolean => existsSync(join(home.folder, `loaded-${region.name}`));
       await until(`the agent of ${region.name} to load its files`, hasLoaded, waitMsMax);
     }
@@ -56,11 +50,8 @@ export class OpenRollout {
     await until('every agent to report', async () => (await healthyCount()) === this.#regions.length, waitMsMax);
     writeRelease(home, 2);
     const gate = ['--gate', 'touch at-gate; until test -e go; do sleep 0.5; done'];
-    const apply = this.#start(
-      home,
-      'apply config --prefix shop/ -m second --stages 1,100% --bake 1s --deadline 1h',
-      gate,
-    );
+    const line = 'apply config --prefix shop/ -m second --stages 1,100% --bake 1s --deadline 1h';
+    const apply = this.#start(startCli, home, [...line.split(' '), ...gate]);
     this.#apply = apply;
     const isAtGate = (): boolean => {
       if (apply.child.exitCode !== null) throw new Error(`the rollout ended before its gate: ${apply.output}`);
@@ -104,11 +95,9 @@ export class OpenRollout {
     return this.#regions.map((region) => textOf(region).match(/\d+/g)?.join() ?? '');
   }
 
-  #start(region: Region, line: string, rest: readonly string[]): Command {
-    const args = [...commandOf(region, this.#operator, line), ...rest];
-    const child = spawn(process.execPath, args, { cwd: this.#home.folder, stdio: ['ignore', 'pipe', 'pipe'] });
-    const command = { child, ended: new Promise((resolve) => child.once('close', resolve)), output: '' };
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (command.output += String(text)));
+  #start(start: typeof startCli, region: Region, args: readonly string[]): Program {
+    const options = { bin: this.#operator.bin, cwd: this.#home.folder, isAttached: true };
+    const command = start([...args, ...flagsOf(region, this.#operator)], options);
     this.#commands.push(command);
     return command;
   }

@@ -1,3 +1,5 @@
+import type { LinkKind } from '../../harness/cluster.ts';
+
 /** One fault check on real processes. `npm run faults -- NAME` runs it; it prints its figures and fails on a violation. */
 export interface Scenario {
   readonly name: string;
@@ -22,7 +24,7 @@ export interface ScenarioContext {
   readonly say: (line: string) => void;
 }
 
-export type LinkKind = 'direct' | 'nats';
+export type { LinkKind };
 
 export interface Report {
   readonly figures: readonly Figure[];

@@ -2,11 +2,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { readInstanceReport, rolloutKeys, type InstanceReport } from '@skerry/protocol';
-import { onTestFinished } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
-import type { Cluster } from '../../faults/lib/cluster.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startAgent, startCli } from '../../harness/cli.ts';
+import type { Cluster } from '../../harness/cluster.ts';
+import type { Program } from '../../harness/program.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -23,7 +22,7 @@ export class Host {
   readonly root: string = temporaryDirectory();
   /** The latest agent. */
   agent: Program;
-  readonly #command: readonly string[];
+  readonly #flags: readonly string[];
   readonly #endpoints: string;
   readonly #home: string;
 
@@ -36,7 +35,7 @@ export class Host {
     const health = ['--health', '! grep -q bad files/main', '--health-interval', '250ms', '--health-timeout', '10s'];
     const reload = ['--reload', 'cat files/main >> loaded && echo >> loaded'];
     this.name = name;
-    this.#command = [process.execPath, skerryBin, 'agent', ...files, ...health, ...reload, ...flags];
+    this.#flags = [...files, ...health, ...reload, ...flags];
     this.#endpoints = endpoints;
     this.#home = home;
     this.agent = this.start();
@@ -44,9 +43,7 @@ export class Host {
 
   start({ hasHome = true } = {}): Program {
     const env = { SKERRY_ENDPOINTS: this.#endpoints, ...(hasHome && { SKERRY_HOME: this.#home }) };
-    const agent = new Program(this.#command, { cwd: this.root, env });
-    onTestFinished(() => agent.kill());
-    return (this.agent = agent);
+    return (this.agent = killedAtEnd(startAgent(this.#flags, { cwd: this.root, env })));
   }
 
   async stop(): Promise<void> {
@@ -98,9 +95,7 @@ export class Fleet {
 
   run(...args: readonly string[]): Program {
     const env = { SKERRY_ENDPOINTS: this.#cluster.region(0).nodes[0]?.clientUrl ?? '' };
-    const program = new Program([process.execPath, skerryBin, ...args], { cwd: this.#source, env });
-    onTestFinished(() => program.kill());
-    return program;
+    return killedAtEnd(startCli(args, { cwd: this.#source, env }));
   }
 
   async stored(name = 'main'): Promise<string | null> {

@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { Program } from '../../compat/lib/programs.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { pause } from '../../faults/lib/until.ts';
+import { startAgent } from '../../harness/cli.ts';
+import { Program } from '../../harness/program.ts';
+import { pause } from '../../harness/until.ts';
 
 export const hasNginx: boolean = spawnSync('nginx', ['-v']).status === 0;
 
@@ -45,8 +45,8 @@ export class WebServer {
     const nginx = `nginx -e stderr -p ${directory}`;
     const files = ['--prefix', 'shop/', '--dir', 'site', '--layout', 'volume'];
     // An agent that failed over would take part in a rollout during its region's outage, or not, depending on timing.
-    const agent = [process.execPath, skerryBin, 'agent', ...files, '--endpoint', endpoint, '--no-failover'];
-    const once = new Program([...agent, '--once'], { cwd: directory });
+    const agent = [...files, '--endpoint', endpoint, '--no-failover'];
+    const once = startAgent([...agent, '--once'], { cwd: directory });
     if ((await once.ended).code !== 0) throw new Error(once.describe());
     this.#nginx = new Program([...nginx.split(' '), '-c', 'nginx.conf'], { cwd: directory });
     await this.#nginx.prints('start worker process');
@@ -57,7 +57,7 @@ export class WebServer {
       '--health': `http://127.0.0.1:${port}/healthz`,
       '--health-interval': '200ms',
     };
-    this.#agent = new Program([...agent, ...Object.entries(flags).flat()], { cwd: directory });
+    this.#agent = startAgent([...agent, ...Object.entries(flags).flat()], { cwd: directory });
     this.#load = this.#sendRequests();
     await this.#agent.prints(': healthy');
   }

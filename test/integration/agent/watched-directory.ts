@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { outputOf, type Program } from '../../compat/lib/programs.ts';
 import type { Sandbox } from '../../compat/lib/scenario.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { until } from '../../faults/lib/until.ts';
+import { startAgent, startCli } from '../../harness/cli.ts';
+import { outputOf, type Program } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
 
 /** A flag definition for flagd. All releases have names of one length, so the file's size reveals no change. */
 function flagFile(release: string): string {
@@ -82,17 +82,17 @@ export class WatchedDirectory {
     // The check passes as soon as the files have returned, so that the next rollout finds a healthy instance.
     const check = 'test "$(tail -n 1 releases)" != bad || ! grep -q bad config/flags.json';
     const health = ['--health', check, '--health-interval', '100ms', '--health-timeout', '30s'];
-    this.#agent = this.#skerry(['agent', '--dir', 'config', '--layout', 'volume', ...health]);
+    this.#agent = this.#start(startAgent, ['--dir', 'config', '--layout', 'volume', ...health]);
     await this.#agent.prints(': healthy');
   }
 
   #apply(release: string, flags: readonly string[] = []): Program {
     writeFileSync(join(this.#sandbox.directory, 'git', 'flags.json'), flagFile(release));
-    return this.#skerry(['apply', 'git', '-m', release, ...flags]);
+    return this.#start(startCli, ['apply', 'git', '-m', release, ...flags]);
   }
 
-  #skerry(words: readonly string[]): Program {
-    return this.#sandbox.start([process.execPath, skerryBin, ...words, ...this.#flags], { input: '' });
+  #start(start: typeof startCli, words: readonly string[]): Program {
+    return this.#sandbox.adopt(start([...words, ...this.#flags], { cwd: this.#sandbox.directory, input: '' }));
   }
 
   async #untilRunning(release: string): Promise<void> {

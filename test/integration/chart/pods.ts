@@ -1,10 +1,11 @@
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
-import { skerryBin } from '../../faults/lib/region-node.ts';
+import { skerryBin, writeSkerryScript } from '../../harness/cli.ts';
+import { Program } from '../../harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { render } from './chart.ts';
@@ -30,8 +31,8 @@ export class Pods {
   readonly #container: Container;
   readonly #ports: readonly number[];
   readonly #api: Server;
-  readonly #running: Map<number, ChildProcess> = new Map();
-  readonly #logs: Map<number, string> = new Map();
+  /** The latest process of each pod. */
+  readonly #containers: Map<number, Program> = new Map();
 
   private constructor(values: readonly string[], ports: readonly number[]) {
     const { StatefulSet, ConfigMap } = render(values) as {
@@ -42,7 +43,7 @@ export class Pods {
     this.#ports = ports;
     const at = (name: string): string => join(this.#home, name);
     for (const [name, text] of Object.entries(ConfigMap.data)) writeFileSync(at(name), text);
-    writeFileSync(at('skerry'), `#!/bin/sh\nexec node '${skerryBin}' "$@"\n`, { mode: 0o755 });
+    writeSkerryScript(this.#home);
     execFileSync('node', [
       skerryBin,
       'certs',
@@ -76,7 +77,7 @@ export class Pods {
 
   /** Since its last start. */
   log(ordinal: number): string {
-    return this.#logs.get(ordinal) ?? '';
+    return this.#containers.get(ordinal)?.output ?? '';
   }
 
   /** Makes the certificate of a pod, and gives the environment that leads to it, in place of the mounted `tls.secret`. */
@@ -112,27 +113,21 @@ export class Pods {
       KUBERNETES_SERVICE_PORT: String((this.#api.address() as AddressInfo).port),
       ...more,
     };
-    const [program = '', ...args] = this.#container.command.map(here);
-    // A process group of its own, which ends as a whole, as a container does.
-    const child = spawn(program, args, { env, cwd: this.#home, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#logs.set(ordinal, '');
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (text) => this.#logs.set(ordinal, this.log(ordinal) + String(text)));
-    this.#running.set(ordinal, child);
-    child.once('close', () => this.#running.delete(ordinal));
+    this.#containers.set(ordinal, new Program(this.#container.command.map(here), { env, cwd: this.#home, input: '' }));
   }
 
   /** SIGTERM to its first process, or SIGKILL to all of them. Resolves to the exit code. */
   async end(ordinal: number, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<number | null> {
-    const child = this.#running.get(ordinal);
-    if (child?.pid === undefined) throw new Error(`pod ${ordinal} does not run: ${this.log(ordinal)}`);
-    process.kill(signal === 'SIGKILL' ? -child.pid : child.pid, signal);
-    const [code] = (await once(child, 'close')) as [number | null];
-    return code;
+    const container = this.#containers.get(ordinal);
+    if (container?.isRunning !== true) throw new Error(`pod ${ordinal} does not run: ${this.log(ordinal)}`);
+    if (signal === 'SIGKILL') await container.kill();
+    else container.signal(signal);
+    await container.ended;
+    return container.child.exitCode;
   }
 
   async remove(): Promise<void> {
-    await Promise.all([...this.#running.keys()].map((ordinal) => this.end(ordinal, 'SIGKILL')));
+    await Promise.all([...this.#containers.values()].map((container) => container.kill()));
     this.#api.close();
     removeTestDirectory(this.#home);
   }

@@ -1,15 +1,15 @@
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { parse } from 'yaml';
 import { KeyServer } from '../../../packages/server/src/testing/key-server.ts';
-import { Program } from '../../compat/lib/programs.ts';
+import { writeSkerryScript } from '../../harness/cli.ts';
+import { Program } from '../../harness/program.ts';
 import { commandsOf } from '../../tidy/documents.ts';
 import { readSource } from '../../tidy/source.ts';
-import { entry } from './dev-process.ts';
 import type { Site } from './repository-site.ts';
 
 export interface Comment {
@@ -64,7 +64,7 @@ export class MockGitHub {
       if (code !== 0) throw new Error(`skerry ${line}: ${err}`);
     }
     mkdirSync(join(site.root, 'bin'));
-    writeFileSync(join(site.root, 'bin', 'skerry'), `#!/bin/sh\nexec node '${entry}' "$@"\n`, { mode: 0o755 });
+    writeSkerryScript(join(site.root, 'bin'));
     return github;
   }
 

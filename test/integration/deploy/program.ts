@@ -1,9 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { endProcessesIn } from '../../lib/leftover-processes.ts';
 import { entry } from '../cli/dev-process.ts';
 
 export const skerry: readonly string[] = [process.execPath, entry];
@@ -39,24 +36,5 @@ export class Program {
   }
 }
 
-export function temporaryDirectory(): string {
-  const directory = createTestDirectory('deploy');
-  onTestFinished(async () => {
-    await endProcessesIn(directory);
-    removeTestDirectory(directory);
-  });
-  return directory;
-}
-
-/** The settings of a region of one node, on ports that the system chooses. */
-export function singleNode(directory: string, region = 'north'): Record<string, string> {
-  return {
-    SKERRY_NODE: `${region}-1`,
-    SKERRY_REGION: region,
-    SKERRY_BOOTSTRAP: `${region}-1`,
-    SKERRY_DATA_FOLDER: join(directory, region),
-    SKERRY_CLIENT_PORT: '0',
-    SKERRY_PEER_PORT: '0',
-    SKERRY_ADMIN_PORT: '0',
-  };
-}
+export { temporaryDirectory } from '../../harness/cleanup.ts';
+export { singleNode } from '../../harness/settings.ts';

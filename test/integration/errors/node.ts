@@ -1,11 +1,9 @@
-import { join } from 'node:path';
-import { loadConfig } from '../../../packages/server/src/index.ts';
-import { startServer, type RunningServer, type ServerParts } from '../../../packages/server/src/server.ts';
+import type { RunningServer } from '../../../packages/server/src/server.ts';
 import { silentLog } from '../../../packages/server/src/testing/logs.ts';
+import { TestRegion } from '../../../packages/server/src/testing/region.ts';
 import { TestClient } from '../../../packages/server/src/testing/test-client.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
 import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 /** Counters of the node, all by `code`. */
 export type ErrorMetric =
@@ -27,45 +25,25 @@ export interface NodeOptions {
 export class ErrorNode {
   readonly server: RunningServer;
   readonly alone: boolean;
-  readonly #folder: string;
-  readonly #fatals: unknown[];
+  readonly #region: TestRegion;
   readonly #clients: TestClient[] = [];
 
-  private constructor(server: RunningServer, parts: { alone: boolean; folder: string; fatals: unknown[] }) {
+  private constructor(region: TestRegion, server: RunningServer, alone: boolean) {
+    this.#region = region;
     this.server = server;
-    this.alone = parts.alone;
-    this.#folder = parts.folder;
-    this.#fatals = parts.fatals;
+    this.alone = alone;
   }
 
   static async start({ config = {}, alone = false, reserveBytes }: NodeOptions = {}): Promise<ErrorNode> {
-    const folder = createTestDirectory('errors');
-    const dataFolder = join(folder, 'node');
-    const fatals: unknown[] = [];
-    const parts: ServerParts =
-      reserveBytes === undefined
-        ? {}
-        : { openStorage: (events) => openStorage({ folder: dataFolder, events, reserveBytes }) };
-    const server = await startServer(
-      loadConfig({
-        file: {
-          node: 'a',
-          region: 'region-1',
-          cluster: 'test',
-          dataFolder,
-          bootstrap: alone ? ['a', 'b'] : ['a'],
-          // Nobody listens at the discard port.
-          peers: alone ? [{ node: 'b', peerUrl: 'ws://127.0.0.1:9' }] : [],
-          clientPort: 0,
-          peerPort: 0,
-          adminPort: 0,
-          ...config,
-        },
-      }),
-      { onFatal: (fatal) => fatals.push(fatal), order: 'newRegion' },
-      { log: silentLog(), ...parts },
-    );
-    const node = new ErrorNode(server, { alone, folder, fatals });
+    const bootstrap = alone ? ['a', 'b'] : ['a'];
+    const region = await TestRegion.plan(bootstrap, { unsafeFaultInjection: false });
+    const folder = region.node('a').dataFolder;
+    region.parts = {
+      log: silentLog(),
+      ...(reserveBytes !== undefined && { openStorage: (events) => openStorage({ folder, events, reserveBytes }) }),
+    };
+    const server = await region.startNode('a', { bootstrap, ...config }, 'newRegion');
+    const node = new ErrorNode(region, server, alone);
     if (!alone) {
       await until('the node leads itself and has announced its address', () => {
         const [partition] = server.status().partitions;
@@ -98,7 +76,8 @@ export class ErrorNode {
 
   /** Fails unless the node still does its work: all of it, or what a node without a quorum or without space can do. */
   async mustGoOn({ writes = true } = {}): Promise<void> {
-    if (this.#fatals.length > 0) throw new Error('the node has stopped', { cause: this.#fatals[0] });
+    const [cause] = this.#region.fatals;
+    if (cause !== undefined) throw new Error('the node has stopped', { cause });
     const client = await this.client();
     const consistent = !this.alone;
     const key = 'goes-on';
@@ -120,8 +99,7 @@ export class ErrorNode {
 
   async stop(): Promise<void> {
     for (const client of this.#clients) client.socket.terminate();
-    await this.server.kill();
-    removeTestDirectory(this.#folder);
+    await this.#region.stop();
   }
 }
 

@@ -2,8 +2,8 @@ import { connect, type Client } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { expect, onTestFinished } from 'vitest';
 import { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import { startCli } from '../../harness/cli.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
-import { Program, skerry } from '../deploy/program.ts';
 
 const majority = { regions: 'majority', blocking: false, timeoutMs: 500 } as const;
 const global = { scope: 'global', ttlMs: 1_500 } as const;
@@ -32,8 +32,8 @@ export async function rebuildFounder(link: Readonly<Record<string, unknown>>): P
     return planned;
   };
   const start = async (region: TestRegion, settings = {}): Promise<void> => {
-    await region.startNode('n1', { bootstrap: ['n1'], ...settings });
-    await region.untilReady('n1');
+    await region.found({ n1: settings });
+    await region.ready();
   };
   const [r1, r2, r3] = [await plan('r1'), await plan('r2'), await plan('r3')];
   await start(r1);
@@ -47,8 +47,8 @@ export async function rebuildFounder(link: Readonly<Record<string, unknown>>): P
   });
   await Promise.all([start(r2, naming('r3', r3)), start(r3, naming('r2', r2))]);
   expect((await old.regions()).map(({ region }) => region)).toEqual(['r1']);
-  const add = new Program([...skerry, 'region', 'add', 'r2', '--peer', urlOf(r2, 1), '--endpoint', urlOf(r1, 0)]);
-  expect(await add.ended).toBe(0);
+  const add = startCli(['region', 'add', 'r2', '--peer', urlOf(r2, 1), '--endpoint', urlOf(r1, 0)]);
+  expect((await add.ended).code).toBe(0);
   const warning = /he settings of n1 name no other region/;
   expect(add.output).toMatch(warning);
   expect(r1.logLines.join()).toMatch(warning);

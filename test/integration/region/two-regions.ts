@@ -24,10 +24,9 @@ export class TwoRegions {
       replication: isPlaced ? 1 : 0,
     });
     const start = async (region: TestRegion, other: TestRegion, name: string): Promise<void> => {
-      const bootstrap = region.nodes.map((node) => node.name);
       const regions = [{ region: name, urls: other.nodes.map(({ ports }) => `ws://127.0.0.1:${ports[1]}`) }];
-      await Promise.all(bootstrap.map((node) => region.startNode(node, { bootstrap, regions })));
-      for (const node of bootstrap) await region.untilReady(node);
+      await region.found(Object.fromEntries(region.nodes.map((node) => [node.name, { regions }])));
+      await region.ready();
     };
     await Promise.all([start(east, west, 'west'), start(west, east, 'east')]);
     const both = new TwoRegions(east, west);

@@ -1,8 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { Program } from '../../compat/lib/programs.ts';
-import { Cluster, type ClusterOptions } from '../../faults/lib/cluster.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
+import { startAgent, startCli } from '../../harness/cli.ts';
+import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
+import type { Program } from '../../harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { Checkout } from '../cli/repository-checkout.ts';
 
@@ -53,7 +53,7 @@ export class Site {
   /** Runs `skerry` in the checkout against the first region, and returns all that it printed. Throws for another exit code. */
   async run(line: string, expected = 0): Promise<string> {
     const options = { cwd: this.checkout.directory, env: { SKERRY_ENDPOINTS: this.#endpointOf(0) }, input: '' };
-    const program = new Program([process.execPath, skerryBin, ...line.split(' ')], options);
+    const program = startCli(line.split(' '), options);
     const { code, stdout, stderr } = await program.ended;
     if (code !== expected) throw new Error(`exit code ${code} instead of ${expected}\n${program.describe()}`);
     this.outputs.push(stdout + stderr);
@@ -64,9 +64,9 @@ export class Site {
   async addInstance(name: string, flags: readonly string[], region = 0): Promise<Instance> {
     const root = join(this.root, name);
     mkdirSync(root);
-    const command = [process.execPath, skerryBin, 'agent', '--instance', name, '--dir', 'files', '--layout', 'volume'];
+    const usual = ['--instance', name, '--dir', 'files', '--layout', 'volume'];
     const env = { SKERRY_ENDPOINTS: this.#endpointOf(region), TMPDIR: root };
-    const instance = { name, root, agent: new Program([...command, ...flags], { cwd: root, env }) };
+    const instance = { name, root, agent: startAgent([...usual, ...flags], { cwd: root, env }) };
     this.instances.push(instance);
     await instance.agent.prints(': healthy');
     return instance;

@@ -5,11 +5,11 @@ import { lock } from '@skerry/recipes';
 import { expect, onTestFinished } from 'vitest';
 import { KeyServer } from '../../../packages/server/src/testing/key-server.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { Program } from '../../compat/lib/programs.ts';
-import { pause, until } from '../../faults/lib/until.ts';
+import { startAgent, startCli } from '../../harness/cli.ts';
+import type { Program } from '../../harness/program.ts';
+import { pause, until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { endProcessesIn } from '../../lib/leftover-processes.ts';
-import { entry } from '../cli/dev-process.ts';
 
 interface Times {
   readonly tokenMs: number;
@@ -49,9 +49,9 @@ export async function expectUninterrupted({ tokenMs, durationMs }: Times): Promi
   await rewrite();
   await admin.set('shop/count', '0');
   const env = { SKERRY_ENDPOINTS: secure.server.clientUrl, SKERRY_ACCESS_TOKEN_FILE: file };
-  for (const line of ['watch shop/count --from-state', 'agent --prefix shop/ --dir current'])
-    programs.push(new Program([process.execPath, entry, ...line.split(' ')], { cwd: directory, env }));
-  const [cli, agent] = programs as [Program, Program];
+  const cli = startCli(['watch', 'shop/count', '--from-state'], { cwd: directory, env });
+  const agent = startAgent(['--prefix', 'shop/', '--dir', 'current'], { cwd: directory, env });
+  programs.push(cli, agent);
   await until('the commands', () => rewrite().then(() => cli.stdout !== '' && agent.stdout + agent.stderr !== ''));
 
   const hold = await lock(db, 'job', { ttlMs: tokenMs });

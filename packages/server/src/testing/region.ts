@@ -1,16 +1,13 @@
-import { join } from 'node:path';
+import { readinessOf, untilReady, type Readiness } from '../../../../test/harness/readiness.ts';
+import { nodeSettings, placeNode, type NodePlace, type Settings } from '../../../../test/harness/settings.ts';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
-import { loadConfig } from '../config/config.ts';
+import { loadConfig, type ServerConfig } from '../config/config.ts';
 import type { Fatal } from '../runtime/fatal.ts';
-import { startServer, type RunningServer, type RecoveryMode } from '../server.ts';
-import { freePorts } from '../../../../test/lib/ports.ts';
+import { startServer, type RunningServer, type RecoveryMode, type ServerParts } from '../server.ts';
 import { capturingLog } from './logs.ts';
 import { until } from './until.ts';
 
-export interface RegionNode {
-  readonly name: string;
-  readonly dataFolder: string;
-  readonly ports: readonly number[];
+export interface RegionNode extends NodePlace {
   /** Null while the node is not running. */
   server: RunningServer | null;
 }
@@ -18,35 +15,40 @@ export interface RegionNode {
 /** Nodes restart on the same ports, so connections must not be reused. */
 const fresh = { connection: 'close' } as const;
 
-/** A region of real nodes in this process: real replicas, disks and sockets. */
+/** A founder's bootstrap check listens for twice this time. */
+const foundingRedialMsMax = 20;
+
+/** The in-process form of `test/harness`: a region of nodes with real replicas, disks and sockets. */
 export class TestRegion {
   readonly nodes: RegionNode[] = [];
   readonly fatals: Fatal[] = [];
   /** The log lines of all nodes. */
   readonly logLines: string[] = [];
+  /** Replaces components of the nodes that start from now on. */
+  parts: ServerParts = {};
   readonly #folder = createTestDirectory('region');
-  readonly #options: Readonly<Record<string, unknown>>;
+  readonly #options: Settings;
 
-  private constructor(options: Readonly<Record<string, unknown>>) {
+  private constructor(options: Settings) {
     this.#options = options;
   }
 
   /** Allocates the nodes without starting them. */
-  static async plan(names: readonly string[], options: Readonly<Record<string, unknown>> = {}): Promise<TestRegion> {
+  static async plan(names: readonly string[], options: Settings = {}): Promise<TestRegion> {
     const region = new TestRegion(options);
     for (const name of names) await region.add(name);
     return region;
   }
 
-  static async start(names: readonly string[], options: Readonly<Record<string, unknown>> = {}): Promise<TestRegion> {
+  static async start(names: readonly string[], options: Settings = {}): Promise<TestRegion> {
     const region = await TestRegion.plan(names, options);
-    await Promise.all(names.map((name) => region.startNode(name, { bootstrap: names })));
+    await region.found();
     return region;
   }
 
   /** Allocates a data directory and ports for a node, without starting it. */
   async add(name: string): Promise<RegionNode> {
-    const node = { name, dataFolder: join(this.#folder, name), ports: await freePorts(3), server: null };
+    const node = { ...(await placeNode(name, this.#folder)), server: null };
     this.nodes.push(node);
     return node;
   }
@@ -57,36 +59,24 @@ export class TestRegion {
     return node;
   }
 
-  async startNode(
-    name: string,
-    options: Readonly<Record<string, unknown>>,
-    order: RecoveryMode | null = null,
-  ): Promise<RunningServer> {
-    const node = this.node(name);
-    const [clientPort, peerPort, adminPort] = node.ports;
-    const config = loadConfig({
-      file: {
-        node: name,
-        region: 'region-1',
-        cluster: 'test',
-        dataFolder: node.dataFolder,
-        clientPort,
-        peerPort,
-        adminPort,
-        peers: this.nodes
-          .filter((other) => other !== node)
-          .map((other) => ({ node: other.name, peerUrl: `ws://127.0.0.1:${other.ports[1]}` })),
-        unsafeFaultInjection: true,
-        ...this.#options,
-        ...options,
-      },
+  /**
+   * Starts all nodes as the voters of a new region. `own` has the settings of individual nodes. No member can know these nodes yet, so
+   * their bootstrap check does not listen for one for its usual second.
+   */
+  async found(own: Readonly<Record<string, Settings>> = {}): Promise<void> {
+    const bootstrap = this.nodes.map(({ name }) => name);
+    const starts = bootstrap.map(async (name) => {
+      const config = this.#configOf(name, { bootstrap, ...own[name] });
+      const peerLimits = { ...config.peerLimits, redialMsMax: foundingRedialMsMax };
+      await this.#start({ ...config, peerLimits }, { name, order: null });
+      // The check has set its timer, and the node's connections are not created before that fires.
+      Object.assign(peerLimits, config.peerLimits);
     });
-    node.server = await startServer(
-      config,
-      { onFatal: (fatal) => this.fatals.push(fatal), order },
-      { log: capturingLog(this.logLines) },
-    );
-    return node.server;
+    await Promise.all(starts);
+  }
+
+  async startNode(name: string, options: Settings, order: RecoveryMode | null = null): Promise<RunningServer> {
+    return this.#start(this.#configOf(name, options), { name, order });
   }
 
   async kill(name: string): Promise<void> {
@@ -120,18 +110,17 @@ export class TestRegion {
   }
 
   /** Queries a node's `/readyz`, and returns the HTTP status and the reason if it is not ready. */
-  async readiness(name: string, mode = 'consistent'): Promise<{ status: number; detail: string }> {
-    const response = await fetch(`http://127.0.0.1:${this.node(name).ports[2]}/readyz?mode=${mode}`, {
-      headers: fresh,
-    });
-    const { detail = '' } = (await response.json()) as { detail?: string };
-    return { status: response.status, detail };
+  readiness(name: string, mode?: string): Promise<Readiness> {
+    return readinessOf(`http://127.0.0.1:${this.node(name).ports[2]}`, mode, { headers: fresh });
   }
 
-  async untilReady(name: string): Promise<void> {
-    const deadline = performance.now() + 10_000;
-    for (let said = await this.readiness(name); said.status !== 200; said = await this.readiness(name))
-      if (performance.now() > deadline) throw new Error(`${name} is not ready: ${said.detail}`);
+  untilReady(name: string): Promise<void> {
+    return untilReady(name, () => this.readiness(name));
+  }
+
+  /** Waits until all running nodes serve consistent calls. */
+  async ready(): Promise<void> {
+    for (const { name } of this.running()) await this.untilReady(name);
   }
 
   async set(
@@ -170,6 +159,22 @@ export class TestRegion {
   async stop(): Promise<void> {
     await Promise.all(this.nodes.map(async ({ server }) => server?.kill()));
     removeTestDirectory(this.#folder);
+  }
+
+  #configOf(name: string, options: Settings): ServerConfig {
+    const members = this.nodes.map(({ name: node, ports }) => ({ node, peerUrl: `ws://127.0.0.1:${ports[1]}` }));
+    const usual = { ...nodeSettings(this.node(name), members), region: 'region-1', cluster: 'test' };
+    return loadConfig({ file: { ...usual, ...this.#options, ...options } });
+  }
+
+  async #start(
+    config: ServerConfig,
+    { name, order }: { name: string; order: RecoveryMode | null },
+  ): Promise<RunningServer> {
+    const events = { onFatal: (fatal: Fatal) => this.fatals.push(fatal), order };
+    const server = await startServer(config, events, { log: capturingLog(this.logLines), ...this.parts });
+    this.node(name).server = server;
+    return server;
   }
 
   async #fetch(

@@ -65,7 +65,7 @@ export class SecureRegion {
 
   static async start(names: readonly string[], options: Readonly<Record<string, unknown>>): Promise<SecureRegion> {
     const region = await TestRegion.start(names, { bootstrapToken, ...options });
-    for (const name of names) await region.untilReady(name);
+    await region.ready();
     return new SecureRegion(region);
   }
 

@@ -1,11 +1,9 @@
-import { execFile, type ExecFileException } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { connect, type Client } from '@skerry/client';
-import { freePorts } from '../../../lib/ports.ts';
-import { withCluster, type Cluster, type ClusterOptions } from '../cluster.ts';
-import { skerryBin, type RegionNode } from '../region-node.ts';
+import { startCli } from '../../../harness/cli.ts';
+import { withCluster, type Cluster, type ClusterOptions } from '../../../harness/cluster.ts';
+import type { RegionNode } from '../../../harness/node.ts';
 import type { Report } from '../scenario.ts';
 import { MockIssuer } from './mock-issuer.ts';
 
@@ -14,7 +12,6 @@ export const bootstrapToken = 'the-bootstrap-token-of-this-scenario';
 export const hungMs = 60_000;
 
 const sizes = [3, 1];
-const nodeNames = ['region-1-1', 'region-1-2', 'region-1-3', 'region-2-1'];
 
 /** A new leader starts with new internal clients and empty tables, which hides faults of age. Neither a busy machine nor a write that spans a move of the clocks may cause an election. */
 const stableLeaders = { electionTicksMin: 400, electionTicksMax: 600, storageStallMs: 100 * 86_400_000 };
@@ -78,19 +75,12 @@ export class Deployment {
 
   /** Runs the CLI as the administrator in the node's region, and resolves to its output. Rejects unless it exits with 0. */
   async skerry(node: RegionNode, args: readonly string[]): Promise<string> {
-    const env = {
-      ...process.env,
-      SKERRY_ENDPOINTS: node.clientUrl,
-      SKERRY_ACCESS_TOKEN: bootstrapToken,
-      SKERRY_FAILOVER: 'false',
-    };
-    const { stdout } = await promisify(execFile)(process.execPath, [skerryBin, ...args], {
-      env,
-      timeout: 2 * hungMs,
-    }).catch((error: ExecFileException) => {
-      const ending = `skerry ${args.join(' ')} ended with ${error.signal ?? error.code}`;
-      throw new Error(`${ending}: ${error.stderr}${error.stdout?.slice(-2_000)}`);
-    });
+    const env = { SKERRY_ENDPOINTS: node.clientUrl, SKERRY_ACCESS_TOKEN: bootstrapToken, SKERRY_FAILOVER: 'false' };
+    const command = startCli(args, { env, isAttached: true });
+    const timer = setTimeout(() => command.signal('SIGTERM'), 2 * hungMs);
+    const { code, stdout, stderr } = await command.ended;
+    clearTimeout(timer);
+    if (code !== 0) throw new Error(`skerry ${args.join(' ')} ended with ${code}: ${stderr}${stdout.slice(-2_000)}`);
     return stdout;
   }
 }
@@ -103,14 +93,8 @@ export async function withDeployment(
   const issuer = await MockIssuer.start();
   const timing = { ...stableLeaders, ...(options.settings?.['timing'] as object | undefined) };
   const settings = { bootstrapToken, ...options.settings, timing };
-  // These ports are not 0, so that callers find a node again after its restart.
-  const ports = await freePorts(2 * nodeNames.length);
-  const env = (node: string): Record<string, string> => {
-    const [etcd, consul] = ports.slice(2 * nodeNames.indexOf(node));
-    return { SKERRY_ETCD_PORT: `${etcd}`, SKERRY_CONSUL_PORT: `${consul}` };
-  };
   try {
-    return await withCluster({ sizes, ...options, settings, env }, async (cluster) => {
+    return await withCluster({ sizes, ...options, settings, frontEnds: ['etcd', 'consul'] }, async (cluster) => {
       const deployment = new Deployment(cluster, issuer);
       await deployment.configure();
       return use(deployment);

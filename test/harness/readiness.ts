@@ -1,0 +1,32 @@
+import { pause } from './until.ts';
+
+export interface Readiness {
+  /** The HTTP status, or 0 if the node did not respond. */
+  readonly status: number;
+  /** Why the node is not ready. */
+  readonly detail: string;
+}
+
+/** Faster polling takes the CPU time that a starting node needs. */
+const pollMs = 20;
+
+/** Queries a node's `/readyz`. */
+export async function readinessOf(adminUrl: string, mode = 'consistent', init: RequestInit = {}): Promise<Readiness> {
+  try {
+    const response = await fetch(`${adminUrl}/readyz?mode=${mode}`, init);
+    const { detail = '' } = (await response.json()) as { detail?: string };
+    return { status: response.status, detail };
+  } catch (error) {
+    return { status: 0, detail: String((error as Error).cause ?? error) };
+  }
+}
+
+/** Polls until a node is ready. After `timeoutMs`, throws an error with the node's last reason. */
+export async function untilReady(name: string, query: () => Promise<Readiness>, timeoutMs = 60_000): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (let readiness = await query(); readiness.status !== 200; readiness = await query()) {
+    if (performance.now() > deadlineMs)
+      throw new Error(`${name} is not ready after ${timeoutMs} ms: ${readiness.detail}`);
+    await pause(pollMs);
+  }
+}
