@@ -36,16 +36,16 @@ export const consoleSize: Scenario = {
   name: 'console-size',
   summary: 'the console of nine nodes with so many keys: how long each view takes, and its memory',
   trials: 1_000_000,
-  run: async ({ trials, say }) => {
+  run: async ({ trials, short = false, say }) => {
     if (chromiumPath === null) return { figures: [], violations: [], skipped: 'there is no chromium on PATH' };
-    return withCluster({}, async (cluster) => {
+    return withCluster({ sizes: short ? [3, 1, 1] : [3, 3, 3] }, async (cluster) => {
       await fill(cluster.region(0), trials, say);
       await cluster.level(patienceMs);
       say('all nodes have all keys');
       await addConflicts(cluster.regions);
       const browser = new PlainBrowser(chromiumPath ?? '');
       try {
-        return report(await measure(browser, cluster.region(0).nodes[0] as RegionNode, say), []);
+        return report(await measure(browser, cluster.region(0).nodes[0] as RegionNode, { short, say }), []);
       } finally {
         await browser.close();
       }
@@ -60,7 +60,11 @@ async function addConflicts(regions: readonly Region[]): Promise<void> {
     await Promise.all(clients.map((client, from) => client.set(`conflict/${i}`, `of region ${from}`)));
 }
 
-async function measure(browser: PlainBrowser, node: RegionNode, say: (line: string) => void): Promise<Figure[]> {
+async function measure(
+  browser: PlainBrowser,
+  node: RegionNode,
+  { short, say }: { readonly short: boolean; readonly say: (line: string) => void },
+): Promise<Figure[]> {
   await browser.goTo('about:blank');
   const emptyMiB = anonymousMiB(await browser.pagePid());
   await browser.goTo(`${node.adminUrl}/`);
@@ -71,7 +75,7 @@ async function measure(browser: PlainBrowser, node: RegionNode, say: (line: stri
   const took = new Map<string, number[]>();
   let mostMiB = 0;
   const watch = setInterval(() => (mostMiB = Math.max(mostMiB, anonymousMiB(pid))), 100);
-  for (let round = 0; round < rounds; round++) {
+  for (let round = 0; round < (short ? 1 : rounds); round++) {
     for (const step of stepsOf(round)) {
       took.set(step.name, [...(took.get(step.name) ?? []), await browser.run(answerMs, step)]);
       await pause(lookMs);

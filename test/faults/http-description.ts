@@ -7,6 +7,8 @@ import type { Scenario } from './lib/scenario.ts';
  * that follow from responses.
  */
 const secondsMax = 120;
+/** Schemathesis draws requests until its time is spent. */
+const shortSecondsMax = 20;
 
 /**
  * An external property tester generates valid and invalid requests from the OpenAPI description. No response may be an
@@ -16,13 +18,14 @@ export const httpDescription: Scenario = {
   name: 'http-description',
   summary: 'schemathesis draws requests from the OpenAPI description: no 500, no answer outside of it',
   trials: 50,
-  run: async ({ trials, seed = 1, say }) => {
+  run: async ({ trials, seed = 1, short = false, say }) => {
     const clients = await ForeignClients.install(['python']);
     const why = clients.whyAbsent('python');
     if (why !== null) return { figures: [], violations: [], skipped: why };
     return withRegion({ nodes: 1 }, async ({ nodes: [node] }) => {
       const url = (node?.clientUrl ?? '').replace('ws:', 'http:');
-      const options = ['--max-examples', String(trials), '--seed', String(seed), '--max-time', String(secondsMax)];
+      const seconds = short ? shortSecondsMax : secondsMax;
+      const options = ['--max-examples', String(trials), '--seed', String(seed), '--max-time', String(seconds)];
       const config = ['--config-file', 'schemathesis.toml'];
       const args = [...config, 'run', `${url}/openapi.json`, '--continue-on-failure', ...options];
       try {

@@ -26,15 +26,20 @@ export const loudClient: Scenario = {
   run: async ({ trials, only = '', short = false, say }) => {
     const figures: Figure[] = [];
     const violations: string[] = [];
-    for (const row of loudRows.filter((name) => name.includes(only))) {
-      // A region for each: what one leaves behind is no burden of the next.
-      const found = await withRegion({}, (region) => runRow(region, row, { count: trials, share: short ? 0.1 : 1 }));
-      figures.push(...found.figures);
-      violations.push(...found.violations);
-      say(
-        `${row}: ${found.figures.map(({ name, value }) => `${name.split(', ').at(-1)} ${value.toFixed(0)}`).join(', ')}`,
-      );
-    }
+    const rows = loudRows.filter((name) => name.includes(only));
+    // Each row gets a region, so that its leftovers do not delay the next. The short variant judges no delay.
+    for (const group of short ? [rows] : rows.map((row) => [row]))
+      await withRegion({}, async (region) => {
+        for (const row of group) {
+          const found = await runRow(region, row, { count: trials, share: short ? 0.1 : 1 });
+          figures.push(...found.figures);
+          violations.push(...found.violations);
+          say(
+            `${row}: ${found.figures.map(({ name, value }) => `${name.split(', ').at(-1)} ${value.toFixed(0)}`).join(', ')}`,
+          );
+        }
+        return { figures, violations };
+      });
     return { figures, violations };
   },
 };

@@ -34,7 +34,9 @@ export const regionCatchUp: Scenario = {
     if (context.link === 'nats' && !hasNatsServer)
       return { figures: [], violations: [], skipped: 'there is no nats-server' };
     const options: ClusterOptions = context.link === undefined ? {} : { link: context.link };
-    return withCluster(options, (cluster) => run(cluster, context));
+    // The third region is the one that catches up.
+    const sizes = context.short === true ? [1, 1, 3] : [3, 3, 3];
+    return withCluster({ ...options, sizes }, (cluster) => run(cluster, context));
   },
 };
 

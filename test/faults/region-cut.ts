@@ -16,8 +16,11 @@ export const regionCut: Scenario = {
   name: 'region-cut',
   summary: `two regions are cut apart for ${cutMs / 1_000} s and differ in ${keyCount} keys: how soon all regions are equal after healing`,
   trials: 3,
-  run: (context) =>
-    withCluster({ ...(context.link === undefined ? {} : { link: context.link }) }, (cluster) => run(cluster, context)),
+  run: (context) => {
+    const sizes = context.short === true ? [3, 1, 1] : [3, 3, 3];
+    const link = context.link === undefined ? {} : { link: context.link };
+    return withCluster({ ...link, sizes }, (cluster) => run(cluster, context));
+  },
 };
 
 async function run(

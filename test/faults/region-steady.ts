@@ -35,7 +35,8 @@ export const regionSteady: Scenario = {
     if (context.link === 'nats' && !hasNatsServer)
       return { figures: [], violations: [], skipped: 'there is no nats-server' };
     const options: ClusterOptions = context.link === undefined ? {} : { link: context.link };
-    return withCluster(options, async (cluster) => {
+    const sizes = context.short === true ? [3, 1, 1] : [3, 3, 3];
+    return withCluster({ ...options, sizes }, async (cluster) => {
       const reports: Report[] = [];
       for (const [name, regions] of Object.entries(variants)) {
         if (!name.includes(context.only ?? '')) continue;
@@ -141,7 +142,8 @@ export async function measureDelays(
   return { problems: problems.slice(0, 20), perSecond: (counted * 1_000) / plan.lengthMs };
 }
 
-/** Followers learn last what is committed. */
+/** Followers learn last what is committed. A region of one node has only its leader. */
 async function followerOf(region: Region): Promise<RegionNode> {
-  return region.others(await region.leader())[0] as RegionNode;
+  const leader = await region.leader();
+  return region.others(leader)[0] ?? leader;
 }

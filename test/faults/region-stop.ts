@@ -24,7 +24,9 @@ export const regionStop: Scenario = {
     if (context.link === 'nats' && !hasNatsServer)
       return { figures: [], violations: [], skipped: 'there is no nats-server' };
     const options: ClusterOptions = context.link === undefined ? {} : { link: context.link };
-    return withCluster(options, (cluster) => run(cluster, context));
+    // The first trial stops the second region.
+    const sizes = context.short === true ? [1, 3, 1] : [3, 3, 3];
+    return withCluster({ ...options, sizes }, (cluster) => run(cluster, context));
   },
 };
 

@@ -26,7 +26,8 @@ export const stayHome: Scenario = {
   summary:
     'default clients of three joined regions race on a busy machine: they stay in their region, and exclude each other',
   trials,
-  run: (context) => withCluster({}, (cluster) => run(cluster, context)),
+  run: (context) =>
+    withCluster({ sizes: context.short === true ? [3, 1, 1] : [3, 3, 3] }, (cluster) => run(cluster, context)),
 };
 
 async function run(cluster: Cluster, context: ScenarioContext): Promise<Report> {

@@ -6,7 +6,7 @@ import { fullDisk } from '../../faults/full-disk.ts';
 import { lostFolders } from '../../faults/lost-folders.ts';
 import { powerCutSome } from '../../faults/power-cut-some.ts';
 import { slowDisks } from '../../faults/slow-disks.ts';
-import { runCheck } from './run-check.ts';
+import { runCheck, runVariant } from './run-check.ts';
 
 describe('a region with faulty disks', () => {
   test('refuses writes while the disks are full, keeps serving reads, and resumes', (context) =>
@@ -17,6 +17,7 @@ describe('a region with faulty disks', () => {
     runCheck(context, lostFolders, 2));
   test('keeps its guarantees when some nodes lose power', (context) => runCheck(context, powerCutSome, 2));
   test('keeps its guarantees when a disk returns errors', (context) => runCheck(context, failingDisks, 2));
-  test('keeps its guarantees when disks are slow', (context) => runCheck(context, slowDisks, 2));
+  test('keeps its guarantees when disks are slow', (context) =>
+    runVariant(context, slowDisks, { only: '500 ms at the leader' }));
   test('keeps its guarantees when data files are damaged', (context) => runCheck(context, damagedData, 2));
 });

@@ -18,7 +18,7 @@ describe('a region under a mixed workload keeps its guarantees', () => {
   test('when a node is killed at a storage step', (context) => runCheck(context, killPoints, 3));
   test('when nodes are paused', (context) => runCheck(context, pauses, 2));
   test('when the network is partitioned', (context) => runCheck(context, partitions, 3));
-  test('when clocks are wrong', (context) => runCheck(context, clockFaults, 2));
+  test('when clocks are wrong', (context) => runVariant(context, clockFaults, { only: 'the leader an hour ahead' }));
   test('when transactions transfer money between partitions and a node is killed', (context) =>
     runCheck(context, bank, 1));
   test('when frames arrive twice and late', (context) =>

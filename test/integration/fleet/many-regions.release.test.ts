@@ -5,10 +5,11 @@ import { hasNatsServer } from '../../faults/lib/nats-broker.ts';
 describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
   // NATS needs a real nats-server.
   describe.skipIf(link === 'nats' && !hasNatsServer)('with default timers (skipped without nats-server)', () => {
-    test('24 regions form, and a majority write, a global lock and a rollout work', async () => {
+    test('24 regions form, and the features that need other regions work', async () => {
+      // A rollout starts 24 agents, and needs nothing of the link that a majority write does not need.
+      const checks = Object.entries(crossRegionChecks).filter(([name]) => link === 'direct' || name !== 'rollout');
       await withManyRegions({ link, count: 24, voterCount: 5 }, async (cluster) => {
-        for (const [name, check] of Object.entries(crossRegionChecks))
-          await expect(check(cluster), name).resolves.toBeUndefined();
+        for (const [name, check] of checks) await expect(check(cluster), name).resolves.toBeUndefined();
       });
     });
 

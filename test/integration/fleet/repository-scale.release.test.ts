@@ -31,40 +31,36 @@ function run(checkout: Checkout, endpoint: string, command: string): Promise<str
   return outputOf(new Program([process.execPath, entry, ...command.split(' ')], options));
 }
 
-/** The faster of two runs, because other work on the machine only adds time. */
-async function timeOf(checkout: Checkout, command: string): Promise<{ directMs: number; delayedMs: number }> {
-  const times = { directMs: Infinity, delayedMs: Infinity };
-  for (let round = 0; round < 2; round++)
-    for (const [name, endpoint] of [
-      ['directMs', direct],
-      ['delayedMs', line.url],
-    ] as const) {
-      const startMs = performance.now();
-      await run(checkout, endpoint, command);
-      times[name] = Math.min(times[name], Math.round(performance.now() - startMs));
-    }
-  return times;
+async function timeOf(checkout: Checkout, endpoint: string, command: string): Promise<number> {
+  const startMs = performance.now();
+  await run(checkout, endpoint, command);
+  return Math.round(performance.now() - startMs);
 }
 
-async function timesOf(targets: number) {
+/** Returns the milliseconds of a first plan, of a plan without changes and of a repeated apply, each at every endpoint. */
+async function timesOf(targets: number, endpoints: readonly string[]) {
   const checkout = await generateCheckout(root, `of-${targets}`, { targets, filesPerTarget: 20 });
-  const first = await timeOf(checkout, 'plan');
+  const atEach = async (command: string): Promise<number[]> => {
+    const times: number[] = [];
+    for (const endpoint of endpoints) times.push(await timeOf(checkout, endpoint, command));
+    return times;
+  };
+  const first = await atEach('plan');
   await run(checkout, direct, 'apply');
-  const sentBefore = line.passed.back;
-  const unchanged = await timeOf(checkout, 'plan --check');
-  // Each file has more than 300 bytes, so the stored values did pass through the slow link.
-  expect(line.passed.back - sentBefore).toBeGreaterThan(2 * targets * 20 * 300);
-  return { first, unchanged, again: await timeOf(checkout, 'apply --parallel 1') };
+  return { first, unchanged: await atEach('plan --check'), again: await atEach('apply --parallel 1') };
 }
 
 test('planning 200 prefixes takes at most 15 times as long as planning 20, and a round-trip time of 80 ms adds at most 5 s', async ({
   annotate,
 }) => {
-  const [small, large] = [await timesOf(20), await timesOf(200)];
+  const [small, large] = [await timesOf(20, [direct]), await timesOf(200, [direct, line.url])];
+  // Each file has more than 300 bytes, so the stored values did pass through the slow link, in two of the commands.
+  expect(line.passed.back).toBeGreaterThan(2 * 200 * 20 * 300);
   const figures = JSON.stringify({ 20: small, 200: large });
   await annotate(figures);
   for (const name of ['first', 'unchanged', 'again'] as const) {
-    expect(large[name].directMs, figures).toBeLessThanOrEqual(15 * small[name].directMs);
-    expect(large[name].delayedMs - large[name].directMs, figures).toBeLessThanOrEqual(5_000);
+    const [[smallMs = Number.NaN], [directMs = Number.NaN, delayedMs = Number.NaN]] = [small[name], large[name]];
+    expect(directMs, figures).toBeLessThanOrEqual(15 * smallMs);
+    expect(delayedMs - directMs, figures).toBeLessThanOrEqual(5_000);
   }
 });
