@@ -16,6 +16,7 @@ import { Program } from '../../compat/lib/programs.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
 import { freeBasePort, freePorts } from '../../lib/ports.ts';
+import { runOn } from '../cli/dev-commands.ts';
 import { DevProcess } from '../cli/dev-process.ts';
 import { temporaryDirectory } from '../deploy/program.ts';
 import { mountTmpfs } from '../storage/processes.ts';
@@ -168,13 +169,13 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
 test('an agent keeps its files when its token loses access to a part of the prefix', async () => {
   const host = new Host('rights/');
   for (const name of ['main', 'private']) await db.set(`rights/${name}`, 'A');
-  await dev.skerry('access', 'role', 'set', 'web', '--allow', 'read,watch,report:rights/');
+  await runOn(dev, 'access', 'role', 'set', 'web', '--allow', 'read,watch,report:rights/');
   const env = {
-    SKERRY_ACCESS_TOKEN: (await dev.skerry('access', 'token', 'create', 'web', '--role', 'web')).out.trim(),
+    SKERRY_ACCESS_TOKEN: (await runOn(dev, 'access', 'token', 'create', 'web', '--role', 'web')).out.trim(),
   };
   const agent = host.agent(['-o', 'json'], env);
   await agent.prints('"state":"healthy"');
-  await dev.skerry('access', 'role', 'set', 'web', '--allow', 'read,watch,report:rights/main');
+  await runOn(dev, 'access', 'role', 'set', 'web', '--allow', 'read,watch,report:rights/main');
   await db.set('rights/main', 'B');
   await agent.prints('"kind":"unreachable"');
   await agent.kill();
@@ -189,14 +190,14 @@ test('an agent keeps its files when its token loses access to a part of the pref
 test('an agent whose token is revoked continues with the new token in its token file', async () => {
   const host = new Host('rotated/');
   await db.set('rotated/main', 'A');
-  await dev.skerry('access', 'role', 'set', 'rotated', '--allow', 'read,watch,report:rotated/');
+  await runOn(dev, 'access', 'role', 'set', 'rotated', '--allow', 'read,watch,report:rotated/');
   const issue = async (name: string): Promise<void> =>
-    host.write('token', (await dev.skerry('access', 'token', 'create', name, '--role', 'rotated')).out);
+    host.write('token', (await runOn(dev, 'access', 'token', 'create', name, '--role', 'rotated')).out);
   await issue('first');
   const agent = host.agent([], { SKERRY_ACCESS_TOKEN: '', SKERRY_ACCESS_TOKEN_FILE: 'token' });
   await agent.prints(': healthy');
   await issue('second');
-  expect(await dev.skerry('access', 'token', 'del', 'first')).toMatchObject({ code: 0 });
+  expect(await runOn(dev, 'access', 'token', 'del', 'first')).toMatchObject({ code: 0 });
   await db.set('rotated/main', 'B');
   await agent.until('the change', () => host.read('files/main') === 'B', 20_000);
 });
@@ -255,7 +256,7 @@ test('apply warns of an executable file, and --executable restores its mode', as
   const host = new Host('modes/');
   mkdirSync(host.path('source'));
   writeFileSync(host.path('source/run.sh'), 'true', { mode: 0o755 });
-  expect((await dev.skerry('apply', host.path('source'), '--prefix', 'modes/')).err).toContain('run.sh is executable');
+  expect((await runOn(dev, 'apply', host.path('source'), '--prefix', 'modes/')).err).toContain('run.sh is executable');
   expect((await host.agent(['--once', '--mode', '640', '--executable', '*.sh']).ended).code).toBe(0);
   expect(statSync(host.path('files/run.sh')).mode & 0o777).toBe(0o750);
 });
@@ -366,7 +367,7 @@ test('agent --layers merges several key directories into one, and the agent reme
   expect(moved).toMatchObject({ code: 3, stdout: expect.stringContaining(`layered/${db.home}/`) as string });
 });
 
-test('--once keeps the files if the cluster has lost its data, and says so', { tags: 'slow' }, async () => {
+test('--once keeps the files if the cluster has lost its data, and says so', async () => {
   const host = new Host('replaced/');
   await db.set('replaced/main', 'A');
   expect((await host.agent(['--once']).ended).code).toBe(0);

@@ -2,13 +2,12 @@ import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
+import { Program } from '../../compat/lib/programs.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import { ageEncrypt, createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { temporaryDirectory } from '../deploy/program.ts';
-import { Fleet } from './fleet.ts';
 
 const deadEndpoint = async (): Promise<string> => `ws://127.0.0.1:${(await freePorts(1))[0]}`;
 
@@ -73,24 +72,4 @@ describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)
     expect(offline.stdout).not.toContain('reloaded');
     expect([read('files/token'), read('files/db.env')]).toEqual(['second\n', 'PASSWORD=one\n']);
   });
-
-  test(
-    'is not selected for the rollout of an encrypted default file that another of its layers overrides with a plain file',
-    { tags: 'slow' },
-    async () => {
-      const identity = createIdentity(temporaryDirectory());
-      const sealed = (text: string): string => ageEncrypt(text, [identity], { armor: true }).toString();
-      const fleet = new Fleet(skerry.cluster, db, 'layered/');
-      await outputOf(fleet.apply({ 'default/main.age': sealed('old'), 'own/main': 'own' }));
-      const hosts = ['default,own', 'default'].map((layers, at) =>
-        fleet.add(`web-${at + 1}`, { flags: ['--layers', layers, '--age-identity', identity.file] }),
-      );
-      await fleet.healthy(...hosts);
-      const output = await outputOf(
-        fleet.apply({ 'default/main.age': sealed('new') }, '--stages', '100%', '--bake', '100ms'),
-      );
-      expect(output).toContain('stage 1 of 1: 1 of 1 instance');
-      expect(hosts.map(({ loaded }) => loaded)).toEqual([['own'], ['old', 'new']]);
-    },
-  );
 });

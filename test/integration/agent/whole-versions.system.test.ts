@@ -130,7 +130,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
 
 test(
   'application instances keep their values when an empty cluster replaces theirs, and switch completely to a restored backup',
-  { timeout: 120_000, tags: 'slow' },
+  { timeout: 120_000 },
   async () => {
     const region: TestRegion = await startRegion(['a']);
     const endpoint = endpointOf(region, 'a');
@@ -149,7 +149,7 @@ test(
     renameSync(region.node('a').dataFolder, `${region.node('a').dataFolder}.lost`);
     await region.startNode('a', { bootstrap: ['a'] });
     await agent.prints('knows nothing of the data');
-    const once = await restarted.agent(endpoint, '--once', '--timeout', '4s').ended;
+    const once = await restarted.agent(endpoint, '--once', '--timeout', '2s').ended;
     expect(once).toMatchObject({ code: 0, stdout: expect.stringContaining('keeping the version on disk') });
     expect([running.files(), restarted.files(), config.value]).toEqual([newer, newer, newer]);
 
@@ -171,7 +171,7 @@ test(
 
 test(
   'canaries that restart while Skerry is down keep a direct write that was made during the rollout',
-  { tags: 'slow', timeout: 120_000 },
+  { timeout: 120_000 },
   async () => {
     const region = await startRegion(['a']);
     const endpoint = endpointOf(region, 'a');

@@ -16,7 +16,7 @@ describe.skipIf(!hasHelm)("the chart's issuerProxy (skipped without helm)", () =
     ]);
   });
 
-  test('is off by default, and takes either a URL or a Secret', { tags: 'slow' }, () => {
+  test('is off by default, and takes either a URL or a Secret', () => {
     const url = 'issuerProxy.url=http://proxy:3128';
     expect([proxyVariables([]), proxyVariables(['issuerProxy=null'])]).toEqual([[], []]);
     expect(proxyVariables([url])).toEqual([{ name: 'SKERRY_ISSUER_PROXY', value: 'http://proxy:3128' }]);

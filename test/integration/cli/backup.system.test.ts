@@ -6,6 +6,7 @@ import { connect, type Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readBackup } from '../../../packages/cli/src/backup/read.ts';
 import { freeBasePort } from '../../lib/ports.ts';
+import { runOn } from './dev-commands.ts';
 import { DevProcess } from './dev-process.ts';
 
 let dev: DevProcess;
@@ -29,7 +30,7 @@ beforeAll(async () => {
   const lease = await db.lease(60_000, { key: 'hangs' });
   await db.set('hangs', 'on a lease', { lease: lease.id });
   file = join(dev.folder, 'backup.jsonl');
-  expect(await dev.skerry('backup', 'save', file)).toEqual({
+  expect(await runOn(dev, 'backup', 'save', file)).toEqual({
     code: 0,
     out: 'saved 13 keys of region-1\n',
     err: '',
@@ -45,17 +46,17 @@ async function readThrough(path: string): Promise<void> {
   for await (const _ of readBackup({ name: path, bytes: () => createReadStream(path) }));
 }
 
-const contents = async () => (await dev.skerry('kv', 'export', '-')).out;
+const contents = async () => (await runOn(dev, 'kv', 'export', '-')).out;
 
 describe('a backup', () => {
   test('can be saved when the last write was a no-op', async () => {
     await db.delete('not there');
-    expect(await dev.skerry('backup', 'save', join(dev.folder, 'after.jsonl'))).toMatchObject({ code: 0, err: '' });
+    expect(await runOn(dev, 'backup', 'save', join(dev.folder, 'after.jsonl'))).toMatchObject({ code: 0, err: '' });
   });
 
   test('restores the Consul flags of a key', async () => {
     await db.delete('bytes');
-    expect(await dev.skerry('backup', 'restore', file, '--mode', 'merge')).toMatchObject({ code: 0 });
+    expect(await runOn(dev, 'backup', 'restore', file, '--mode', 'merge')).toMatchObject({ code: 0 });
     expect((await db.list('bytes')).entries).toMatchObject([{ flags: '18446744073709551615' }]);
   });
 
@@ -64,12 +65,12 @@ describe('a backup', () => {
     const packed = `${file}.gz`;
     writeFileSync(packed, gzipSync(readFileSync(file)));
     for (const each of [file, packed])
-      expect(await dev.skerry('backup', 'verify', each)).toMatchObject({
+      expect(await runOn(dev, 'backup', 'verify', each)).toMatchObject({
         code: 0,
         out: expect.stringMatching(/^whole: 13 keys of region-1 in skerry-dev, \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC\n$/),
       });
     const { version } = await db.get('a');
-    expect((await dev.skerry('backup', 'ls', file, '--prefix', 'a')).out).toContain(`${version}  a\n`);
+    expect((await runOn(dev, 'backup', 'ls', file, '--prefix', 'a')).out).toContain(`${version}  a\n`);
   });
 
   test('restores only missing keys with --mode merge, and all saved values with --mode rewind', async () => {
@@ -78,7 +79,7 @@ describe('a backup', () => {
     await db.delete('tags');
     await db.set('a/b', 'newer');
     await db.counter('count').add(1);
-    const restored = await dev.skerry('backup', 'restore', file, '--mode', 'merge');
+    const restored = await runOn(dev, 'backup', 'restore', file, '--mode', 'merge');
     expect(restored).toEqual({
       code: 0,
       err: '',
@@ -91,8 +92,8 @@ describe('a backup', () => {
     await db.set('later', 'than the backup');
     await db.delete('off');
     await db.set('off', 'another type');
-    expect(await dev.skerry('backup', 'restore', file, '--mode', 'rewind')).toMatchObject({ code: 2 });
-    expect(await dev.skerry('backup', 'restore', file, '--mode', 'rewind', '--yes')).toMatchObject({ code: 0 });
+    expect(await runOn(dev, 'backup', 'restore', file, '--mode', 'rewind')).toMatchObject({ code: 2 });
+    expect(await runOn(dev, 'backup', 'restore', file, '--mode', 'rewind', '--yes')).toMatchObject({ code: 0 });
     expect(await contents()).toBe(before);
   });
 
@@ -101,7 +102,7 @@ describe('a backup', () => {
     await db.set('app/new', 'x');
     await db.set('a', 'changed');
     const rewind = ['backup', 'restore', file, '--mode', 'rewind', '--prefix', 'app/', '--yes'];
-    expect(await dev.skerry(...rewind)).toMatchObject({ out: 'restored 1 key; 1 deleted (not in the backup)\n' });
+    expect(await runOn(dev, ...rewind)).toMatchObject({ out: 'restored 1 key; 1 deleted (not in the backup)\n' });
     expect((await db.get('app/mode')).value).toBe('of app/mode');
     expect((await db.get('app/new')).value).toBe(null);
     expect((await db.get('a')).value).toBe('changed');
@@ -133,7 +134,7 @@ describe('a backup', () => {
         ['verify', bad],
         ['restore', bad, '--mode', 'rewind', '--yes'],
       ])
-        expect(await dev.skerry('backup', ...words)).toMatchObject({ code: 1, err: expect.stringMatching(why) });
+        expect(await runOn(dev, 'backup', ...words)).toMatchObject({ code: 1, err: expect.stringMatching(why) });
     }
     expect(await contents()).toBe(before);
   });
@@ -152,57 +153,32 @@ describe('a backup', () => {
       .digest('hex');
     writeFileSync(bad, foreign.replace(/[0-9a-f]{64}"}\n$/, `${sum}"}\n`));
     const merge = ['backup', 'restore', bad, '--mode', 'merge'];
-    expect(await dev.skerry(...merge)).toMatchObject({
+    expect(await runOn(dev, ...merge)).toMatchObject({
       code: 2,
       err: expect.stringContaining('a backup of cluster another'),
     });
-    expect(await dev.skerry(...merge, '--other-cluster')).toMatchObject({ code: 0 });
+    expect(await runOn(dev, ...merge, '--other-cluster')).toMatchObject({ code: 0 });
   });
 
   test('does not replace an existing file without --overwrite, and reports a full disk', async () => {
-    expect(await dev.skerry('backup', 'save', file)).toMatchObject({
+    expect(await runOn(dev, 'backup', 'save', file)).toMatchObject({
       code: 1,
       err: expect.stringContaining('--overwrite'),
     });
     // Every write to it fails as on a full disk.
-    expect(await dev.skerry('backup', 'save', '/dev/full')).toMatchObject({
+    expect(await runOn(dev, 'backup', 'save', '/dev/full')).toMatchObject({
       code: 1,
       err: 'skerry: cannot write /dev/full: the disk is full\n',
     });
   });
 
-  test('is a consistent snapshot of two keys that are written alternately', { tags: 'slow' }, async () => {
-    let goesOn = true;
-    const writing = (async () => {
-      for (let i = 0; goesOn; i++) {
-        await db.set('moment/first', String(i));
-        await db.set('moment/second', String(i));
-      }
-    })();
-    const seen = new Set();
-    for (let round = 0; round < 5; round++) {
-      const { value: acknowledged } = await db.get('moment/second');
-      const { out } = await dev.skerry('backup', 'save', '-', '--prefix', 'moment/');
-      const values = out
-        .split('\n')
-        .flatMap((line) => (line.includes('"key"') ? [Number(JSON.parse(line).value)] : []));
-      const [first = 0, second = -1] = values;
-      expect([0, 1]).toContain(first - second);
-      expect(second).toBeGreaterThanOrEqual(Number(acknowledged ?? -1));
-      seen.add(first);
-    }
-    goesOn = false;
-    await writing;
-    expect(seen.size).toBeGreaterThan(1);
-  });
-
   test('can be restored with --as new only into an empty region', async () => {
-    expect(await dev.skerry('backup', 'restore', file, '--as', 'new')).toMatchObject({
+    expect(await runOn(dev, 'backup', 'restore', file, '--as', 'new')).toMatchObject({
       code: 1,
       err: expect.stringContaining('this region has keys'),
     });
-    await dev.skerry('kv', 'del', '', '--prefix', '--all', '--yes');
-    expect(await dev.skerry('backup', 'restore', file, '--as', 'new')).toMatchObject({ code: 0 });
+    await runOn(dev, 'kv', 'del', '', '--prefix', '--all', '--yes');
+    expect(await runOn(dev, 'backup', 'restore', file, '--as', 'new')).toMatchObject({ code: 0 });
     expect((await db.get('a')).value).toBe('of a');
   });
 });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
+import { runOn } from './dev-commands.ts';
 import { DevProcess, entry } from './dev-process.ts';
 
 let dev: DevProcess;
@@ -40,16 +41,16 @@ test('importing a JSON Lines export restores deleted keys of several types, and 
     out: expect.stringMatching(/^exported 13 keys, \d+ bytes; skipped 0\n$/) as string,
     err: '',
   };
-  expect(await dev.skerry('kv', 'export', first, '--format', 'jsonl')).toEqual(exported);
-  expect(await dev.skerry('kv', 'del', '', '--prefix', '--all', '--yes')).toMatchObject({ out: 'deleted 13 keys\n' });
-  expect(await dev.skerry('kv', 'import', first)).toMatchObject({ code: 0 });
-  expect(await dev.skerry('kv', 'export', second, '--format', 'jsonl')).toEqual(exported);
+  expect(await runOn(dev, 'kv', 'export', first, '--format', 'jsonl')).toEqual(exported);
+  expect(await runOn(dev, 'kv', 'del', '', '--prefix', '--all', '--yes')).toMatchObject({ out: 'deleted 13 keys\n' });
+  expect(await runOn(dev, 'kv', 'import', first)).toMatchObject({ code: 0 });
+  expect(await runOn(dev, 'kv', 'export', second, '--format', 'jsonl')).toEqual(exported);
   expect(readFileSync(second, 'utf8')).toBe(readFileSync(first, 'utf8'));
   expect(readFileSync(second, 'utf8')).toContain('"consulFlags":"18446744073709551615"');
 
   // The export includes the document's history, so an import merges with later edits.
   await note.change((draft) => void draft.lines.push('eggs'));
-  expect(await dev.skerry('kv', 'import', first)).toMatchObject({ code: 0 });
+  expect(await runOn(dev, 'kv', 'import', first)).toMatchObject({ code: 0 });
   expect((await note.get()).value).toEqual({ lines: ['bread', 'milk', 'eggs'] });
   await db.close();
 });
@@ -57,7 +58,7 @@ test('importing a JSON Lines export restores deleted keys of several types, and 
 test.each([
   ['set', 'k', '-'],
   ['import', '-'],
-])('Ctrl-C stops kv %s while it waits for standard input', { tags: 'slow' }, async (...words) => {
+])('Ctrl-C stops kv %s while it waits for standard input', async (...words) => {
   const child = spawn(process.execPath, [entry, 'kv', ...words], {
     env: { ...process.env, SKERRY_DATA: dev.folder },
     stdio: ['pipe', 'ignore', 'ignore'],

@@ -2,6 +2,7 @@ import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { election, lock, type Waiting } from '@skerry/recipes';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
+import { runOn } from './dev-commands.ts';
 import { DevProcess } from './dev-process.ts';
 
 const eventually = { timeout: 30_000 };
@@ -49,8 +50,8 @@ test('skerry lock --global is refused while a client in another region holds the
 });
 
 test('a token that is limited to the prefix of a lock can take that global lock and no other', async () => {
-  await dev.skerry('access', 'role', 'set', 'nightly', '--allow', 'read,write,watch:skerry/lock/nightly');
-  const limited = (await dev.skerry('access', 'token', 'create', 'nightly', '--role', 'nightly')).out.trim();
+  await runOn(dev, 'access', 'role', 'set', 'nightly', '--allow', 'read,write,watch:skerry/lock/nightly');
+  const limited = (await runOn(dev, 'access', 'token', 'create', 'nightly', '--role', 'nightly')).out.trim();
   for (const region of [1, 2, 3])
     await vi.waitFor(
       async () => (await clientOf(region, { accessToken: limited })).get('skerry/lock/nightly'),
@@ -68,27 +69,22 @@ test('a global lock fails with REGION_UNKNOWN if the client has discover: false 
   });
 });
 
-test(
-  'when a region dies, a global election gets a new leader automatically, and a regional lock waits until setHome names another region',
-  { tags: 'slow' },
-  async () => {
-    const [first, second, survivor] = [await clientOf(1), await clientOf(2), await clientOf(1)];
-    const elect = (db: Client, name: string): ReturnType<typeof election> =>
-      election(db, 'e', name, { scope: 'global' });
-    const old = await elect(first, 'first').campaign({ ttlMs: 3_000 });
-    const waits: Waiting[] = [];
-    const campaign = elect(second, 'second').campaign({ onWait: (waiting) => waits.push(waiting) });
-    await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'held', holder: 'first' });
-    await first.close();
-    await dev.skerry('chaos', 'kill', 'region-1-1');
-    const { token } = await campaign;
-    expect(token > old.token).toBe(true);
-    expect(await elect(survivor, 'observer').leader()).toEqual({ candidate: 'second', token });
+test('when a region dies, a global election gets a new leader automatically, and a regional lock waits until setHome names another region', async () => {
+  const [first, second, survivor] = [await clientOf(1), await clientOf(2), await clientOf(1)];
+  const elect = (db: Client, name: string): ReturnType<typeof election> => election(db, 'e', name, { scope: 'global' });
+  const old = await elect(first, 'first').campaign({ ttlMs: 3_000 });
+  const waits: Waiting[] = [];
+  const campaign = elect(second, 'second').campaign({ onWait: (waiting) => waits.push(waiting) });
+  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'held', holder: 'first' });
+  await first.close();
+  await runOn(dev, 'chaos', 'kill', 'region-1-1');
+  const { token } = await campaign;
+  expect(token > old.token).toBe(true);
+  expect(await elect(survivor, 'observer').leader()).toEqual({ candidate: 'second', token });
 
-    const regional = lock(survivor, 'report', { onWait: (waiting) => waits.push(waiting) });
-    await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'unavailable', regions: ['region-1'] });
-    survivor.setHome('region-2');
-    expect((await regional).held).toBe(true);
-    expect(await lock(second, 'report', { wait: false })).toBeNull();
-  },
-);
+  const regional = lock(survivor, 'report', { onWait: (waiting) => waits.push(waiting) });
+  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'unavailable', regions: ['region-1'] });
+  survivor.setHome('region-2');
+  expect((await regional).held).toBe(true);
+  expect(await lock(second, 'report', { wait: false })).toBeNull();
+});

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Program, type ProgramResult } from '../../compat/lib/programs.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
+import type { CommandResult } from './dev-process.ts';
+import { skerry as runInProcess } from './in-process.ts';
 
 let skerry: Skerry;
 
@@ -11,9 +11,8 @@ beforeAll(async () => {
 
 afterAll(() => skerry.stop());
 
-function run(region: number, ...args: string[]): Promise<ProgramResult> {
-  const env = { SKERRY_ENDPOINTS: skerry.region(region).nodes[0]?.clientUrl ?? '' };
-  return new Program([process.execPath, skerryBin, ...args], { cwd: skerry.cluster.folder, env }).ended;
+function run(region: number, ...args: string[]): Promise<CommandResult> {
+  return runInProcess(skerry.region(region).nodes[0]?.clientUrl ?? '', args);
 }
 
 async function consul(region: number, path: string): Promise<{ status: number; body: string }> {
@@ -41,7 +40,7 @@ it('only the region that is assigned to a prefix grants its locks, and an operat
   });
   expect(await run(1, 'lock-region', 'set', 'db/', 'region-1', '--timeout', '30s')).toMatchObject({
     code: 0,
-    stdout: 'the lock region of "db/" is region-1\n',
+    out: 'the lock region of "db/" is region-1\n',
   });
   expect(await consul(0, `kv/db/leader?acquire=${first}`)).toMatchObject({ body: expect.stringContaining('true') });
   expect(await consul(1, `kv/db/leader?acquire=${second}`)).toMatchObject({ status: 403 });
@@ -51,11 +50,11 @@ it('only the region that is assigned to a prefix grants its locks, and an operat
   });
 
   const move = ['lock-region', 'set', 'db/', 'region-2', '--timeout', '30s', '-o', 'json'];
-  expect(await run(1, ...move)).toMatchObject({ code: 2, stderr: expect.stringContaining('--home region-1') });
-  expect(await run(0, ...move)).toMatchObject({ code: 2, stderr: expect.stringContaining('"db/leader" has a lease') });
+  expect(await run(1, ...move)).toMatchObject({ code: 2, err: expect.stringContaining('--home region-1') });
+  expect(await run(0, ...move)).toMatchObject({ code: 2, err: expect.stringContaining('"db/leader" has a lease') });
   await consul(0, `kv/db/leader?release=${first}`);
   const moved = await run(1, ...move, '--home', 'region-1');
-  expect(JSON.parse(moved.stdout)).toEqual({
+  expect(JSON.parse(moved.out)).toEqual({
     prefix: 'db/',
     region: 'region-2',
     acceptedIn: ['region-2'],
@@ -65,8 +64,8 @@ it('only the region that is assigned to a prefix grants its locks, and an operat
   expect(await etcdCreate(1, 'db/init')).toMatchObject({ succeeded: true });
   expect(await consul(0, `kv/db/leader?acquire=${first}`)).toMatchObject({ status: 403 });
 
-  expect((await run(0, 'lock-region', 'ls')).stdout).toMatch(/"db\/" +region-2 +region-2 +in effect/);
+  expect((await run(0, 'lock-region', 'ls')).out).toMatch(/"db\/" +region-2 +region-2 +in effect/);
   expect(await run(1, 'partitions', 'split', '--to', '2')).toMatchObject({
-    stderr: expect.stringContaining('serves the etcd or Consul API'),
+    err: expect.stringContaining('serves the etcd or Consul API'),
   });
 });

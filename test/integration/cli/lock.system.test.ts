@@ -4,7 +4,6 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
-import { casesInCi } from '../../lib/short-run.ts';
 import { DevProcess, entry } from './dev-process.ts';
 
 let dev: DevProcess;
@@ -43,7 +42,7 @@ test(
   },
 );
 
-test.each(casesInCi([3, 4], ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGKILL'] as const))(
+test.each(['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGKILL'] as const)(
   'a locked command that runs under a shell has exited before the next holder runs, after skerry gets %s',
   { timeout: 60_000 },
   async (signal) => {

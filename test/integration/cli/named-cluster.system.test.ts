@@ -37,30 +37,26 @@ async function untilAnnounced(endpoint: string, env = {}): Promise<void> {
   });
 }
 
-test(
-  'another cluster with the same names at the advertised addresses is never mistaken for the connected cluster',
-  { tags: 'slow' },
-  async () => {
-    const twin = await startRegion(['b']);
-    await twin.set('b', 'owner', 'twin');
-    const advertiseAdminUrl = twin.node('b').server?.adminUrl;
-    const advertiseClientUrl = endpointOf(twin, 'b');
-    const region = await startRegion(['a', 'b'], {}, { b: { advertiseAdminUrl, advertiseClientUrl } });
-    await region.set('a', 'owner', 'named');
-    const [a, b] = [endpointOf(region, 'a'), endpointOf(region, 'b')];
-    await untilAnnounced(a);
-    await untilAnnounced(b);
+test('another cluster with the same names at the advertised addresses is never mistaken for the connected cluster', async () => {
+  const twin = await startRegion(['b']);
+  await twin.set('b', 'owner', 'twin');
+  const advertiseAdminUrl = twin.node('b').server?.adminUrl;
+  const advertiseClientUrl = endpointOf(twin, 'b');
+  const region = await startRegion(['a', 'b'], {}, { b: { advertiseAdminUrl, advertiseClientUrl } });
+  await region.set('a', 'owner', 'named');
+  const [a, b] = [endpointOf(region, 'a'), endpointOf(region, 'b')];
+  await untilAnnounced(a);
+  await untilAnnounced(b);
 
-    const backup = await skerry(b, ['backup', 'save', '-']);
-    expect([backup.code, backup.out]).toEqual([0, expect.stringContaining('"value":"named"')]);
-    expect((await skerry(a, ['status'])).out).toMatch(/^b +- +another server responds at .*its replica is/m);
-    expect(await skerry(a, ['check', 'convergence', '--timeout', '1500'])).toMatchObject({
-      code: 1,
-      err: expect.stringContaining('not compared: b: another server responds'),
-    });
-    expect(await skerry(b, ['check', 'convergence'])).toMatchObject({ out: 'equal: 1 key on 2 nodes of 1 region\n' });
-  },
-);
+  const backup = await skerry(b, ['backup', 'save', '-']);
+  expect([backup.code, backup.out]).toEqual([0, expect.stringContaining('"value":"named"')]);
+  expect((await skerry(a, ['status'])).out).toMatch(/^b +- +another server responds at .*its replica is/m);
+  expect(await skerry(a, ['check', 'convergence', '--timeout', '1500'])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('not compared: b: another server responds'),
+  });
+  expect(await skerry(b, ['check', 'convergence'])).toMatchObject({ out: 'equal: 1 key on 2 nodes of 1 region\n' });
+});
 
 test('a command behind a tunnel does not move to the loopback address that its node advertises', async () => {
   const twin = await startRegion(['a']);

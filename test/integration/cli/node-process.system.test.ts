@@ -70,17 +70,13 @@ test.runIf(process.platform === 'linux')(
   },
 );
 
-test(
-  'a node whose log reader has stalled serves, counts the dropped lines and stops on SIGTERM',
-  { tags: 'slow' },
-  async () => {
-    await start('pipe', { auditPrefixes: ['k'], logBufferBytes: 1_000 });
-    await untilReady();
-    // Each read logs its key, so together they exceed the buffers of the pipe.
-    for (let i = 0; i < 400; i++) await (await ask(`${client}/v1/kv/${'k'.repeat(1_000)}?consistent=false`)).text();
-    await expectDropsAndCleanStop();
-  },
-);
+test('a node whose log reader has stalled serves, counts the dropped lines and stops on SIGTERM', async () => {
+  await start('pipe', { auditPrefixes: ['k'], logBufferBytes: 1_000 });
+  await untilReady();
+  // Each read logs its key, so together they exceed the buffers of the pipe.
+  for (let i = 0; i < 400; i++) await (await ask(`${client}/v1/kv/${'k'.repeat(1_000)}?consistent=false`)).text();
+  await expectDropsAndCleanStop();
+});
 
 test('SIGHUP does not kill a node that is still reading its settings', async () => {
   await start('ignore');

@@ -50,38 +50,34 @@ async function serviceOf(prefix: string, first: string) {
   return { apply, running: () => config.value['app'] };
 }
 
-test(
-  'a token without the permission "operate" cannot start, promote or undo a rollout if the result would violate a schema',
-  { tags: 'slow' },
-  async () => {
-    const { apply, running } = await serviceOf('shop/web/', 'invalid');
-    expect((await apply('1', stages)).code).toBe(0);
-    await run('schema set app --keys shop/web/app --format json', bootstrapToken);
-    await expect
-      .poll(async () => (await db.validate([{ key: 'shop/web/app', value: null }]))[0]?.schemas)
-      .toEqual(['app']);
-    const expectRefusals = async (command: string): Promise<void> => {
-      expect(await run(command)).toMatchObject({ code: 2, err: expect.stringContaining('schema "app"') });
-      expect(await run(`${command} --skip-schema`)).toMatchObject({
-        code: 1,
-        err: expect.stringContaining('"operate"'),
-      });
-      expect((await db.get('shop/web/app')).value).toBe('1');
-    };
-    await expectRefusals('rollout undo shop/web/');
-
-    const held = `--skip-schema ${stages} --hold`;
-    expect(await apply('{', held)).toMatchObject({
-      code: 2,
-      err: expect.stringMatching(/^SCHEMA_VIOLATION: shop\/web\/app.+schema "app".+"operate"\n$/),
+test('a token without the permission "operate" cannot start, promote or undo a rollout if the result would violate a schema', async () => {
+  const { apply, running } = await serviceOf('shop/web/', 'invalid');
+  expect((await apply('1', stages)).code).toBe(0);
+  await run('schema set app --keys shop/web/app --format json', bootstrapToken);
+  await expect
+    .poll(async () => (await db.validate([{ key: 'shop/web/app', value: null }]))[0]?.schemas)
+    .toEqual(['app']);
+  const expectRefusals = async (command: string): Promise<void> => {
+    expect(await run(command)).toMatchObject({ code: 2, err: expect.stringContaining('schema "app"') });
+    expect(await run(`${command} --skip-schema`)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('"operate"'),
     });
-    expect(running()).toBe('1');
-    expect([(await apply('{', held, bootstrapToken)).code, running()]).toEqual([0, '{']);
-    const audited = region.secure.region.logLines.filter((line) => /without schemas"}/.test(line));
-    expect(audited).toEqual([expect.stringContaining('"shop/web/app"')]);
-    await expectRefusals('rollout promote shop/web/ --force');
-  },
-);
+    expect((await db.get('shop/web/app')).value).toBe('1');
+  };
+  await expectRefusals('rollout undo shop/web/');
+
+  const held = `--skip-schema ${stages} --hold`;
+  expect(await apply('{', held)).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/^SCHEMA_VIOLATION: shop\/web\/app.+schema "app".+"operate"\n$/),
+  });
+  expect(running()).toBe('1');
+  expect([(await apply('{', held, bootstrapToken)).code, running()]).toEqual([0, '{']);
+  const audited = region.secure.region.logLines.filter((line) => /without schemas"}/.test(line));
+  expect(audited).toEqual([expect.stringContaining('"shop/web/app"')]);
+  await expectRefusals('rollout promote shop/web/ --force');
+});
 
 test('after a password is replaced by a rollout and purged, no rollout record has the old password, and rollout undo is refused', async () => {
   const { apply } = await serviceOf('shop/db/', 'initial');

@@ -82,18 +82,14 @@ async function costsOf(name: string, targets: number, filesPerTarget: number) {
   };
 }
 
-test(
-  'a plan takes at most ten round trips and a constant number of calls per prefix, and a repeated apply only reads',
-  { tags: 'slow' },
-  async () => {
-    const [small, large] = [await costsOf('small', 4, 20), await costsOf('large', 40, 1)];
-    for (const run of ['first', 'unchanged', 'again'] as const) {
-      expect(small[run].calls.length, run).toBeGreaterThanOrEqual(4);
-      expect(large[run].calls.length, run).toBeLessThanOrEqual(10 * small[run].calls.length);
-      expect(small[run].calls.length / 4, `${run}: calls do not depend on the files`).toBeLessThan(10);
-      expect(large[run].roundTrips, run).toBe(small[run].roundTrips);
-      expect(large[run].roundTrips, run).toBeLessThanOrEqual(10);
-    }
-    expect(new Set(large.again.calls)).toEqual(new Set(['get', 'list']));
-  },
-);
+test('a plan takes at most ten round trips and a constant number of calls per prefix, and a repeated apply only reads', async () => {
+  const [small, large] = [await costsOf('small', 4, 20), await costsOf('large', 40, 1)];
+  for (const run of ['first', 'unchanged', 'again'] as const) {
+    expect(small[run].calls.length, run).toBeGreaterThanOrEqual(4);
+    expect(large[run].calls.length, run).toBeLessThanOrEqual(10 * small[run].calls.length);
+    expect(small[run].calls.length / 4, `${run}: calls do not depend on the files`).toBeLessThan(10);
+    expect(large[run].roundTrips, run).toBe(small[run].roundTrips);
+    expect(large[run].roundTrips, run).toBeLessThanOrEqual(10);
+  }
+  expect(new Set(large.again.calls)).toEqual(new Set(['get', 'list']));
+});

@@ -1,6 +1,7 @@
 import { rolloutStatus, type TargetResult } from '@skerry/delivery';
+import { rolloutKeys } from '@skerry/protocol';
 import { afterAll, test as base, beforeAll, describe, expect } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
+import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { until } from '../../faults/lib/until.ts';
 import { entry, type CommandResult } from './dev-process.ts';
 import { skerry } from './in-process.ts';
@@ -69,127 +70,115 @@ function renameField({ checkout }: Site): { readonly before: string; readonly af
   return { before, after: checkout.edit(search.app, 'pageSize', 'resultsMax') };
 }
 
-// This test mostly waits for a lease of 15 s to expire, so it has its own node, and the others run meanwhile.
-test.concurrent(
-  'an apply that is killed and run again resumes the same rollout',
-  { tags: 'slow' },
-  async ({ onTestFinished }) => {
-    const site = await Site.start();
-    onTestFinished(() => site.stop());
+test('an apply that is killed and run again resumes the same rollout', async ({ site, onTestFinished }) => {
+  const { checkout, db } = site;
+  const staging = await site.instance('staging/search/');
+  const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
+  const { before, after } = renameField(site);
+  await checkout.commit('rename pageSize');
+
+  let release = (): void => {};
+  const released = new Promise<void>((resolve) => (release = resolve));
+  onTestFinished(release);
+  for (const instance of prod) instance.checksWaitFor = released;
+  const env = { SKERRY_ENDPOINTS: site.endpoint, SKERRY_ACCESS_TOKEN: await site.token(rights.schemas) };
+  const flags = '--bake 50ms --deadline 2m';
+  const job = new Program([process.execPath, entry, 'apply', ...flags.split(' ')], { cwd: checkout.directory, env });
+  onTestFinished(() => job.kill());
+  await job.until('a canary in production', () => prod.some((one) => one.runs('app.yaml') === after));
+  await job.kill();
+  release();
+  expect(await job.ended).toMatchObject({
+    code: 'SIGKILL',
+    stderr: '',
+    stdout: expect.stringMatching(/staging\/search\/.*promoted/),
+  });
+  const { open } = await rolloutStatus(db, 'prod/search/');
+  expect(open).toMatchObject({ unattended: false, stages: [{ state: 'running', selected: 1 }, {}, {}] });
+  expect(await site.value('prod/search/default/app.yaml')).toBe(before);
+
+  // The killed controller's heartbeat would expire after 15 s. The test deletes it as soon as the second apply waits for that.
+  const { entries } = await db.list(rolloutKeys('prod/search/').heartbeat(open?.id ?? '', ''));
+  expect(entries).toHaveLength(1);
+  const again = new Program(job.command, { cwd: checkout.directory, env });
+  onTestFinished(() => again.kill());
+  await again.prints('waiting up to 17 s in case the');
+  await db.delete(entries[0]?.key ?? '');
+  expect(await outputOf(again)).toMatch(/prod\/search\/.*promoted/);
+  expect((await rolloutStatus(db, 'prod/search/')).summaries).toMatchObject([{ id: open?.id, state: 'promoted' }]);
+  expect((await rolloutStatus(db, 'staging/search/')).summaries).toHaveLength(1);
+  for (const instance of [staging, ...prod]) expect(instance.ran('app.yaml')).toEqual([before, after]);
+  await untilEnforced(site, 'prod/search/default/app.yaml', { valid: after, invalid: before });
+  expectExit(await site.plan('--check'), 0);
+});
+
+describe('the example repository:', () => {
+  test('each command works with its minimal permissions, and writes nothing with fewer', async ({ empty: site }) => {
+    const { checkout } = site;
+    const noCluster = { env: { SKERRY_ENDPOINTS: undefined } };
+    expectExit(await skerry('', ['plan', '--offline', '--file', checkout.manifest], noCluster), 0);
+    const stagingReader = site.token(rights.plan, ['staging/']);
+    expect(expectExit(await site.runOn(checkout, 'plan', stagingReader), 1)).toContain('"read" on all of "prod/');
+    expectExit(await site.runOn(checkout, 'plan --only staging/**', stagingReader), 0);
+    expect(expectExit(await site.plan('-o markdown'), 0)).toContain('eu.payments.example.com');
+    expectExit(await site.plan('--check'), 2);
+
+    expect(expectExit(await site.apply(rights.plan), 1)).toContain('"write"');
+    expect(expectExit(await site.apply(rights.staged), 1)).toContain('"schema"');
+    expect(await site.versions()).toEqual({});
     expectExit(await site.apply(rights.schemas), 0);
-    const { checkout, db } = site;
-    const staging = await site.instance('staging/search/');
-    const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
-    const { before, after } = renameField(site);
-    await checkout.commit('rename pageSize');
-
-    let release = (): void => {};
-    const released = new Promise<void>((resolve) => (release = resolve));
-    onTestFinished(release);
-    for (const instance of prod) instance.checksWaitFor = released;
-    const env = { SKERRY_ENDPOINTS: site.endpoint, SKERRY_ACCESS_TOKEN: await site.token(rights.schemas) };
-    const flags = '--bake 50ms --deadline 2m';
-    const job = new Program([process.execPath, entry, 'apply', ...flags.split(' ')], { cwd: checkout.directory, env });
-    onTestFinished(() => job.kill());
-    await job.until('a canary in production', () => prod.some((one) => one.runs('app.yaml') === after));
-    await job.kill();
-    release();
-    expect(await job.ended).toMatchObject({
-      code: 'SIGKILL',
-      stderr: '',
-      stdout: expect.stringMatching(/staging\/search\/.*promoted/),
-    });
-    const { open } = await rolloutStatus(db, 'prod/search/');
-    expect(open).toMatchObject({ unattended: false, stages: [{ state: 'running', selected: 1 }, {}, {}] });
-    expect(await site.value('prod/search/default/app.yaml')).toBe(before);
-
-    const again = await site.runOn(checkout, `apply ${flags} -o json`, env.SKERRY_ACCESS_TOKEN);
-    expect(outcomesOf(again, 0)).toEqual({ 'prod/search/': 'promoted' });
-    expect((await rolloutStatus(db, 'prod/search/')).summaries).toMatchObject([{ id: open?.id, state: 'promoted' }]);
-    expect((await rolloutStatus(db, 'staging/search/')).summaries).toHaveLength(1);
-    for (const instance of [staging, ...prod]) expect(instance.ran('app.yaml')).toEqual([before, after]);
-    await untilEnforced(site, 'prod/search/default/app.yaml', { valid: after, invalid: before });
     expectExit(await site.plan('--check'), 0);
-  },
-);
 
-describe.concurrent('the example repository:', () => {
-  const inTurn = { concurrent: false };
+    // Staging has no instance, so it would be written directly if the missing right were found late.
+    const mailer = await site.instance('prod/mailer/');
+    const faster = checkout.edit(mailerApp, '600', '900');
+    checkout.write('services/mailer/base/default/footer.txt', 'Thank you\n');
+    await checkout.commit('send faster');
+    const versions = await site.versions();
+    expect(expectExit(await site.apply(rights.direct), 1)).toContain('"watch"');
+    expect(await site.versions()).toEqual(versions);
+    expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({
+      'staging/mailer/': 'applied no-instances',
+      'prod/mailer/': 'promoted',
+    });
+    expect(mailer.runs('app.yaml')).toBe(faster);
+    const [last] = (await site.db.history('prod/mailer/default/app.yaml')).entries;
+    expect(last?.message).toBe(await checkout.git('log', '-1', '--format=%h %s'));
 
-  test(
-    'each command works with its minimal permissions, and writes nothing with fewer',
-    inTurn,
-    async ({ empty: site }) => {
-      const { checkout } = site;
-      const noCluster = { env: { SKERRY_ENDPOINTS: undefined } };
-      expectExit(await skerry('', ['plan', '--offline', '--file', checkout.manifest], noCluster), 0);
-      const stagingReader = site.token(rights.plan, ['staging/']);
-      expect(expectExit(await site.runOn(checkout, 'plan', stagingReader), 1)).toContain('"read" on all of "prod/');
-      expectExit(await site.runOn(checkout, 'plan --only staging/**', stagingReader), 0);
-      expect(expectExit(await site.plan('-o markdown'), 0)).toContain('eu.payments.example.com');
-      expectExit(await site.plan('--check'), 2);
+    const urgent = checkout.edit(mailerApp, '900', '300');
+    await checkout.commit('slow down');
+    expect(outcomesOf(await site.runOn(checkout, 'apply --no-stages -o json', site.token(rights.direct)), 0)).toEqual({
+      'prod/mailer/': 'applied',
+    });
+    await untilRunning([mailer], 'app.yaml', urgent);
+  });
 
-      expect(expectExit(await site.apply(rights.plan), 1)).toContain('"write"');
-      expect(expectExit(await site.apply(rights.staged), 1)).toContain('"schema"');
-      expect(await site.versions()).toEqual({});
-      expectExit(await site.apply(rights.schemas), 0);
-      expectExit(await site.plan('--check'), 0);
+  test('each instance gets the files of its environment and region, and applying the same commit again writes nothing', async ({
+    site,
+  }) => {
+    const { checkout } = site;
+    const staging = await site.instance('staging/checkout/');
+    const prod = [await site.instance('prod/checkout/'), await site.instance('prod/checkout/', 'region-2')];
+    const file = (path: string): string => checkout.read(`services/checkout/${path}`);
+    expect([staging, ...prod].map((one) => [one.runs('app.yaml'), one.runs('logging.yaml')])).toEqual([
+      [file('staging/default/app.yaml'), file('staging/default/logging.yaml')],
+      [file('prod/default/app.yaml'), checkout.read('common/default/logging.yaml')],
+      [file('prod/region-2/app.yaml'), checkout.read('common/default/logging.yaml')],
+    ]);
 
-      // Staging has no instance, so it would be written directly if the missing right were found late.
-      const mailer = await site.instance('prod/mailer/');
-      const faster = checkout.edit(mailerApp, '600', '900');
-      checkout.write('services/mailer/base/default/footer.txt', 'Thank you\n');
-      await checkout.commit('send faster');
-      const versions = await site.versions();
-      expect(expectExit(await site.apply(rights.direct), 1)).toContain('"watch"');
-      expect(await site.versions()).toEqual(versions);
-      expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({
-        'staging/mailer/': 'applied no-instances',
-        'prod/mailer/': 'promoted',
-      });
-      expect(mailer.runs('app.yaml')).toBe(faster);
-      const [last] = (await site.db.history('prod/mailer/default/app.yaml')).entries;
-      expect(last?.message).toBe(await checkout.git('log', '-1', '--format=%h %s'));
+    const override = checkout.edit('services/checkout/prod/region-2/app.yaml', '4000', '6000');
+    await checkout.commit('wait longer in region-2');
+    expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({
+      'prod/checkout/': 'promoted',
+    });
+    expect(prod.map((one) => one.runs('app.yaml'))).toEqual([file('prod/default/app.yaml'), override]);
+    const versions = await site.versions();
+    expect(Object.keys(versions)).toContain('prod/checkout/region-2/app.yaml');
+    expect(outcomesOf(await site.apply(rights.schemas, '-o json'), 0)).toEqual({});
+    expect(await site.versions()).toEqual(versions);
+  });
 
-      const urgent = checkout.edit(mailerApp, '900', '300');
-      await checkout.commit('slow down');
-      expect(outcomesOf(await site.runOn(checkout, 'apply --no-stages -o json', site.token(rights.direct)), 0)).toEqual(
-        {
-          'prod/mailer/': 'applied',
-        },
-      );
-      await untilRunning([mailer], 'app.yaml', urgent);
-    },
-  );
-
-  test(
-    'each instance gets the files of its environment and region, and applying the same commit again writes nothing',
-    inTurn,
-    async ({ site }) => {
-      const { checkout } = site;
-      const staging = await site.instance('staging/checkout/');
-      const prod = [await site.instance('prod/checkout/'), await site.instance('prod/checkout/', 'region-2')];
-      const file = (path: string): string => checkout.read(`services/checkout/${path}`);
-      expect([staging, ...prod].map((one) => [one.runs('app.yaml'), one.runs('logging.yaml')])).toEqual([
-        [file('staging/default/app.yaml'), file('staging/default/logging.yaml')],
-        [file('prod/default/app.yaml'), checkout.read('common/default/logging.yaml')],
-        [file('prod/region-2/app.yaml'), checkout.read('common/default/logging.yaml')],
-      ]);
-
-      const override = checkout.edit('services/checkout/prod/region-2/app.yaml', '4000', '6000');
-      await checkout.commit('wait longer in region-2');
-      expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({
-        'prod/checkout/': 'promoted',
-      });
-      expect(prod.map((one) => one.runs('app.yaml'))).toEqual([file('prod/default/app.yaml'), override]);
-      const versions = await site.versions();
-      expect(Object.keys(versions)).toContain('prod/checkout/region-2/app.yaml');
-      expect(outcomesOf(await site.apply(rights.schemas, '-o json'), 0)).toEqual({});
-      expect(await site.versions()).toEqual(versions);
-    },
-  );
-
-  test('a schema and its file change in one commit, and an undo restores both', inTurn, async ({ site }) => {
+  test('a schema and its file change in one commit, and an undo restores both', async ({ site }) => {
     const { checkout } = site;
     const key = 'prod/search/default/app.yaml';
     const instances = [await site.instance('staging/search/'), await site.instance('prod/search/')];
@@ -226,162 +215,150 @@ describe.concurrent('the example repository:', () => {
     expect(await accepts(site, key, before)).toBe(true);
   });
 
-  test(
-    'a bad change to a shared file fails in staging and never reaches production, and reverting the commit starts no rollout',
-    { ...inTurn, tags: 'slow' },
-    async ({ site }) => {
-      const { checkout } = site;
-      const services = ['checkout', 'mailer', 'search'];
-      const start = (environment: string): Promise<Instance[]> =>
-        Promise.all(services.map((service) => site.instance(`${environment}/${service}/`)));
-      const [staging, prod] = await Promise.all([start('staging'), start('prod')]);
-      const good = checkout.read('common/default/http.yaml');
-      const bad = checkout.edit('common/default/http.yaml', 'connectTimeoutMs: 500', 'connectTimeoutMs: 1');
-      await checkout.commit('connect faster');
-      expectExit(await site.plan('-o markdown'), 0);
+  test('a bad change to a shared file fails in staging and never reaches production, and reverting the commit starts no rollout', async ({
+    site,
+  }) => {
+    const { checkout } = site;
+    const services = ['checkout', 'mailer', 'search'];
+    const start = (environment: string): Promise<Instance[]> =>
+      Promise.all(services.map((service) => site.instance(`${environment}/${service}/`)));
+    const [staging, prod] = await Promise.all([start('staging'), start('prod')]);
+    const good = checkout.read('common/default/http.yaml');
+    const bad = checkout.edit('common/default/http.yaml', 'connectTimeoutMs: 500', 'connectTimeoutMs: 1');
+    await checkout.commit('connect faster');
+    expectExit(await site.plan('-o markdown'), 0);
 
-      // The failure ends the bake, so its length costs nothing.
-      const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.staged));
-      expect(outcomesOf(applied, 2)).toEqual(
-        Object.fromEntries(
-          services.flatMap((service) => [
-            [`staging/${service}/`, 'failed instance-failed'],
-            [`prod/${service}/`, 'not-started earlier-failed'],
-          ]),
-        ),
-      );
-      for (const instance of staging) expect(instance.ran('http.yaml')).toEqual([good, bad, good]);
-      for (const instance of prod) expect(instance.ran('http.yaml')).toEqual([good]);
-      expectExit(await site.plan('--check'), 2);
+    // The failure ends the bake, so its length costs nothing.
+    const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.staged));
+    expect(outcomesOf(applied, 2)).toEqual(
+      Object.fromEntries(
+        services.flatMap((service) => [
+          [`staging/${service}/`, 'failed instance-failed'],
+          [`prod/${service}/`, 'not-started earlier-failed'],
+        ]),
+      ),
+    );
+    for (const instance of staging) expect(instance.ran('http.yaml')).toEqual([good, bad, good]);
+    for (const instance of prod) expect(instance.ran('http.yaml')).toEqual([good]);
+    expectExit(await site.plan('--check'), 2);
 
-      await checkout.git('revert', 'HEAD');
-      expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({});
-      expectExit(await site.plan('--check'), 0);
-    },
-  );
+    await checkout.git('revert', 'HEAD');
+    expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({});
+    expectExit(await site.plan('--check'), 0);
+  });
 
-  test(
-    'an aborted rollout that changes a file and its schema leaves the old schema in force',
-    inTurn,
-    async ({ site }) => {
-      const { checkout } = site;
-      const key = 'prod/search/default/app.yaml';
-      const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
-      const { before, after } = renameField(site);
-      const bad = after.replace('timeoutMs: 800', 'timeoutMs: 1');
-      checkout.write('services/search/prod/default/app.yaml', bad);
-      await checkout.commit('rename pageSize, and fail fast in production');
+  test('an aborted rollout that changes a file and its schema leaves the old schema in force', async ({ site }) => {
+    const { checkout } = site;
+    const key = 'prod/search/default/app.yaml';
+    const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
+    const { before, after } = renameField(site);
+    const bad = after.replace('timeoutMs: 800', 'timeoutMs: 1');
+    checkout.write('services/search/prod/default/app.yaml', bad);
+    await checkout.commit('rename pageSize, and fail fast in production');
 
-      const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.schemas));
-      expect(outcomesOf(applied, 2)).toEqual({
-        'staging/search/': 'applied no-instances',
-        'prod/search/': 'failed instance-failed',
-      });
-      const histories = prod.map((one) => one.ran('app.yaml')).toSorted((a, b) => a.length - b.length);
-      expect(histories).toEqual([[before], [before, bad, before]]);
-      expect([await site.value(key), await accepts(site, key, before)]).toEqual([before, true]);
-      await expect(site.db.set(key, after)).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
-      expect(await accepts(site, 'staging/search/default/app.yaml', after)).toBe(true);
-    },
-  );
+    const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.schemas));
+    expect(outcomesOf(applied, 2)).toEqual({
+      'staging/search/': 'applied no-instances',
+      'prod/search/': 'failed instance-failed',
+    });
+    const histories = prod.map((one) => one.ran('app.yaml')).toSorted((a, b) => a.length - b.length);
+    expect(histories).toEqual([[before], [before, bad, before]]);
+    expect([await site.value(key), await accepts(site, key, before)]).toEqual([before, true]);
+    await expect(site.db.set(key, after)).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+    expect(await accepts(site, 'staging/search/default/app.yaml', after)).toBe(true);
+  });
 
-  test(
-    'a direct write fails plan --check until it is committed to git, and makes apply skip only the affected service',
-    inTurn,
-    async ({ site }) => {
-      const { checkout, db } = site;
-      const canary = await site.instance('prod/search/', 'region-3');
-      const override = 'pageSize: 5\ntimeoutMs: 3000\n';
-      await db.set('prod/search/region-3/app.yaml', override);
-      await untilRunning([canary], 'app.yaml', override);
-      expect(expectExit(await site.plan('--check'), 2)).toContain('prod/search/region-3/app.yaml');
-      checkout.write('services/search/prod/region-3/app.yaml', override);
-      await checkout.commit('adopt the override');
-      expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({});
-      expectExit(await site.plan('--check'), 0);
+  test('a direct write fails plan --check until it is committed to git, and makes apply skip only the affected service', async ({
+    site,
+  }) => {
+    const { checkout, db } = site;
+    const canary = await site.instance('prod/search/', 'region-3');
+    const override = 'pageSize: 5\ntimeoutMs: 3000\n';
+    await db.set('prod/search/region-3/app.yaml', override);
+    await untilRunning([canary], 'app.yaml', override);
+    expect(expectExit(await site.plan('--check'), 2)).toContain('prod/search/region-3/app.yaml');
+    checkout.write('services/search/prod/region-3/app.yaml', override);
+    await checkout.commit('adopt the override');
+    expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({});
+    expectExit(await site.plan('--check'), 0);
 
-      const key = 'staging/search/default/app.yaml';
-      await db.set(key, override, { message: 'incident 4711' });
-      expect(expectExit(await site.plan('--check'), 2)).toContain('incident 4711');
-      const retries = checkout.edit('common/default/http.yaml', 'retries: 2', 'retries: 3');
-      await checkout.commit('retry more often');
-      expect(outcomesOf(await site.apply(rights.staged, '-o json'), 2)).toEqual({
-        'staging/checkout/': 'applied no-instances',
-        'staging/mailer/': 'applied no-instances',
-        'staging/search/': 'skipped drift',
-        'prod/checkout/': 'applied no-instances',
-        'prod/mailer/': 'applied no-instances',
-        'prod/search/': 'skipped earlier-skipped',
-      });
-      expect([await site.value(key), await site.value('prod/mailer/default/http.yaml')]).toEqual([override, retries]);
-      expect(canary.ran('http.yaml')).not.toContain(retries);
+    const key = 'staging/search/default/app.yaml';
+    await db.set(key, override, { message: 'incident 4711' });
+    expect(expectExit(await site.plan('--check'), 2)).toContain('incident 4711');
+    const retries = checkout.edit('common/default/http.yaml', 'retries: 2', 'retries: 3');
+    await checkout.commit('retry more often');
+    expect(outcomesOf(await site.apply(rights.staged, '-o json'), 2)).toEqual({
+      'staging/checkout/': 'applied no-instances',
+      'staging/mailer/': 'applied no-instances',
+      'staging/search/': 'skipped drift',
+      'prod/checkout/': 'applied no-instances',
+      'prod/mailer/': 'applied no-instances',
+      'prod/search/': 'skipped earlier-skipped',
+    });
+    expect([await site.value(key), await site.value('prod/mailer/default/http.yaml')]).toEqual([override, retries]);
+    expect(canary.ran('http.yaml')).not.toContain(retries);
 
-      expect(expectExit(await site.apply(rights.staged, '--drift overwrite'), 2)).toContain('--only');
-      expectExit(await site.apply(rights.staged, '--drift overwrite --only */search/'), 0);
-      expect([await site.value(key), canary.runs('http.yaml')]).toEqual([checkout.read(search.app), retries]);
-      expectExit(await site.plan('--check'), 0);
-    },
-  );
+    expect(expectExit(await site.apply(rights.staged, '--drift overwrite'), 2)).toContain('--only');
+    expectExit(await site.apply(rights.staged, '--drift overwrite --only */search/'), 0);
+    expect([await site.value(key), canary.runs('http.yaml')]).toEqual([checkout.read(search.app), retries]);
+    expectExit(await site.plan('--check'), 0);
+  });
 
-  test(
-    'a pipeline with an older commit does not revert a newer commit, whether its clone is full or shallow',
-    { ...inTurn, tags: 'slow' },
-    async ({ site }) => {
-      const { checkout } = site;
-      const token = site.token(rights.schemas);
-      const mailer = await site.instance('prod/mailer/');
-      const original = checkout.read(mailerApp);
-      const older = checkout.edit(mailerApp, '600', '900');
-      await checkout.commit('send faster');
-      // These clones were made before the newer commits existed. The last one knows them.
-      const late = [await checkout.clone('full'), await checkout.clone('shallow', '--depth=1')];
-      checkout.edit(search.app, '800', '900');
-      await checkout.commit('search longer');
-      checkout.edit(mailerApp, '900', '600');
-      await checkout.commit('send as before');
-      const rerun = await checkout.clone('rerun');
-      await rerun.git('checkout', 'HEAD~2');
+  test('a pipeline with an older commit does not revert a newer commit, whether its clone is full or shallow', async ({
+    site,
+  }) => {
+    const { checkout } = site;
+    const token = site.token(rights.schemas);
+    const mailer = await site.instance('prod/mailer/');
+    const original = checkout.read(mailerApp);
+    const older = checkout.edit(mailerApp, '600', '900');
+    await checkout.commit('send faster');
+    // These clones were made before the newer commits existed. The last one knows them.
+    const late = [await checkout.clone('full'), await checkout.clone('shallow', '--depth=1')];
+    checkout.edit(search.app, '800', '900');
+    await checkout.commit('search longer');
+    checkout.edit(mailerApp, '900', '600');
+    await checkout.commit('send as before');
+    const rerun = await checkout.clone('rerun');
+    await rerun.git('checkout', 'HEAD~2');
 
-      // No file of the mailer changes here, and its targets must still refuse the older commit.
-      expectExit(await site.apply(rights.staged), 0);
-      const versions = await site.versions();
-      for (const clone of [...late, rerun])
-        for (const line of ['apply', 'apply --only prod/mailer/'])
-          expect(expectExit(await site.runOn(clone, line, token), 2)).toContain('--allow-older');
-      expect(await site.versions()).toEqual(versions);
-      expect(mailer.ran('app.yaml')).toEqual([original]);
+    // No file of the mailer changes here, and its targets must still refuse the older commit.
+    expectExit(await site.apply(rights.staged), 0);
+    const versions = await site.versions();
+    for (const clone of [...late, rerun])
+      for (const line of ['apply', 'apply --only prod/mailer/'])
+        expect(expectExit(await site.runOn(clone, line, token), 2)).toContain('--allow-older');
+    expect(await site.versions()).toEqual(versions);
+    expect(mailer.ran('app.yaml')).toEqual([original]);
 
-      expectExit(await site.runOn(rerun, 'apply --allow-older --stages 1 --bake 50ms', token), 0);
-      expect(mailer.runs('app.yaml')).toBe(older);
-      expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --stages 1 --bake 50ms', token), 0);
-      expect(mailer.ran('app.yaml')).toEqual([original, older, original]);
-    },
-  );
+    expectExit(await site.runOn(rerun, 'apply --allow-older --stages 1 --bake 50ms', token), 0);
+    expect(mailer.runs('app.yaml')).toBe(older);
+    expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --stages 1 --bake 50ms', token), 0);
+    expect(mailer.ran('app.yaml')).toEqual([original, older, original]);
+  });
 
-  test(
-    'a service that is deleted from git keeps its keys and fails plan --check, until apply --remove deletes the keys',
-    inTurn,
-    async ({ site }) => {
-      const { checkout } = site;
-      const remove = (prefix: string, actions: string): Promise<CommandResult> =>
-        site.runOn(checkout, `apply --remove ${prefix}`, site.token(actions));
-      const keysOfMailer = async (): Promise<string[]> =>
-        Object.keys(await site.versions()).filter((key) => key.includes('/mailer/'));
-      const keys = await keysOfMailer();
-      expect(keys).toContain('prod/mailer/default/app.yaml');
-      expect((await remove('prod/mailer/', rights.schemas)).code).not.toBe(0);
+  test('a service that is deleted from git keeps its keys and fails plan --check, until apply --remove deletes the keys', async ({
+    site,
+  }) => {
+    const { checkout } = site;
+    const remove = (prefix: string, actions: string): Promise<CommandResult> =>
+      site.runOn(checkout, `apply --remove ${prefix}`, site.token(actions));
+    const keysOfMailer = async (): Promise<string[]> =>
+      Object.keys(await site.versions()).filter((key) => key.includes('/mailer/'));
+    const keys = await keysOfMailer();
+    expect(keys).toContain('prod/mailer/default/app.yaml');
+    expect((await remove('prod/mailer/', rights.schemas)).code).not.toBe(0);
 
-      await checkout.git('rm', '-r', 'services/mailer');
-      await checkout.commit('retire the mailer');
-      expectExit(await site.apply(rights.staged), 0);
-      expect(expectExit(await site.plan('--check'), 2)).toContain('--remove');
-      expect(expectExit(await remove('prod/mailer/', rights.staged), 1)).toContain('"schema"');
-      expect(await keysOfMailer()).toEqual(keys);
+    await checkout.git('rm', '-r', 'services/mailer');
+    await checkout.commit('retire the mailer');
+    expectExit(await site.apply(rights.staged), 0);
+    expect(expectExit(await site.plan('--check'), 2)).toContain('--remove');
+    expect(expectExit(await remove('prod/mailer/', rights.staged), 1)).toContain('"schema"');
+    expect(await keysOfMailer()).toEqual(keys);
 
-      for (const prefix of ['staging/mailer/', 'prod/mailer/']) expectExit(await remove(prefix, rights.schemas), 0);
-      expect(await keysOfMailer()).toEqual([]);
-      await until('the schemas to end', () => accepts(site, 'prod/mailer/default/app.yaml', 'anything: 1'));
-      expectExit(await site.plan('--check'), 0);
-    },
-  );
+    for (const prefix of ['staging/mailer/', 'prod/mailer/']) expectExit(await remove(prefix, rights.schemas), 0);
+    expect(await keysOfMailer()).toEqual([]);
+    await until('the schemas to end', () => accepts(site, 'prod/mailer/default/app.yaml', 'anything: 1'));
+    expectExit(await site.plan('--check'), 0);
+  });
 });

@@ -205,21 +205,17 @@ test('a hotfix during a rollout blocks even a forced promotion, and an abort end
   await expect.poll(running).toEqual(['hotfix', 'hotfix', 'hotfix']);
 });
 
-test(
-  'a stale health report from the previous process of a restarted instance does not abort a rollout',
-  { tags: 'slow' },
-  async () => {
-    const prefix = 'shop/restarted/';
-    const { applying } = await fleetOf(prefix);
-    const { report } = rolloutKeys(prefix);
-    const [live] = (await db.list(report(''))).entries;
-    const lease = await db.lease(2_000, { key: report('old') });
-    await db.set(lease.key, JSON.stringify({ ...JSON.parse(live?.value ?? ''), process: 'old' }), { lease: lease.id });
-    lease.stop();
-    const { code, out } = await run(...applying('new', '--stages 100% --bake 30ms'));
-    expect([code, out]).toEqual([0, expect.stringContaining('stage 1 of 1: 3 of 3 instances')]);
-  },
-);
+test('a stale health report from the previous process of a restarted instance does not abort a rollout', async () => {
+  const prefix = 'shop/restarted/';
+  const { applying } = await fleetOf(prefix);
+  const { report } = rolloutKeys(prefix);
+  const [live] = (await db.list(report(''))).entries;
+  const lease = await db.lease(2_000, { key: report('old') });
+  await db.set(lease.key, JSON.stringify({ ...JSON.parse(live?.value ?? ''), process: 'old' }), { lease: lease.id });
+  lease.stop();
+  const { code, out } = await run(...applying('new', '--stages 100% --bake 30ms'));
+  expect([code, out]).toEqual([0, expect.stringContaining('stage 1 of 1: 3 of 3 instances')]);
+});
 
 test('a rollout tests a change on the instances whose layers it affects, and names or refuses the keys that no instance tested', async () => {
   const prefix = 'shop/layered/';
@@ -274,86 +270,74 @@ test('rollout promote first tests a replacement for a canary that has stopped, a
   );
 });
 
-test(
-  'if the first instance that uses a changed key joins after the gate command has passed, the gate must run again before promotion',
-  { tags: 'slow' },
-  async () => {
-    const prefix = 'shop/gated/';
-    const applying = applier(prefix);
-    await run(...applying({ 'north/t': '1', 'south/t': '1', 'west/t': '1' }));
-    await instanceOf(prefix, 'north', ['north/']);
-    const flags = ['--stages', '1', '--bake', '30ms', '--hold', '--gate', 'true'];
-    expect((await run(...applying({ 'north/t': '2', 'south/t': '2', 'west/t': '2' }), ...flags)).code).toBe(0);
-    await instanceOf(prefix, 'south', ['south/']);
-    expect((await run('rollout', 'promote', prefix)).err).toContain(
-      `no instance ran ${prefix}south/t when the gate passed`,
-    );
-    const gated: string[] = [];
-    const gate: Gate = async ({ instances }) => {
-      if (gated.push(instances.join()) === 1) await instanceOf(prefix, 'west', ['west/']);
-      return null;
-    };
-    await runRollout(db, prefix, { gate });
-    expect(gated).toEqual(['north,south', 'north,south,west']);
-    expect((await run('rollout', 'status', prefix)).out).toContain('Now: 3 of 3 healthy');
-    expect((await run('rollout', 'promote', prefix)).code).toBe(0);
-  },
-);
+test('if the first instance that uses a changed key joins after the gate command has passed, the gate must run again before promotion', async () => {
+  const prefix = 'shop/gated/';
+  const applying = applier(prefix);
+  await run(...applying({ 'north/t': '1', 'south/t': '1', 'west/t': '1' }));
+  await instanceOf(prefix, 'north', ['north/']);
+  const flags = ['--stages', '1', '--bake', '30ms', '--hold', '--gate', 'true'];
+  expect((await run(...applying({ 'north/t': '2', 'south/t': '2', 'west/t': '2' }), ...flags)).code).toBe(0);
+  await instanceOf(prefix, 'south', ['south/']);
+  expect((await run('rollout', 'promote', prefix)).err).toContain(
+    `no instance ran ${prefix}south/t when the gate passed`,
+  );
+  const gated: string[] = [];
+  const gate: Gate = async ({ instances }) => {
+    if (gated.push(instances.join()) === 1) await instanceOf(prefix, 'west', ['west/']);
+    return null;
+  };
+  await runRollout(db, prefix, { gate });
+  expect(gated).toEqual(['north,south', 'north,south,west']);
+  expect((await run('rollout', 'status', prefix)).out).toContain('Now: 3 of 3 healthy');
+  expect((await run('rollout', 'promote', prefix)).code).toBe(0);
+});
 
-test(
-  'a rollout stage does not pass between the restarts of an instance that the change keeps stopping',
-  { tags: 'slow' },
-  async () => {
-    const prefix = 'shop/stopping/';
-    const applying = applier(prefix);
-    await run(...applying({ t: '1' }));
-    await instanceOf(prefix, 'steady', ['']);
-    let victim = await instanceOf(prefix, 'victim', ['']);
-    const applied = run(...applying({ t: '2' }, '--stages 100% --bake 1s -o json'));
-    for (let stops = 1; stops <= 5; stops++) {
-      for await (const { t } of victim.watch({ signal: AbortSignal.timeout(patience.timeout) })) if (t === '2') break;
-      await victim.close();
-      // The other instance finishes its bake while this one is away.
-      if (stops === 1) {
-        await expect.poll(async () => (await rolloutStatus(db, prefix)).open?.tally.healthy, patience).toBe(1);
-        // No event shows that the stage does not pass, so this gives it the time to do so.
-        await delay(2_000);
-      }
-      if (stops < 5)
-        victim = await bindConfig(db, { prefix, schema, format: 'text', rollout: { prefix, instance: 'victim' } });
+test('a rollout stage does not pass between the restarts of an instance that the change keeps stopping', async () => {
+  const prefix = 'shop/stopping/';
+  const applying = applier(prefix);
+  await run(...applying({ t: '1' }));
+  await instanceOf(prefix, 'steady', ['']);
+  let victim = await instanceOf(prefix, 'victim', ['']);
+  const applied = run(...applying({ t: '2' }, '--stages 100% --bake 1s -o json'));
+  for (let stops = 1; stops <= 5; stops++) {
+    for await (const { t } of victim.watch({ signal: AbortSignal.timeout(patience.timeout) })) if (t === '2') break;
+    await victim.close();
+    // The other instance finishes its bake while this one is away.
+    if (stops === 1) {
+      await expect.poll(async () => (await rolloutStatus(db, prefix)).open?.tally.healthy, patience).toBe(1);
+      // No event shows that the stage does not pass, so this gives it the time to do so.
+      await delay(2_000);
     }
-    expect(JSON.parse((await applied).out)).toMatchObject({
-      reason: 'too-many-stops',
-      rollout: { returned: ['steady'] },
-    });
-  },
-);
+    if (stops < 5)
+      victim = await bindConfig(db, { prefix, schema, format: 'text', rollout: { prefix, instance: 'victim' } });
+  }
+  expect(JSON.parse((await applied).out)).toMatchObject({
+    reason: 'too-many-stops',
+    rollout: { returned: ['steady'] },
+  });
+});
 
-test(
-  'if a rollout stage adds no instance, its gate receives the start time of the previous stage',
-  { tags: 'slow' },
-  async () => {
-    const prefix = 'shop/small/';
-    await run(...applier(prefix)({ t: '1' }));
-    await instanceOf(prefix, 'only', ['']);
-    const settings = {
-      stages: [{ count: 1 }, { percent: 100 }],
-      bakeMs: 30,
-      deadlineMs: 10_000,
-      tolerate: { count: 0 },
-    };
-    const planned = await plan(db, new Map([['t', Buffer.from('2')]]), { prefix });
-    await startRollout(db, planned, { settings: { ...settings, hasGate: true, hold: false } });
-    const starts: number[] = [];
-    const gate: Gate = ({ stageStartMs }) => {
-      starts.push(stageStartMs);
-      return Promise.resolve(null);
-    };
-    await runRollout(db, prefix, { gate });
-    expect(starts).toEqual([starts[0], starts[0]]);
-    expect(Date.now() - (starts[0] ?? 0)).toBeLessThan(60_000);
-  },
-);
+test('if a rollout stage adds no instance, its gate receives the start time of the previous stage', async () => {
+  const prefix = 'shop/small/';
+  await run(...applier(prefix)({ t: '1' }));
+  await instanceOf(prefix, 'only', ['']);
+  const settings = {
+    stages: [{ count: 1 }, { percent: 100 }],
+    bakeMs: 30,
+    deadlineMs: 10_000,
+    tolerate: { count: 0 },
+  };
+  const planned = await plan(db, new Map([['t', Buffer.from('2')]]), { prefix });
+  await startRollout(db, planned, { settings: { ...settings, hasGate: true, hold: false } });
+  const starts: number[] = [];
+  const gate: Gate = ({ stageStartMs }) => {
+    starts.push(stageStartMs);
+    return Promise.resolve(null);
+  };
+  await runRollout(db, prefix, { gate });
+  expect(starts).toEqual([starts[0], starts[0]]);
+  expect(Date.now() - (starts[0] ?? 0)).toBeLessThan(60_000);
+});
 
 test('apply aborts an open rollout whose controller has stopped, if that rollout has failed or --abort-open is given', async () => {
   const prefix = 'shop/cancelled/';

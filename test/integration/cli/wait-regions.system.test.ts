@@ -1,6 +1,7 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
+import { runOn } from './dev-commands.ts';
 import { DevProcess } from './dev-process.ts';
 
 const everywhere = ['region-1', 'region-2', 'region-3'];
@@ -70,7 +71,7 @@ test('a prefix delete that waits for other regions takes effect locally at once,
   const keysIn = async (client: Client, options = {}): Promise<string[]> =>
     (await client.list('purged/', options)).entries.map(({ key }) => key);
   await setAll(db, 'old', { regions: 'all' });
-  for (const other of ['region-1', 'region-2']) await dev.skerry('chaos', 'cut', 'region-3', other);
+  for (const other of ['region-1', 'region-2']) await runOn(dev, 'chaos', 'cut', 'region-3', other);
   await setAll(db, 'unseen', { regions: 'majority' });
 
   const deletes = Promise.all([
@@ -79,7 +80,7 @@ test('a prefix delete that waits for other regions takes effect locally at once,
   ]);
   await vi.waitFor(async () => expect(await keysIn(far)).toEqual([]), 5_000);
   await setAll(far, 'later');
-  await dev.skerry('chaos', 'heal');
+  await runOn(dev, 'chaos', 'heal');
 
   expect(await deletes).toMatchObject([{ deleted: 2 }, { deleted: 2 }]);
   expect(await keysIn(db, { regions: 'all' })).toEqual(['purged/http/later', 'purged/ws/later']);
@@ -89,39 +90,35 @@ test('region evict names the locks that it would free', async () => {
   const far = await clientOf(3);
   const lease = await far.lease(60_000, { key: 'held' });
   await far.set('held', 'v', { lease: lease.id, regions: 'all' });
-  const { out } = await dev.skerry('region', 'evict', 'region-3', '--dry-run', '--home', 'region-1');
+  const { out } = await runOn(dev, 'region', 'evict', 'region-3', '--dry-run', '--home', 'region-1');
   expect(out).toContain('which are deleted: 1 (held)');
   await lease.revoke();
 });
 
-test(
-  'HTTP and CLI calls can wait for replication to other regions, and an evicted region stops being a voter',
-  { tags: 'slow' },
-  async () => {
-    const put = (query: string): Promise<Response> =>
-      fetch(`${urlOf(1, 'http')}/v1/kv/app%2Fmode?${query}`, { method: 'PUT', body: 'fast' });
-    const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> => dev.skerry(...words, '--home', 'region-1');
-    expect(await (await put('regions=all')).json()).toMatchObject({ valid: true, replicatedTo: everywhere });
-    expect((await put('regions=2&consistent=false')).status).toBe(400);
-    expect(await skerry('region', 'sync')).toMatchObject({ code: 0, out: `replicated to ${everywhere.join(', ')}\n` });
-    expect((await skerry('check', 'convergence', '--prefix', 'app/')).out).toMatch(/^equal: 1 key /);
+test('HTTP and CLI calls can wait for replication to other regions, and an evicted region stops being a voter', async () => {
+  const put = (query: string): Promise<Response> =>
+    fetch(`${urlOf(1, 'http')}/v1/kv/app%2Fmode?${query}`, { method: 'PUT', body: 'fast' });
+  const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> => runOn(dev, ...words, '--home', 'region-1');
+  expect(await (await put('regions=all')).json()).toMatchObject({ valid: true, replicatedTo: everywhere });
+  expect((await put('regions=2&consistent=false')).status).toBe(400);
+  expect(await skerry('region', 'sync')).toMatchObject({ code: 0, out: `replicated to ${everywhere.join(', ')}\n` });
+  expect((await skerry('check', 'convergence', '--prefix', 'app/')).out).toMatch(/^equal: 1 key /);
 
-    await dev.skerry('chaos', 'kill', 'region-3-1');
-    expect(await (await put('regions=all&timeout=200')).json()).toMatchObject({ status: 504, outcome: 'applied' });
-    expect((await skerry('kv', 'set', 'k', 'v', '--wait-regions', 'majority')).out).toMatch(
-      /regions region-1,region-2\n/,
-    );
-    expect((await skerry('kv', 'del', 'app/mode', '--wait-regions', 'all', '--timeout', '300')).code).toBe(3);
-    const again = await skerry('kv', 'del', 'app/mode', '--wait-regions', 'majority', '-o', 'json');
-    expect(JSON.parse(again.out)).toMatchObject({ valid: true, existed: false });
-    expect((await skerry('region', 'sync', '--timeout', '1s')).code).toBe(3);
-    await skerry('region', 'evict', 'region-3');
-    await expect.poll(async () => (await skerry('region', 'ls')).out, { timeout: 60_000 }).toMatch(/^region-3 .* no$/m);
+  await runOn(dev, 'chaos', 'kill', 'region-3-1');
+  expect(await (await put('regions=all&timeout=200')).json()).toMatchObject({ status: 504, outcome: 'applied' });
+  expect((await skerry('kv', 'set', 'k', 'v', '--wait-regions', 'majority')).out).toMatch(
+    /regions region-1,region-2\n/,
+  );
+  expect((await skerry('kv', 'del', 'app/mode', '--wait-regions', 'all', '--timeout', '300')).code).toBe(3);
+  const again = await skerry('kv', 'del', 'app/mode', '--wait-regions', 'majority', '-o', 'json');
+  expect(JSON.parse(again.out)).toMatchObject({ valid: true, existed: false });
+  expect((await skerry('region', 'sync', '--timeout', '1s')).code).toBe(3);
+  await skerry('region', 'evict', 'region-3');
+  await expect.poll(async () => (await skerry('region', 'ls')).out, { timeout: 60_000 }).toMatch(/^region-3 .* no$/m);
 
-    await dev.skerry('chaos', 'kill', 'region-2-1');
-    expect((await skerry('region', 'evict', 'region-2')).err).toMatch(/have not changed yet.*--force/);
-    const forced = await skerry('region', 'evict', 'region-2', '--force');
-    expect(forced.err).toMatch(/without a majority[^]*regions are region-1 /);
-    expect(await skerry('kv', 'get', 'k', '--wait-regions', 'majority')).toMatchObject({ code: 0, out: 'v\n' });
-  },
-);
+  await runOn(dev, 'chaos', 'kill', 'region-2-1');
+  expect((await skerry('region', 'evict', 'region-2')).err).toMatch(/have not changed yet.*--force/);
+  const forced = await skerry('region', 'evict', 'region-2', '--force');
+  expect(forced.err).toMatch(/without a majority[^]*regions are region-1 /);
+  expect(await skerry('kv', 'get', 'k', '--wait-regions', 'majority')).toMatchObject({ code: 0, out: 'v\n' });
+});

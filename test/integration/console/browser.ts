@@ -42,10 +42,11 @@ export async function inspect(page: Page, name: string): Promise<void> {
     expect(await page.evaluate(sticksOut), `${name} at ${width} px`).toEqual([]);
   }
   await page.setViewportSize({ width: widths[0], height });
-  for (const colorScheme of ['dark', 'light'] as const) {
-    await page.emulateMedia({ colorScheme });
-    expect(await serious(page), `${name}, ${colorScheme}`).toEqual([]);
-  }
+  // The color scheme changes only colors, so the other rules run once.
+  await page.emulateMedia({ colorScheme: 'dark' });
+  expect(await serious(page, { runOnly: ['color-contrast', 'link-in-text-block'] }), `${name}, dark`).toEqual([]);
+  await page.emulateMedia({ colorScheme: 'light' });
+  expect(await serious(page), `${name}, light`).toEqual([]);
 }
 
 /** Reloads the page, and returns a function that reports whether the pattern has been in its DOM at any moment since. */
@@ -82,9 +83,10 @@ export async function takeScreenshot(page: Page, name: string, heightMax = pictu
   await session.detach();
 }
 
-async function serious(page: Page): Promise<string[]> {
-  await page.evaluate(axe);
-  const { violations } = (await page.evaluate('axe.run(document, { resultTypes: ["violations"] })')) as AxeResult;
+async function serious(page: Page, axeOptions: object = {}): Promise<string[]> {
+  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe);
+  const options = JSON.stringify({ resultTypes: ['violations'], ...axeOptions });
+  const { violations } = (await page.evaluate(`axe.run(document, ${options})`)) as AxeResult;
   return violations
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .flatMap(({ id, nodes }) =>

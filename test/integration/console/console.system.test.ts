@@ -34,7 +34,7 @@ let problems: string[];
 let db: Client;
 let other: Client;
 
-// Skipped without Chromium, which `npm run test:system` then names as missing.
+// The console runs only in a browser.
 describe.skipIf(chromiumPath === null)(
   'the console in a browser (skipped without chromium)',
   { timeout: 60_000 },
@@ -90,56 +90,52 @@ describe.skipIf(chromiumPath === null)(
       await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
     });
 
-    test(
-      'a good rollout is followed live and promoted, and a failed one shows its reason as text',
-      { tags: 'slow' },
-      async () => {
-        await view('Rollouts');
-        await page.getByText('Start a rollout: skerry apply').waitFor();
-        const third = await connect({ endpoints: [clientUrl(3, 1)], region: 'region-3' });
-        onTestFinished(() => third.close());
-        const fleet = await startFleet([db, other, third], 'web/');
-        await page.reload();
-        await page.getByRole('link', { name: 'web/' }).click();
-        await page.getByRole('group', { name: 'region-3' }).getByText('3 healthy on stored values').waitFor();
-        const stages = [{ count: 1 }, { percent: 50 }, { percent: 100 }];
-        const steps = page.getByRole('list', { name: 'Stages' }).locator('.hint');
-        const promote = async (): Promise<void> => {
-          await page.getByRole('button', { name: 'Promote…' }).press('Enter');
-          for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
-        };
-        await fleet.start(settingsOf('green'), { message: 'Move to the green upstream', stages });
-        await promote();
-        await page.getByText('was not promoted: the rollout is in stage 0 of 3').waitFor();
-        await page.getByRole('button', { name: 'Abort…' }).press('Enter');
-        await page.keyboard.press('Escape');
-        await runRollout(db, 'web/');
-        await page.getByText('waits for an operator').waitFor();
-        const passed = [1, 5, 9].map((count) => `passed with ${count} of 9`);
-        expect(await steps.allTextContents()).toEqual([...passed, 'waits for an operator']);
-        await page.getByRole('group', { name: 'region-2' }).getByText('3 healthy on the candidate').waitFor();
-        const diff = page.getByLabel('Diff of web/app').locator('del, ins');
-        await diff.first().waitFor();
-        expect(await diff.allTextContents()).toEqual(['upstream: blue', 'upstream: green']);
-        await inspect(page, 'rollout');
-        await promote();
-        await page.getByText('stored for all readers').waitFor();
-        expect((await db.get('web/app')).value).toBe(settingsOf('green'));
-        await expect.poll(() => page.getByText('3 healthy on stored values').count(), { timeout: 15_000 }).toBe(3);
+    test('a good rollout is followed live and promoted, and a failed one shows its reason as text', async () => {
+      await view('Rollouts');
+      await page.getByText('Start a rollout: skerry apply').waitFor();
+      const third = await connect({ endpoints: [clientUrl(3, 1)], region: 'region-3' });
+      onTestFinished(() => third.close());
+      const fleet = await startFleet([db, other, third], 'web/');
+      await page.reload();
+      await page.getByRole('link', { name: 'web/' }).click();
+      await page.getByRole('group', { name: 'region-3' }).getByText('3 healthy on stored values').waitFor();
+      const stages = [{ count: 1 }, { percent: 50 }, { percent: 100 }];
+      const steps = page.getByRole('list', { name: 'Stages' }).locator('.hint');
+      const promote = async (): Promise<void> => {
+        await page.getByRole('button', { name: 'Promote…' }).press('Enter');
+        for (const key of ['Tab', 'Enter']) await page.keyboard.press(key);
+      };
+      await fleet.start(settingsOf('green'), { message: 'Move to the green upstream', stages });
+      await promote();
+      await page.getByText('was not promoted: the rollout is in stage 0 of 3').waitFor();
+      await page.getByRole('button', { name: 'Abort…' }).press('Enter');
+      await page.keyboard.press('Escape');
+      await runRollout(db, 'web/');
+      await page.getByText('waits for an operator').waitFor();
+      const passed = [1, 5, 9].map((count) => `passed with ${count} of 9`);
+      expect(await steps.allTextContents()).toEqual([...passed, 'waits for an operator']);
+      await page.getByRole('group', { name: 'region-2' }).getByText('3 healthy on the candidate').waitFor();
+      const diff = page.getByLabel('Diff of web/app').locator('del, ins');
+      await diff.first().waitFor();
+      expect(await diff.allTextContents()).toEqual(['upstream: blue', 'upstream: green']);
+      await inspect(page, 'rollout');
+      await promote();
+      await page.getByText('stored for all readers').waitFor();
+      expect((await db.get('web/app')).value).toBe(settingsOf('green'));
+      await expect.poll(() => page.getByText('3 healthy on stored values').count(), { timeout: 15_000 }).toBe(3);
 
-        await fleet.start(settingsOf('broken'), { message: 'Try the new upstream', stages });
-        await diff.getByText('broken').waitFor();
-        const { failure } = await runRollout(db, 'web/');
-        await page.getByRole('status').getByText('aborted in stage 1 of 3').waitFor();
-        const alert = (await page.getByRole('alert').textContent()) ?? '';
-        expect(alert.split(/ failed after .*?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
-        expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
-        await page.getByRole('row', { name: 'green upstream promoted' }).waitFor();
-        expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
-        await inspect(page, 'failed rollout');
-        await db.delete('web/app');
-      },
-    );
+      await fleet.start(settingsOf('broken'), { message: 'Try the new upstream', stages });
+      await diff.getByText('broken').waitFor();
+      const { failure } = await runRollout(db, 'web/');
+      await page.getByRole('status').getByText('aborted in stage 1 of 3').waitFor();
+      const alert = (await page.getByRole('alert').textContent()) ?? '';
+      expect(alert.split(/ failed after .*?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
+      expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
+      await page.getByRole('row', { name: 'green upstream promoted' }).waitFor();
+      expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
+      await inspect(page, 'failed rollout');
+      await db.delete('web/app');
+    });
 
     test('a promotion is undone after its diff was shown', async () => {
       await putReports(db, 'undo/', [{}]);
@@ -300,23 +296,19 @@ describe.skipIf(chromiumPath === null)(
       await inspect(page, 'traffic');
     });
 
-    test(
-      'replication: the page shows a write arriving at every node, and writes continue after the leader is killed',
-      { tags: 'slow' },
-      async () => {
-        await view('Try it');
-        await page.getByRole('button', { name: 'Write a key' }).click();
-        await page.getByText('was committed by a majority of region-1').waitFor();
-        await expect.poll(() => page.locator('.arrival').count(), { timeout: 10_000 }).toBe(5);
-        await page.getByRole('button', { name: /^Kill region-1-/ }).click();
-        await page.getByText('A new leader acknowledged the next write').waitFor();
-        const start = page.getByRole('button', { name: /^Start region-1-/ });
-        await start.waitFor();
-        await inspect(page, 'replication');
-        await start.click();
-        await start.waitFor({ state: 'detached' });
-      },
-    );
+    test('replication: the page shows a write arriving at every node, and writes continue after the leader is killed', async () => {
+      await view('Try it');
+      await page.getByRole('button', { name: 'Write a key' }).click();
+      await page.getByText('was committed by a majority of region-1').waitFor();
+      await expect.poll(() => page.locator('.arrival').count(), { timeout: 10_000 }).toBe(5);
+      await page.getByRole('button', { name: /^Kill region-1-/ }).click();
+      await page.getByText('A new leader acknowledged the next write').waitFor();
+      const start = page.getByRole('button', { name: /^Start region-1-/ });
+      await start.waitFor();
+      await inspect(page, 'replication');
+      await start.click();
+      await start.waitFor({ state: 'detached' });
+    });
 
     test('scaling: the page shows partition placement, and how to start a cluster that can scale', async () => {
       await view('Try it');
@@ -327,34 +319,30 @@ describe.skipIf(chromiumPath === null)(
       await inspect(page, 'scaling');
     });
 
-    test(
-      'network partition: both sides accept writes, and the losing write appears in the conflict ledger',
-      { tags: 'slow' },
-      async () => {
-        await page.getByRole('link', { name: 'Network partition' }).click();
-        await page.getByRole('button', { name: 'Cut', exact: true }).click();
-        await page.getByText('region-1 is isolated.').waitFor();
-        await page.getByRole('button', { name: 'Write on both sides' }).click();
-        const writes = page.getByRole('table', { name: 'Writes on both sides' });
-        await expect.poll(() => writes.getByText(/^applied|^accepted/).count(), { timeout: 10_000 }).toBe(4);
-        const consistent = page.getByRole('region', { name: 'Value by region and node: consistent set', exact: true });
-        // Each side has its own write, on all nodes: three and the region here, and two regions there.
-        await expect.poll(() => consistent.getByText('region-1 at').count(), { timeout: 10_000 }).toBe(4);
-        await expect.poll(() => consistent.getByText('region-2 at').count(), { timeout: 10_000 }).toBe(2);
-        await consistent.getByText('differs').first().waitFor();
-        await inspect(page, 'partition');
-        await page.getByRole('button', { name: 'Heal' }).click();
-        await page.getByText('The network is fully connected.').waitFor();
-        await expect.poll(() => page.getByText('differs').count(), { timeout: 15_000 }).toBe(0);
-        await page
-          .getByRole('region', { name: 'Discarded writes: consistent set', exact: true })
-          .getByText('region-1 at')
-          .first()
-          .waitFor();
-      },
-    );
+    test('network partition: both sides accept writes, and the losing write appears in the conflict ledger', async () => {
+      await page.getByRole('link', { name: 'Network partition' }).click();
+      await page.getByRole('button', { name: 'Cut', exact: true }).click();
+      await page.getByText('region-1 is isolated.').waitFor();
+      await page.getByRole('button', { name: 'Write on both sides' }).click();
+      const writes = page.getByRole('table', { name: 'Writes on both sides' });
+      await expect.poll(() => writes.getByText(/^applied|^accepted/).count(), { timeout: 10_000 }).toBe(4);
+      const consistent = page.getByRole('region', { name: 'Value by region and node: consistent set', exact: true });
+      // Each side has its own write, on all nodes: three and the region here, and two regions there.
+      await expect.poll(() => consistent.getByText('region-1 at').count(), { timeout: 10_000 }).toBe(4);
+      await expect.poll(() => consistent.getByText('region-2 at').count(), { timeout: 10_000 }).toBe(2);
+      await consistent.getByText('differs').first().waitFor();
+      await inspect(page, 'partition');
+      await page.getByRole('button', { name: 'Heal' }).click();
+      await page.getByText('The network is fully connected.').waitFor();
+      await expect.poll(() => page.getByText('differs').count(), { timeout: 15_000 }).toBe(0);
+      await page
+        .getByRole('region', { name: 'Discarded writes: consistent set', exact: true })
+        .getByText('region-1 at')
+        .first()
+        .waitFor();
+    });
 
-    test('a node without a quorum accepts only quorum-less writes', { tags: 'slow' }, async () => {
+    test('a node without a quorum accepts only quorum-less writes', async () => {
       // A leader that is cut off in the middle of a write cannot tell what became of it.
       const leader = (await db.status()).partitions[0]?.leader;
       const node = ['region-1-2', 'region-1-3'].find((name) => name !== leader) ?? '';
@@ -372,88 +360,80 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('The network is fully connected.').waitFor();
     });
 
-    test(
-      'datacenter outage: acknowledged majority writes survive, the leader moves, and one incident opens',
-      { tags: 'slow' },
-      async () => {
-        await page.getByRole('link', { name: 'Datacenter outage' }).click();
-        await page.getByRole('button', { name: 'Elect and write' }).click();
-        await page.getByRole('button', { name: 'Kill region-3' }).click();
-        await page.getByText(/The application in region-[12] leads, and no operator was needed/).waitFor();
-        const rows = page.getByRole('table', { name: 'Writes before the outage' }).locator('tbody tr');
-        await expect
-          .poll(() => rows.allInnerTexts(), { timeout: 10_000 })
-          .toEqual([
-            expect.stringMatching(/^set\s+up\s+acknowledged\s+present$/),
-            expect.stringMatching(/majority'\s+up\s+acknowledged by .*\s+present$/),
-            expect.stringMatching(/^set\s+cut\s+acknowledged\s+missing, although acknowledged$/),
-            expect.stringMatching(/majority'\s+cut\s+not acknowledged: timed out\s+missing$/),
-          ]);
-        await page.getByText('1 open incident: Region region-3 is down').waitFor();
-        await inspect(page, 'outage');
-        await takeScreenshot(page, 'outage');
+    test('datacenter outage: acknowledged majority writes survive, the leader moves, and one incident opens', async () => {
+      await page.getByRole('link', { name: 'Datacenter outage' }).click();
+      await page.getByRole('button', { name: 'Elect and write' }).click();
+      await page.getByRole('button', { name: 'Kill region-3' }).click();
+      await page.getByText(/The application in region-[12] leads, and no operator was needed/).waitFor();
+      const rows = page.getByRole('table', { name: 'Writes before the outage' }).locator('tbody tr');
+      await expect
+        .poll(() => rows.allInnerTexts(), { timeout: 10_000 })
+        .toEqual([
+          expect.stringMatching(/^set\s+up\s+acknowledged\s+present$/),
+          expect.stringMatching(/majority'\s+up\s+acknowledged by .*\s+present$/),
+          expect.stringMatching(/^set\s+cut\s+acknowledged\s+missing, although acknowledged$/),
+          expect.stringMatching(/majority'\s+cut\s+not acknowledged: timed out\s+missing$/),
+        ]);
+      await page.getByText('1 open incident: Region region-3 is down').waitFor();
+      await inspect(page, 'outage');
+      await takeScreenshot(page, 'outage');
 
-        await page.getByRole('link', { name: 'Show details' }).click();
-        await page.getByRole('heading', { name: '1 open incident' }).waitFor();
-        await page.getByText('work in region-1 and region-2').waitFor();
-        const link = page.getByRole('row', { name: 'region-3 → region-1' });
-        expect(await link.innerText()).toMatch(/down\s+unknown\s+unknown/);
-        await inspect(page, 'incident');
-        await takeScreenshot(page, 'incident');
+      await page.getByRole('link', { name: 'Show details' }).click();
+      await page.getByRole('heading', { name: '1 open incident' }).waitFor();
+      await page.getByText('work in region-1 and region-2').waitFor();
+      const link = page.getByRole('row', { name: 'region-3 → region-1' });
+      expect(await link.innerText()).toMatch(/down\s+unknown\s+unknown/);
+      await inspect(page, 'incident');
+      await takeScreenshot(page, 'incident');
 
-        await page.goto(`${address}#/try/outage`);
-        await page.getByRole('button', { name: 'Restart region-3' }).click();
-        await expect.poll(() => rows.getByText('present').count(), { timeout: 30_000 }).toBe(4);
-      },
-    );
+      await page.goto(`${address}#/try/outage`);
+      await page.getByRole('button', { name: 'Restart region-3' }).click();
+      await expect.poll(() => rows.getByText('present').count(), { timeout: 30_000 }).toBe(4);
+    });
 
-    test(
-      'every view works after the node that served the page dies, and shows the incident',
-      { tags: 'slow' },
-      async () => {
-        // A new page has an empty cache, and has shown no view but the map.
-        await page.close();
-        expect(problems).toEqual([]);
-        ({ page, problems } = await openPage(browser, address));
-        await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
-        await page.waitForFunction(() =>
-          performance.getEntriesByType('resource').some(({ name }) => name.endsWith('.wasm')),
-        );
-        await order(2, 'chaos/nodes', { action: 'kill', node: 'region-1-1' });
-        await page.getByText(/region-1-1 is unreachable\. The console has switched to region-1-\d/).waitFor();
-        await page.getByText('region-1 cannot tolerate another failure').waitFor();
-        const shows = async (text: string | RegExp): Promise<void> => {
-          await page.getByRole('main').getByText(text).first().waitFor();
-          await page.getByText('1 open incident: Node region-1-1 is down').waitFor();
-        };
+    test('every view works after the node that served the page dies, and shows the incident', async () => {
+      // A new page has an empty cache, and has shown no view but the map.
+      await page.close();
+      expect(problems).toEqual([]);
+      ({ page, problems } = await openPage(browser, address));
+      await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
+      await page.waitForFunction(() =>
+        performance.getEntriesByType('resource').some(({ name }) => name.endsWith('.wasm')),
+      );
+      await order(2, 'chaos/nodes', { action: 'kill', node: 'region-1-1' });
+      await page.getByText(/region-1-1 is unreachable\. The console has switched to region-1-\d/).waitFor();
+      await page.getByText('region-1 cannot tolerate another failure').waitFor();
+      const shows = async (text: string | RegExp): Promise<void> => {
+        await page.getByRole('main').getByText(text).first().waitFor();
+        await page.getByText('1 open incident: Node region-1-1 is down').waitFor();
+      };
 
-        await page.getByRole('link', { name: 'region-1-1', exact: true }).focus();
-        await page.keyboard.press('Enter');
-        await shows('Check its log and restart it.');
-        await page.goto(`${address}#/nodes/region-1%2Fregion-1-2`);
-        await shows('Leader elections');
-        await inspect(page, 'node');
-        await view('Schemas');
-        await shows('0 violations in 1 checked value.');
-        await view('Events');
-        await shows(/region-1-1 became unreachable from region-1-/);
-        // This happened before the page was opened.
-        await shows(/region-3 became unreachable from region-/);
-        await view('Keys');
-        await page.getByRole('treeitem', { name: 'note' }).click();
-        await shows('"bread"');
-        await view('Conflicts');
-        await shows('lost to');
-        await view('Traffic');
-        await shows('all errors');
-        await view('Try it');
-        await page.getByRole('button', { name: 'Write a key' }).click();
-        await shows('was committed by a majority of region-1');
-        expect(problems).toEqual([]);
-      },
-    );
+      await page.getByRole('link', { name: 'region-1-1', exact: true }).focus();
+      await page.keyboard.press('Enter');
+      await shows('Check its log and restart it.');
+      await page.goto(`${address}#/nodes/region-1%2Fregion-1-2`);
+      await shows('Leader elections');
+      await inspect(page, 'node');
+      await view('Schemas');
+      await shows('0 violations in 1 checked value.');
+      await view('Events');
+      await shows(/region-1-1 became unreachable from region-1-/);
+      // This happened before the page was opened.
+      await shows(/region-3 became unreachable from region-/);
+      await view('Keys');
+      await page.getByRole('treeitem', { name: 'note' }).click();
+      await shows('"bread"');
+      await view('Conflicts');
+      await shows('lost to');
+      await view('Traffic');
+      await shows('all errors');
+      await view('Try it');
+      await page.getByRole('button', { name: 'Write a key' }).click();
+      await shows('was committed by a majority of region-1');
+      expect(problems).toEqual([]);
+    });
 
-    test('the console offers no fault injection outside a dev cluster', { tags: 'slow' }, async () => {
+    test('the console offers no fault injection outside a dev cluster', async () => {
       const node = await ErrorNode.start();
       const { page: plain } = await openPage(browser, `${node.server.adminUrl}/#/try`);
       try {
@@ -469,7 +449,7 @@ describe.skipIf(chromiumPath === null)(
       }
     });
 
-    test('a cluster that is not finalized says how to enable rollouts', { tags: 'slow' }, async () => {
+    test('a cluster that is not finalized says how to enable rollouts', async () => {
       const node = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
       onTestFinished(() => node.stop());
       const { page: old } = await openPage(browser, `${node.server.adminUrl}/#/rollouts/web%2F`);
@@ -481,7 +461,7 @@ describe.skipIf(chromiumPath === null)(
       await old.close();
     });
 
-    test('the console asks for a token when access rules are enabled', { tags: 'slow' }, async () => {
+    test('the console asks for a token when access rules are enabled', async () => {
       const node = await ErrorNode.start({ config: { bootstrapToken } });
       const { page: strange } = await openPage(browser, node.server.adminUrl);
       try {

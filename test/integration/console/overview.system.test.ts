@@ -225,11 +225,8 @@ async function expectBoundedCost(count: number): Promise<void> {
 test('the overview loads 40 prefixes and follows an apply with two watches, without a read per prefix', () =>
   expectBoundedCost(40));
 
-test.for([200, 2_000])(
-  'the overview loads %i prefixes within the same request budget',
-  { tags: 'slow' },
-  expectBoundedCost,
-);
+test('the overview loads 600 prefixes, of which the first listings reach only a part, within the same request budget', () =>
+  expectBoundedCost(600));
 
 test('the overview tracks 2,000 instances and an open rollout without rereading instance reports or reading the values being rolled out', async () => {
   await putReports(
@@ -249,7 +246,7 @@ test('the overview tracks 2,000 instances and an open rollout without rereading 
   expect(cost.valueBytes).toBeLessThan(10_000);
 });
 
-test('the overview lists no prefixes if the cluster version is below 0.4', { tags: 'slow' }, async () => {
+test('the overview lists no prefixes if the cluster version is below 0.4', async () => {
   const old = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
   onTestFinished(() => old.stop());
   const db = await connect({ endpoints: [old.server.clientUrl] });
@@ -257,7 +254,7 @@ test('the overview lists no prefixes if the cluster version is below 0.4', { tag
   expect(await readOverview(db)).toEqual({ isSupported: false, isComplete: true, prefixes: [] });
 });
 
-test('followOverview fails with TIMEOUT when the region stops responding', { tags: 'slow' }, async () => {
+test('followOverview fails with TIMEOUT when the region stops responding', async () => {
   const dying = await ErrorNode.start();
   const db = await connect({ endpoints: [dying.server.clientUrl] });
   onTestFinished(() => db.close());

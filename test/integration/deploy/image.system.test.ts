@@ -27,35 +27,30 @@ async function layOutImage(): Promise<string> {
 }
 
 for (const tls of ['off', 'set by variables', 'set by flags'])
-  test(
-    `with TLS ${tls}, the health check passes only while the node runs`,
-    { tags: tls === 'set by variables' ? [] : 'slow' },
-    async () => {
-      const [prefix, directory] = [await layOutImage(), temporaryDirectory()];
-      const nodes = [{ cluster: 'shop', region: 'north', node: 'north-1', hosts: ['north-1.example'] }];
-      await makeCertificates({ folder: directory, nodes, clients: [], days: 30 });
-      const { ca, cert, key } = filesOf(directory, 'north-1');
-      const [adminPort] = await freePorts(1);
-      const env = {
-        ...singleNode(directory),
-        SKERRY_CLUSTER: 'shop',
-        SKERRY_ADMIN_PORT: String(adminPort),
-        SKERRY_BOOTSTRAP_TOKEN: crypto.randomUUID(),
-        ...(tls === 'set by variables' && { SKERRY_TLS_CA: ca, SKERRY_TLS_CERT: cert, SKERRY_TLS_KEY: key }),
-      };
-      const flags =
-        tls === 'set by flags' ? ['--tls-ca', ca, '--tls-cert', cert, '--tls-key', key, '--tls-clients'] : [];
-      const [, target = ''] = /ln -s \/opt\/skerry(\S+) \/usr\/local\/bin\/skerry/.exec(containerfile) ?? [];
-      const node = new Program([prefix + target, 'server', ...flags], env);
-      await node.prints('node started');
-      const check = (): Program => new Program(commandOf(/^HEALTHCHECK[^[]*(\[.*)$/m, prefix), env);
-      const healthy = check();
-      expect(await healthy.ended, healthy.output).toBe(0);
-      expect(node.output).not.toMatch(/"level":"(warn|error)"/);
-      await node.kill();
-      expect(await check().ended).toBe(1);
-    },
-  );
+  test(`with TLS ${tls}, the health check passes only while the node runs`, async () => {
+    const [prefix, directory] = [await layOutImage(), temporaryDirectory()];
+    const nodes = [{ cluster: 'shop', region: 'north', node: 'north-1', hosts: ['north-1.example'] }];
+    await makeCertificates({ folder: directory, nodes, clients: [], days: 30 });
+    const { ca, cert, key } = filesOf(directory, 'north-1');
+    const [adminPort] = await freePorts(1);
+    const env = {
+      ...singleNode(directory),
+      SKERRY_CLUSTER: 'shop',
+      SKERRY_ADMIN_PORT: String(adminPort),
+      SKERRY_BOOTSTRAP_TOKEN: crypto.randomUUID(),
+      ...(tls === 'set by variables' && { SKERRY_TLS_CA: ca, SKERRY_TLS_CERT: cert, SKERRY_TLS_KEY: key }),
+    };
+    const flags = tls === 'set by flags' ? ['--tls-ca', ca, '--tls-cert', cert, '--tls-key', key, '--tls-clients'] : [];
+    const [, target = ''] = /ln -s \/opt\/skerry(\S+) \/usr\/local\/bin\/skerry/.exec(containerfile) ?? [];
+    const node = new Program([prefix + target, 'server', ...flags], env);
+    await node.prints('node started');
+    const check = (): Program => new Program(commandOf(/^HEALTHCHECK[^[]*(\[.*)$/m, prefix), env);
+    const healthy = check();
+    expect(await healthy.ended, healthy.output).toBe(0);
+    expect(node.output).not.toMatch(/"level":"(warn|error)"/);
+    await node.kill();
+    expect(await check().ended).toBe(1);
+  });
 
 test('the image has only the versions that the lockfile names', async () => {
   const prefix = await layOutImage();

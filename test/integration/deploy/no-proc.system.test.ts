@@ -30,18 +30,14 @@ describe.skipIf(!canIsolate)('without /proc (skipped without root)', () => {
     expect(readdirSync(join(directory, 'north')).filter((name) => name.startsWith('LOCK.'))).toHaveLength(1);
   });
 
-  test(
-    'a lock file of version 0.2 is stale if it has the process ID of the new node, and otherwise the error names the remedy',
-    { tags: 'slow' },
-    async () => {
-      const directory = temporaryDirectory();
-      const lock = join(directory, 'north', 'LOCK');
-      const first = startNode(directory);
-      await first.prints('node started');
-      await first.kill();
-      writeFileSync(lock, JSON.stringify({ pid: 1, boot: '', started: '' }));
-      await startNode(directory, '"$@"; exit').prints(`If that process is not a Skerry node, delete ${lock}`);
-      await startNode(directory).prints('node started');
-    },
-  );
+  test('a lock file of version 0.2 is stale if it has the process ID of the new node, and otherwise the error names the remedy', async () => {
+    const directory = temporaryDirectory();
+    const lock = join(directory, 'north', 'LOCK');
+    const first = startNode(directory);
+    await first.prints('node started');
+    await first.kill();
+    writeFileSync(lock, JSON.stringify({ pid: 1, boot: '', started: '' }));
+    await startNode(directory, '"$@"; exit').prints(`If that process is not a Skerry node, delete ${lock}`);
+    await startNode(directory).prints('node started');
+  });
 });

@@ -18,6 +18,24 @@ await db.close();
 
 export const printed = 'fast true mode slow Shopping\n';
 
+/** Applies a file under a lock, and prints its value through a binding. `scope` starts the name of each package. */
+export const bindingProgram = (scope: string, endpoint: string): string => `import { connect } from '${scope}client';
+import { bindConfig } from '${scope}config';
+import { apply, plan } from '${scope}delivery';
+import { lock } from '${scope}recipes';
+
+const db = await connect({ endpoints: ['${endpoint}'] });
+const prefix = crypto.randomUUID() + '/';
+const hold = await lock(db, 'deploy');
+await apply(db, await plan(db, new Map([['mode', Buffer.from('fast')]]), { prefix }), {});
+await hold.release();
+const schema = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } };
+const config = await bindConfig(db, { prefix, schema, format: 'text' });
+console.log(config.value.mode);
+await config.close();
+await db.close();
+`;
+
 /** The README's example program, for the cluster at `endpoint`. */
 export function readmeProgram(endpoint: string): string {
   const [, text = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(repository, 'README.md'), 'utf8')) ?? [];

@@ -1,16 +1,13 @@
-import { cpSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
-import { readmeProgram } from './first-program.ts';
+import { bindingProgram, readmeProgram } from './first-program.ts';
 import { Project, repository } from './project.ts';
-import { expectRolloutStory } from './rollout-story.ts';
 
 /** A git URL installs one package, which exports `@skerry/client` as `skerry/client`. */
 const forOnePackage = (source: string): string => source.replaceAll("from '@skerry/", "from 'skerry/");
 
 // This installs and builds the whole workspace, which takes up to two minutes on two cores.
-test("installed from a git URL, Skerry runs the README's examples", async () => {
+test("installed from a git URL, Skerry runs the README's program and provides every library", async () => {
   const project = new Project();
   onTestFinished(() => project.remove(), 30_000);
   await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', `git+file://${repository}`);
@@ -22,9 +19,7 @@ test("installed from a git URL, Skerry runs the README's examples", async () => 
   expect(await project.run(process.execPath, 'app.mjs')).toBe('slow 3\n');
   expect(await project.run(project.bin('skerry'), 'kv', 'get', 'app/mode')).toBe('slow\n');
 
-  const example = join(project.folder, 'rollout');
-  cpSync(join(repository, 'examples', 'rollout'), example, { recursive: true });
-  for (const name of readdirSync(example).filter((file) => file.endsWith('.mjs')))
-    project.write(`rollout/${name}`, forOnePackage(readFileSync(join(example, name), 'utf8')));
-  expectRolloutStory(await project.run(process.execPath, 'rollout/demo.mjs', endpoint));
+  await project.run(project.bin('skerry'), 'upgrade', 'finalize');
+  project.write('binding.mjs', bindingProgram('skerry/', endpoint));
+  expect(await project.run(process.execPath, 'binding.mjs')).toBe('fast\n');
 });

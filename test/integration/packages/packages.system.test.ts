@@ -3,11 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { casesInCi } from '../../lib/short-run.ts';
 import { openPage } from '../console/browser.ts';
-import { printed, program, readmeProgram } from './first-program.ts';
+import { bindingProgram, printed, program } from './first-program.ts';
 import { Project, repository, tsc, vite } from './project.ts';
-import { expectRolloutStory } from './rollout-story.ts';
 
 const basePort = await freeBasePort();
 const endpoint = `ws://127.0.0.1:${basePort + 110}`;
@@ -47,6 +45,7 @@ describe('packages installed in an empty directory outside the repository', { ti
     expect(files).toHaveLength(5);
     await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...files);
     await project.startDev(basePort);
+    await project.run(project.bin('skerry'), 'upgrade', 'finalize');
   }, 180_000);
 
   afterAll(() => project.remove(), 30_000);
@@ -70,16 +69,18 @@ describe('packages installed in an empty directory outside the repository', { ti
     expect(await project.run(process.execPath, 'inside.js')).toBe(printed);
   });
 
-  test('run the example program of the README', async () => {
-    project.write('app.mjs', readmeProgram(endpoint));
-    expect(await project.run(process.execPath, 'app.mjs')).toBe('slow 3\n');
-  });
+  test.each(['@skerry/', 'skerry/'])(
+    'run a program that applies a file and binds it with %sdelivery and its sibling packages',
+    async (scope) => {
+      project.write('binding.mjs', bindingProgram(scope, endpoint));
+      expect(await project.run(process.execPath, 'binding.mjs')).toBe('fast\n');
+    },
+  );
 
-  test('run the program of "Configuration from git" on the example repository', { tags: 'slow' }, async () => {
+  test('run the program of "Configuration from git" on the example repository', async () => {
     const [, text = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repository, 'docs', 'git.md'), 'utf8')) ?? [];
     cpSync(join(repository, 'examples', 'config-repo'), join(project.folder, 'config-repo'), { recursive: true });
     project.write('apply.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
-    await project.run(project.bin('skerry'), 'upgrade', 'finalize');
     expect(await project.run(process.execPath, 'apply.mjs')).toMatch(
       /^create prod\/checkout\/region-2\/app.yaml$.*^prod\/search\/ applied$/ms,
     );
@@ -107,17 +108,7 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
     },
   );
 
-  test(
-    'run the rollout example, which promotes its good change and stops its bad one, as the README shows',
-    { tags: 'slow' },
-    async () => {
-      cpSync(join(repository, 'examples', 'rollout'), join(project.folder, 'rollout'), { recursive: true });
-      expectRolloutStory(await project.run(process.execPath, 'rollout/demo.mjs', endpoint));
-      expect(await project.run(project.bin('skerry'), 'kv', 'get', 'demo/app.json')).toContain('"timeoutMs": 3000');
-    },
-  );
-
-  test.each(casesInCi([0], ['nodenext', 'bundler']))(
+  test.each(['nodenext', 'bundler'])(
     'type-check in strict TypeScript with module resolution %s',
     async (resolution) => {
       project.write('typed.ts', typed);
@@ -127,10 +118,9 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
     },
   );
 
-  // Skipped without Chromium, which `npm run test:system` then names as missing.
+  // The client's build for browsers needs a real one.
   test.skipIf(chromiumPath === null)(
     'provide a client that works in a browser through the vite dev server (skipped without chromium)',
-    { tags: 'slow' },
     async () => {
       project.write(
         'index.html',
@@ -158,7 +148,7 @@ function show(...words) { document.querySelector('p').textContent = words.join('
     },
   );
 
-  test('also work when pnpm installs them', { tags: 'slow' }, async () => {
+  test('also work when pnpm installs them', async () => {
     const other = new Project();
     try {
       // Documents need it, and pnpm lends nobody what another package has.

@@ -47,9 +47,18 @@ export class Project {
     return child;
   }
 
-  /** Starts three regions of one node each with the installed CLI, and waits until they are ready. */
+  /** Starts one node with the installed CLI, and waits until it is ready. */
   async startDev(basePort: number): Promise<void> {
-    const dev = this.start(this.bin('skerry'), 'dev', '--nodes', '1,1,1', '--base-port', String(basePort));
+    const dev = this.start(
+      this.bin('skerry'),
+      'dev',
+      '--regions',
+      '1',
+      '--nodes',
+      '1',
+      '--base-port',
+      String(basePort),
+    );
     await new Promise<void>((resolve, reject) => {
       dev.stdout?.on('data', (data: Buffer) => {
         if (data.toString().includes('Ready')) resolve();

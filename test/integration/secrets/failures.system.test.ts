@@ -59,7 +59,7 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
     );
   });
 
-  test('if a SOPS file has the wrong recipient', { tags: 'slow' }, async () => {
+  test('if a SOPS file has the wrong recipient', async () => {
     expect(await reasonFor('db.sops.yaml', database(rotated, stranger))).toMatch(
       /^cannot decrypt "db.sops.yaml": sops exited with 128/,
     );
@@ -71,7 +71,7 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
     expect(await reasonFor('tls.key.age', truncated)).toMatch(/^cannot decrypt "tls.key.age": .*(truncated|damaged)/);
   });
 
-  test('if a SOPS file is truncated, and no manifest refuses it earlier', { tags: 'slow' }, async () => {
+  test('if a SOPS file is truncated, and no manifest refuses it earlier', async () => {
     const whole = database(rotated, identity);
     const line = 'apply services/shop --prefix shop/ --stages 1,100% --bake 200ms';
     expect(await reasonFor('db.sops.yaml', whole.slice(0, whole.indexOf('    mac:')), line)).toMatch(

@@ -54,13 +54,13 @@ function cellOf(page: Page, region: string): Promise<string> {
   return page.locator(`.cell:has(strong:text-is("${region}"))`).innerText();
 }
 
-// Skipped without Chromium, which the release tier then names as missing.
+// The console runs only in a browser.
 describe.skipIf(chromiumPath === null)(
   'the console with many regions (skipped without chromium)',
   { timeout: 120_000 },
   () => {
     beforeAll(async () => {
-      dev = new DevProcess(basePort, ['--nodes', '1']);
+      dev = new DevProcess(basePort, ['--regions', '1', '--nodes', '1']);
       [browser] = await Promise.all([launch(), dev.ready()]);
     });
 

@@ -1,5 +1,5 @@
 import { connect, type Client } from '@skerry/client';
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../faults/lib/until.ts';
 import { hasHelm, render, scaling } from './chart.ts';
 import { Pods } from './pods.ts';
@@ -42,6 +42,7 @@ describe.skipIf(!hasHelm)('the autoscaler of the chart (skipped without helm)', 
   });
 });
 
+// The tests share the pods, and each leaves the added pod as a member with partitions.
 describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm)', { timeout: 180_000 }, () => {
   const added = 3;
   const keys = Array.from({ length: 64 }, (_, index) => `key/${index}`);
@@ -75,7 +76,7 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     });
   }
 
-  beforeEach(async () => {
+  beforeAll(async () => {
     pods = await Pods.plan(scaling);
     for (const ordinal of [0, 1, 2]) pods.start(ordinal);
     for (const ordinal of [0, 1, 2]) await until(`north-${ordinal} to be ready`, () => isReady(ordinal));
@@ -84,7 +85,7 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     await scaleUp();
   });
 
-  afterEach(async () => {
+  afterAll(async () => {
     await db.close();
     await pods.remove();
   });

@@ -1,6 +1,7 @@
 import { connect } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
+import { runOn } from './dev-commands.ts';
 import { DevProcess } from './dev-process.ts';
 
 const partitions = 6;
@@ -20,13 +21,13 @@ beforeAll(async () => {
 afterAll(() => dev?.stop());
 
 async function sharesOf(): Promise<Record<string, number>> {
-  const { out } = await dev.skerry('member', 'ls', '-o', 'json');
+  const { out } = await runOn(dev, 'member', 'ls', '-o', 'json');
   const members = JSON.parse(out) as { readonly node: string; readonly partitions?: readonly number[] }[];
   return Object.fromEntries(members.map(({ node, partitions: held }) => [node, held?.length ?? partitions]));
 }
 
 async function expectKeys(): Promise<void> {
-  const { out } = await dev.skerry('kv', 'ls', 'k', '-o', 'json');
+  const { out } = await runOn(dev, 'kv', 'ls', 'k', '-o', 'json');
   for (const key of keys) expect(out).toContain(`of ${key}`);
 }
 
@@ -34,7 +35,7 @@ describe('a dev cluster with --replication', { timeout: 120_000 }, () => {
   test.each(['for the first time', 'and again under the same name'])(
     'moves partitions to an added node, and back when that node is removed: %s',
     async () => {
-      expect(await dev.skerry('chaos', 'add-node', 'region-1')).toEqual({
+      expect(await runOn(dev, 'chaos', 'add-node', 'region-1')).toEqual({
         code: 0,
         out: 'added region-1-3\n',
         err: '',
@@ -49,11 +50,11 @@ describe('a dev cluster with --replication', { timeout: 120_000 }, () => {
         { timeout: 60_000, interval: 200 },
       );
       await expectKeys();
-      expect(await dev.skerry('chaos', 'remove-node', 'region-1-1')).toMatchObject({
+      expect(await runOn(dev, 'chaos', 'remove-node', 'region-1-1')).toMatchObject({
         code: 2,
         err: "skerry: region-1-1 is one of the cluster's initial nodes; only added nodes can be removed\n",
       });
-      expect(await dev.skerry('chaos', 'remove-node', 'region-1-3')).toMatchObject({
+      expect(await runOn(dev, 'chaos', 'remove-node', 'region-1-3')).toMatchObject({
         code: 0,
         out: 'removed region-1-3\n',
       });

@@ -84,7 +84,7 @@ async function lookAtKeys(site: Site, visitor: ConsoleVisitor, keys: readonly st
   await visitor.visit('changes', '', 'rotate the passwords');
 }
 
-// The test is skipped without its programs, which the release tier then names as missing.
+// The test needs the real programs, whose files and logs it searches.
 test.skipIf(!hasSops || !hasNatsServer || chromiumPath === null)(
   'three regions rotate secrets in stages, and only the running versions have the plaintext (skipped without age, sops, nats-server and chromium)',
   async () => {

@@ -5,6 +5,7 @@ import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
+import { runOn } from '../cli/dev-commands.ts';
 import { DevProcess } from '../cli/dev-process.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { settingsOf, startFleet } from './fleet.ts';
@@ -22,7 +23,7 @@ let db: Client;
 let root: Client;
 let accessToken: string;
 
-// Skipped without Chromium, which `npm run test:system` then names as missing.
+// The console runs only in a browser.
 describe.skipIf(chromiumPath === null)(
   'history, the editor and schemas in the console (skipped without chromium)',
   { timeout: 60_000 },
@@ -33,8 +34,8 @@ describe.skipIf(chromiumPath === null)(
       });
       dev.commandEnv = { SKERRY_ACCESS_TOKEN: bootstrapToken };
       [browser] = await Promise.all([launch(), dev.ready()]);
-      await dev.skerry('access', 'role', 'set', 'shop', '--allow', 'read,write:shop/');
-      accessToken = (await dev.skerry('access', 'token', 'create', 'alice', '--role', 'shop')).out.trim();
+      await runOn(dev, 'access', 'role', 'set', 'shop', '--allow', 'read,write:shop/');
+      accessToken = (await runOn(dev, 'access', 'token', 'create', 'alice', '--role', 'shop')).out.trim();
       const [node] = dev.nodes();
       db = await connect({ endpoints: [node?.client ?? ''], accessToken });
       root = await connect({ endpoints: [node?.client ?? ''], accessToken: bootstrapToken });
@@ -274,7 +275,7 @@ describe.skipIf(chromiumPath === null)(
       await open('keys', 'shop/banner');
       await page.reload();
       await (await openChange('winter sale')).getByText('This value was purged.').waitFor();
-      await dev.skerry('history', 'disable', '--yes');
+      await runOn(dev, 'history', 'disable', '--yes');
       await page.reload();
       await page.getByText('History is off in region-1').waitFor();
     });
@@ -289,9 +290,9 @@ describe.skipIf(chromiumPath === null)(
       const fleet = await startFleet([root], 'vault/');
       await fleet.start('swordfish', { message: 'rotate', stages: [{ count: 1 }] });
       await runRollout(root, 'vault/');
-      await dev.skerry('access', 'role', 'set', 'viewer', '--allow', 'read:vault/');
+      await runOn(dev, 'access', 'role', 'set', 'viewer', '--allow', 'read:vault/');
       await open('rollouts', 'vault/');
-      await signIn((await dev.skerry('access', 'token', 'create', 'bob', '--role', 'viewer')).out.trim());
+      await signIn((await runOn(dev, 'access', 'token', 'create', 'bob', '--role', 'viewer')).out.trim());
       const wasShown = await watchFor(page, 'swordfish');
       for (const name of ['Promote…', 'Promote']) await button(name).click();
       await page.getByText('not promoted, because your token needs "write"').waitFor();

@@ -12,7 +12,7 @@ import { freePorts } from '../../lib/ports.ts';
 import { hasNginx, siteConfig, WebServer } from './nginx.ts';
 
 // The tests share one fleet, and each starts from the release that the previous one left.
-describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped without nginx)', { tags: 'slow' }, () => {
+describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped without nginx)', () => {
   let directory: string;
   let skerry: Skerry;
   let servers: WebServer[] = [];
@@ -133,21 +133,17 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
     expect(servers.map(servedBy)).toEqual(servers.map(() => [before.release, 'good']));
   });
 
-  test(
-    'with one region down, a rollout completes in the other two, and the third follows when it returns',
-    { tags: 'slow' },
-    async () => {
-      const [lost] = skerry.region(2).nodes;
-      await lost?.kill();
-      expect(await exitOf(apply(siteConfig('outage'), ['--stages', '1,100%', '--bake', '700ms']), 0)).toContain(
-        'region-3',
-      );
-      await expect.poll(() => releases().toSpliced(2, 1)).toEqual(['outage', 'outage', 'outage']);
+  test('with one region down, a rollout completes in the other two, and the third follows when it returns', async () => {
+    const [lost] = skerry.region(2).nodes;
+    await lost?.kill();
+    expect(await exitOf(apply(siteConfig('outage'), ['--stages', '1,100%', '--bake', '700ms']), 0)).toContain(
+      'region-3',
+    );
+    await expect.poll(() => releases().toSpliced(2, 1)).toEqual(['outage', 'outage', 'outage']);
 
-      lost?.start();
-      await expect.poll(releases, { timeout: 30_000 }).toEqual(servers.map(() => 'outage'));
-      expect(newReloads()).toEqual([1, 1, 1, 1]);
-      expect(servers.map(servedBy)).toEqual(servers.map(() => [before.release, 'outage']));
-    },
-  );
+    lost?.start();
+    await expect.poll(releases, { timeout: 30_000 }).toEqual(servers.map(() => 'outage'));
+    expect(newReloads()).toEqual([1, 1, 1, 1]);
+    expect(servers.map(servedBy)).toEqual(servers.map(() => [before.release, 'outage']));
+  });
 });

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KeyValue } from '@skerry/checkers';
 import { connect, type Client } from '@skerry/client';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../packages/server/src/testing/until.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { BackupLoad, loadedValues, partitionCount } from './backup-load.ts';
+import { runOn } from './dev-commands.ts';
 import { DevProcess } from './dev-process.ts';
-
-const partitions = ['--partitions', String(partitionCount)];
+import { endpointOf, skerry, startRegion } from './in-process.ts';
 
 async function connected(dev: DevProcess, region = 0): Promise<Client> {
   return connect({ endpoints: [dev.nodes()[region]?.client ?? ''] });
@@ -46,21 +46,20 @@ function leftOut(saved: Saved): [string, KeyValue][] {
 }
 
 test('a backup under load is a linearizable snapshot of each partition, with all value types, leases and the conflict ledger', async () => {
-  await using source = disposable(
-    new DevProcess(await freeBasePort(), ['--regions', '2', '--nodes', '1', ...partitions]),
-  );
-  await using target = disposable(
-    new DevProcess(await freeBasePort(), ['--regions', '1', '--nodes', '1', ...partitions]),
-  );
-  await Promise.all([source.dev.ready(), target.dev.ready()]);
-  const [db, otherRegion, restored] = await Promise.all([
-    connected(source.dev),
-    connected(source.dev, 1),
-    connected(target.dev),
+  const dev = new DevProcess(await freeBasePort(), [
+    '--regions',
+    '2',
+    '--nodes',
+    '1',
+    '--partitions',
+    `${partitionCount}`,
   ]);
-  await source.dev.skerry('chaos', 'cut', 'region-1', 'region-2');
+  onTestFinished(() => dev.stop());
+  await dev.ready();
+  const [db, otherRegion] = await Promise.all([connected(dev), connected(dev, 1)]);
+  await runOn(dev, 'chaos', 'cut', 'region-1', 'region-2');
   await Promise.all([db.set('ledger', 'one'), otherRegion.set('ledger', 'two')]);
-  await source.dev.skerry('chaos', 'heal');
+  await runOn(dev, 'chaos', 'heal');
   await until('the ledger has what lost', async () => (await db.conflicts('')).entries.length === 1, 30_000);
 
   // Regions announce their supported features to each other once a second, for each partition separately.
@@ -78,17 +77,19 @@ test('a backup under load is a linearizable snapshot of each partition, with all
   const save = async (name: string): Promise<Saved> => {
     const before = load.calls.length;
     await until('there is something new', () => load.calls.length >= before + 300, 60_000);
-    const file = join(source.dev.folder, name);
+    const file = join(dev.folder, name);
     const from = load.position();
-    expect(await source.dev.skerry('backup', 'save', file)).toMatchObject({ code: 0, err: '' });
+    expect(await runOn(dev, 'backup', 'save', file)).toMatchObject({ code: 0, err: '' });
     return { file, from, to: load.position() };
   };
   const first = await save('first.jsonl');
   const second = await save('second.jsonl');
   await load.stop();
 
+  const target = endpointOf(await startRegion(['a'], { partitions: partitionCount, cluster: 'skerry-dev' }), 'a');
+  const restored = await connect({ endpoints: [target] });
   const restore = async (saved: Saved, ...how: string[]): Promise<Map<string, KeyValue>> => {
-    expect(await target.dev.skerry('backup', 'restore', saved.file, ...how)).toMatchObject({ code: 0, err: '' });
+    expect(await skerry(target, ['backup', 'restore', saved.file, ...how])).toMatchObject({ code: 0, err: '' });
     return new Map([...(await loadedValues(restored)), ...leftOut(saved)]);
   };
   const valuesOfFirst = await restore(first, '--as', 'new');
@@ -96,7 +97,7 @@ test('a backup under load is a linearizable snapshot of each partition, with all
   const isFine = Array<string>(partitionCount).fill('ok');
   expect(load.judge(valuesOfFirst, first)).toEqual(isFine);
   expect(load.judge(valuesOfSecond, second)).toEqual(isFine);
-  expect(linesOf(first).filter(({ skerry }) => skerry === 'conflict')).toHaveLength(1);
+  expect(linesOf(first).filter((line) => line.skerry === 'conflict')).toHaveLength(1);
 
   // The checker must reject a mix of both backups, although each key has a value that it once had.
   const torn = new Map([...valuesOfSecond].filter(([key]) => !key.startsWith('load/text/')));
@@ -104,7 +105,3 @@ test('a backup under load is a linearizable snapshot of each partition, with all
   expect(load.judge(torn, { from: first.from, to: second.to })).toEqual(Array<string>(partitionCount).fill('violated'));
   await Promise.all([db, otherRegion, restored].map((each) => each.close()));
 });
-
-function disposable(dev: DevProcess): AsyncDisposable & { readonly dev: DevProcess } {
-  return { dev, [Symbol.asyncDispose]: () => dev.stop() };
-}

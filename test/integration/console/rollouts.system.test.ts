@@ -60,7 +60,7 @@ async function chaos(path: string, body: object): Promise<void> {
   expect(response.status, await response.text()).toBe(200);
 }
 
-// Skipped without Chromium, which `npm run test:release` then names as missing.
+// The console runs only in a browser.
 describe.skipIf(chromiumPath === null)(
   'rollouts in the console (skipped without chromium)',
   { timeout: 120_000 },

@@ -2,13 +2,36 @@ import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { connect } from '@skerry/client';
+import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../../../packages/cli/src/testing/fake-node.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
 import { endpointOf, skerry, startRegion } from './in-process.ts';
 
 const accounts = Array.from({ length: 24 }, (_, i) => `bank/${i}`);
+
+/** A backup of spread partitions has several parts. It restores every key, and fails verification if a part is missing or repeated. */
+async function expectEveryPartToCount(endpoint: string, db: Client): Promise<void> {
+  const { out: text } = await skerry(endpoint, ['backup', 'save', '-']);
+  const verify = (input: string): ReturnType<typeof skerry> => skerry(endpoint, ['backup', 'verify', '-'], { input });
+  const heads = [...text.matchAll(/^{"skerry":"backup".*$/gm)];
+  expect(heads.length).toBeGreaterThan(1);
+  for (const { index } of heads.slice(1))
+    expect(await verify(text.slice(0, index))).toMatchObject({
+      code: 1,
+      err: expect.stringMatching(/is truncated after line \d+: partitions [\d, ]+ are missing/),
+    });
+  expect(await verify(text + text.slice(heads.at(-1)?.index))).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('unexpected data after the end marker'),
+  });
+
+  const balances = (): Promise<unknown[]> => Promise.all(accounts.map(async (key) => (await db.get(key)).value));
+  const saved = await balances();
+  await Promise.all(accounts.map((key) => db.delete(key)));
+  const restored = await skerry(endpoint, ['backup', 'restore', '-', '--mode', 'merge'], { input: text });
+  expect([restored.out, await balances()]).toEqual([`restored ${accounts.length} keys\n`, saved]);
+}
 
 test.each([
   ['one node has all partitions', ['a', 'b', 'c'], { partitions: 4 }],
@@ -51,6 +74,7 @@ test.each([
     await Promise.all(tellers);
     expect(transfers).toBeGreaterThan(sums.length);
     expect(sums).toEqual(sums.map(() => 100 * accounts.length));
+    if (isSpread) await expectEveryPartToCount(endpoint, db);
   },
 );
 

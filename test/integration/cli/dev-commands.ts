@@ -1,0 +1,7 @@
+import type { CommandResult, DevProcess } from './dev-process.ts';
+import { skerry } from './in-process.ts';
+
+/** Runs a command against a dev cluster in this process, which saves the start of a process for each command. */
+export function runOn(dev: DevProcess, ...words: readonly string[]): Promise<CommandResult> {
+  return skerry('', words, { env: { SKERRY_ENDPOINTS: undefined, SKERRY_DATA: dev.folder, ...dev.commandEnv } });
+}

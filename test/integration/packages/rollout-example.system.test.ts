@@ -1,0 +1,44 @@
+import { connect } from '@skerry/client';
+import { rolloutKeys } from '@skerry/protocol';
+import { expect, onTestFinished, test } from 'vitest';
+import { Program } from '../../compat/lib/programs.ts';
+import { freePorts } from '../../lib/ports.ts';
+import { endpointOf, skerry, startRegion } from '../cli/in-process.ts';
+import { repository } from './project.ts';
+
+/* The example's failures. The test of the README runs it to its end. */
+
+function startExample(endpoint: string): Program {
+  const example = new Program([process.execPath, 'examples/rollout/demo.mjs', endpoint], { cwd: repository });
+  onTestFinished(() => example.kill());
+  return example;
+}
+
+test('the rollout example says how to start a cluster if none is running', async () => {
+  expect(await startExample(`ws://127.0.0.1:${(await freePorts(1))[0]}`).ended).toEqual({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/^Cannot connect to Skerry: .*\nRun "npm start" .*\n$/),
+  });
+});
+
+test('the rollout example runs again after it was killed, and cleans up after SIGINT', async () => {
+  const endpoint = endpointOf(await startRegion(['a']), 'a');
+  const db = await connect({ endpoints: [endpoint] });
+  onTestFinished(() => db.close());
+  expect(await skerry(endpoint, ['upgrade', 'finalize'])).toMatchObject({ code: 0 });
+  const killed = startExample(endpoint);
+  await killed.prints('stage 1 of 3');
+  await killed.kill();
+
+  const next = startExample(endpoint);
+  await next.prints('Waiting for the instances of another run');
+  // The reports of the killed instances would expire after 15 s.
+  for await (const { key } of db.entries(rolloutKeys('demo/').report(''))) await db.delete(key);
+  await next.prints('stage 1 of 3');
+  next.signal('SIGINT');
+  expect(await next.ended).toMatchObject({
+    code: 130,
+    stdout: expect.stringMatching(/^Waiting for .*\nAborted [^]*\nAborted the unfinished rollout, .+\n$/),
+  });
+});
