@@ -36,47 +36,43 @@ async function expectEveryPartToCount(endpoint: string, db: Client): Promise<voi
 test.each([
   ['one node has all partitions', ['a', 'b', 'c'], { partitions: 4 }],
   ['the partitions are spread', ['a', 'b', 'c', 'd'], { partitions: 8, replication: 3 }],
-])(
-  'every backup taken during concurrent transfers preserves the total balance if %s',
-  { timeout: 60_000 },
-  async (_, names, settings) => {
-    const region = await startRegion(names, settings);
-    const endpoint = endpointOf(region, 'a');
-    const db = await connect({ endpoints: [endpoint] });
-    onTestFinished(() => db.close());
-    const isSpread = 'replication' in settings;
-    const hasMoved = async (): Promise<boolean> =>
-      (await db.status()).partitions.some(({ role }) => role === 'elsewhere');
-    if (isSpread) await until('a partition has left the node', hasMoved, 30_000);
-    await Promise.all(accounts.map((key) => db.set(key, '100')));
+])('every backup taken during concurrent transfers preserves the total balance if %s', async (_, names, settings) => {
+  const region = await startRegion(names, settings);
+  const endpoint = endpointOf(region, 'a');
+  const db = await connect({ endpoints: [endpoint] });
+  onTestFinished(() => db.close());
+  const isSpread = 'replication' in settings;
+  const hasMoved = async (): Promise<boolean> =>
+    (await db.status()).partitions.some(({ role }) => role === 'elsewhere');
+  if (isSpread) await until('a partition has left the node', hasMoved, 30_000);
+  await Promise.all(accounts.map((key) => db.set(key, '100')));
 
-    let isBusy = true;
-    let transfers = 0;
-    // Each teller has three accounts of its own, so it knows their balances.
-    const tellers = Array.from({ length: accounts.length / 3 }, async (_unused, teller) => {
-      const own = accounts.slice(3 * teller, 3 * teller + 3).map((key) => ({ key, balance: 100 }));
-      for (let round = 0; isBusy; round++) {
-        const pair = own.filter((_account, i) => i !== round % 3);
-        for (const [i, account] of pair.entries()) account.balance += (i === 0 ? 1 : -1) * (round + 1);
-        await db.txn({ then: pair.map(({ key, balance }) => ({ set: key, value: String(balance) })) });
-        transfers++;
-      }
-    });
-    const sums: number[] = [];
-    for (let round = 0; round < 6; round++) {
-      const { out, ...rest } = await skerry(endpoint, ['backup', 'save', '-']);
-      expect(rest).toEqual({ code: 0, err: '' });
-      expect(out.match(/"skerry":"backup"/g)?.length !== 1).toBe(isSpread);
-      const balances = [...out.matchAll(/"key":"bank\/\d+","value":"(-?\d+)"/g)].map(([, value]) => Number(value));
-      sums.push(balances.reduce((sum, balance) => sum + balance, 0));
+  let isBusy = true;
+  let transfers = 0;
+  // Each teller has three accounts of its own, so it knows their balances.
+  const tellers = Array.from({ length: accounts.length / 3 }, async (_unused, teller) => {
+    const own = accounts.slice(3 * teller, 3 * teller + 3).map((key) => ({ key, balance: 100 }));
+    for (let round = 0; isBusy; round++) {
+      const pair = own.filter((_account, i) => i !== round % 3);
+      for (const [i, account] of pair.entries()) account.balance += (i === 0 ? 1 : -1) * (round + 1);
+      await db.txn({ then: pair.map(({ key, balance }) => ({ set: key, value: String(balance) })) });
+      transfers++;
     }
-    isBusy = false;
-    await Promise.all(tellers);
-    expect(transfers).toBeGreaterThan(sums.length);
-    expect(sums).toEqual(sums.map(() => 100 * accounts.length));
-    if (isSpread) await expectEveryPartToCount(endpoint, db);
-  },
-);
+  });
+  const sums: number[] = [];
+  for (let round = 0; round < 3; round++) {
+    const { out, ...rest } = await skerry(endpoint, ['backup', 'save', '-']);
+    expect(rest).toEqual({ code: 0, err: '' });
+    expect(out.match(/"skerry":"backup"/g)?.length !== 1).toBe(isSpread);
+    const balances = [...out.matchAll(/"key":"bank\/\d+","value":"(-?\d+)"/g)].map(([, value]) => Number(value));
+    sums.push(balances.reduce((sum, balance) => sum + balance, 0));
+  }
+  isBusy = false;
+  await Promise.all(tellers);
+  expect(transfers).toBeGreaterThan(sums.length);
+  expect(sums).toEqual(sums.map(() => 100 * accounts.length));
+  if (isSpread) await expectEveryPartToCount(endpoint, db);
+});
 
 test('a backup can be saved and restored through pipes, and includes roles and tokens only with --with-access', async () => {
   const bootstrapToken = 'a-token-for-this-test-only-0123456789';

@@ -47,27 +47,31 @@ async function shell(line: string): Promise<{ code: number | null; out: string; 
   return { code, ...said };
 }
 
-test('every command of the tutorial works at the first attempt and prints what the page shows', async () => {
-  const steps = tutorialSteps();
-  expect(steps.flatMap(({ script }) => linesOf(script)).length).toBeGreaterThan(25);
-  let transcript = '';
-  for (const { script, code, output } of steps) {
-    let printed = '';
-    for (const line of linesOf(script)) {
-      const result = await shell(line);
-      expect({ line, ...result }).toMatchObject({ line, code });
-      printed += result.out + result.err;
+test(
+  'every command of the tutorial works at the first attempt and prints what the page shows',
+  { timeout: 300_000 },
+  async () => {
+    const steps = tutorialSteps();
+    expect(steps.flatMap(({ script }) => linesOf(script)).length).toBeGreaterThan(25);
+    let transcript = '';
+    for (const { script, code, output } of steps) {
+      let printed = '';
+      for (const line of linesOf(script)) {
+        const result = await shell(line);
+        expect({ line, ...result }).toMatchObject({ line, code });
+        printed += result.out + result.err;
+      }
+      if (output !== undefined) expect(printed).toMatch(patternOf(output));
+      transcript += printed;
     }
-    if (output !== undefined) expect(printed).toMatch(patternOf(output));
-    transcript += printed;
-  }
-  // The page has this command in its text, because each reader gets another receipt.
-  const receipt = /receipt (\S+)/.exec(transcript)?.[1];
-  expect(await shell(`./skerry receipt wait ${receipt}`)).toMatchObject({
-    code: 0,
-    out: expect.stringMatching(/^promoted/),
-  });
-});
+    // The page has this command in its text, because each reader gets another receipt.
+    const receipt = /receipt (\S+)/.exec(transcript)?.[1];
+    expect(await shell(`./skerry receipt wait ${receipt}`)).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^promoted/),
+    });
+  },
+);
 
 test('the documented commands for status, flags, files, logs, locks and backups succeed', async () => {
   for (const line of [

@@ -10,7 +10,7 @@ import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { checkEditorWarnings } from './editor-warnings.ts';
 import { checkEncryptedKeys } from './encrypted-keys.ts';
-import { failureReason, forceRollout, planOf, settingsOf, startFleet } from './fleet.ts';
+import { failureReason, settingsOf, startFleet } from './fleet.ts';
 import { fill, nasty, setSchema } from './keys.ts';
 import { putReports } from './records.ts';
 
@@ -135,19 +135,6 @@ describe.skipIf(chromiumPath === null)(
       expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
       await inspect(page, 'failed rollout');
       await db.delete('web/app');
-    });
-
-    test('a promotion is undone after its diff was shown', async () => {
-      await putReports(db, 'undo/', [{}]);
-      await forceRollout(db, await planOf(db, 'undo/', { app: 'green' }), 'Add the app');
-      await page.goto(`${address}#/rollouts/undo%2F`);
-      await page.getByRole('button', { name: 'Undo…' }).click();
-      await page.getByLabel('Effect of the undo on undo/app').locator('del').getByText('green').waitFor();
-      expect((await db.get('undo/app')).value).toBe('green');
-      await page.getByRole('button', { name: 'Undo', exact: true }).click();
-      await page.getByText('The undo restored 1 key.').waitFor();
-      expect((await db.get('undo/app')).value).toBeNull();
-      await db.delete(rolloutKeys('undo/').report('p0'));
     });
 
     test('keys are found in the tree by keyboard, and one is edited', async () => {

@@ -13,7 +13,7 @@ let problems: string[];
 
 describe.skipIf(chromiumPath === null)('scaling, in a browser (skipped without chromium)', { timeout: 120_000 }, () => {
   beforeAll(async () => {
-    dev = new DevProcess(basePort, ['--regions', '1', '--replication', '3']);
+    dev = new DevProcess(basePort, ['--regions', '1', '--replication', '3', '--partitions', '6']);
     [browser] = await Promise.all([launch(), dev.ready()]);
     ({ page, problems } = await openPage(browser, `http://127.0.0.1:${basePort + 112}/#/try/scaling`));
   });
@@ -26,7 +26,7 @@ describe.skipIf(chromiumPath === null)('scaling, in a browser (skipped without c
   /** Partitions that a node holds, as the page says. */
   const heldBy = async (node: string): Promise<number> => {
     const text = await page.getByRole('row', { name: node }).innerText();
-    return Number(/(\d+) of 16/.exec(text)?.[1]);
+    return Number(/(\d+) of 6/.exec(text)?.[1]);
   };
 
   test('an added node receives partitions and gives them up when it is drained, and no write fails', async () => {
@@ -35,15 +35,17 @@ describe.skipIf(chromiumPath === null)('scaling, in a browser (skipped without c
     await load.getByText(/[1-9]\d* per second/).waitFor();
     await page.getByRole('button', { name: 'Add a node' }).click();
     await page.getByText('region-1-4 is a member').waitFor();
-    // 15 partitions are on three of four nodes each, and one on all.
-    await expect.poll(() => heldBy('region-1-4'), { timeout: 60_000 }).toBeGreaterThan(8);
-    await expect.poll(() => heldBy('region-1-1'), { timeout: 60_000 }).toBeLessThan(16);
+    // Five partitions are on three of four nodes each, and one is on all.
+    await expect.poll(() => heldBy('region-1-4'), { timeout: 60_000 }).toBeGreaterThan(3);
+    const replicas = async (): Promise<number> =>
+      (await Promise.all([1, 2, 3, 4].map((n) => heldBy(`region-1-${n}`)))).reduce((sum, held) => sum + held);
+    await expect.poll(replicas, { timeout: 60_000 }).toBe(5 * 3 + 4);
     await page.getByRole('row', { name: 'region-1-4' }).getByText('KiB/s').waitFor({ timeout: 30_000 });
     await inspect(page, 'scaling');
     await page.getByRole('button', { name: 'Drain region-1-4' }).click();
     await page.getByText('region-1-4 was drained and removed').waitFor({ timeout: 60_000 });
     await page.getByRole('row', { name: 'region-1-4' }).waitFor({ state: 'detached' });
-    expect(await heldBy('region-1-1')).toBe(16);
+    expect(await heldBy('region-1-1')).toBe(6);
     expect(await load.getByRole('definition').last().innerText()).toBe('none');
     await load.getByRole('button', { name: 'Stop writing' }).click();
     expect(problems).toEqual([]);

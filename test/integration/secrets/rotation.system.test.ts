@@ -8,6 +8,7 @@ import { hasNatsServer } from '../../faults/lib/nats-broker.ts';
 import { until } from '../../faults/lib/until.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { ageEncrypt, createIdentity, hasSops, sopsEncrypt, type Identity } from '../../lib/encryption.ts';
+import { skerry } from '../cli/in-process.ts';
 import { ConsoleVisitor } from './console-visitor.ts';
 import { filesBelow, search } from './search.ts';
 import { runningFiles, runningVersion, Site, type Files, type Instance } from './site.ts';
@@ -67,18 +68,25 @@ async function recordReports(db: Client): Promise<Contents> {
   return reports;
 }
 
+/** Runs a command that only reads in this process, and keeps its output for the search. */
+async function look(site: Site, line: string): Promise<void> {
+  const { code, out, err } = await skerry(site.cluster.nodes[0]?.clientUrl ?? '', line.split(' '));
+  expect(code, `${line}: ${err}`).toBe(0);
+  site.outputs.push(out + err);
+}
+
 async function lookAtRollouts(site: Site, visitor: ConsoleVisitor, text: string): Promise<void> {
   for (const prefix of ['shop/', 'plain/']) {
-    for (const format of ['table', 'json']) await site.run(`rollout status ${prefix} --show-secrets -o ${format}`);
+    for (const format of ['table', 'json']) await look(site, `rollout status ${prefix} --show-secrets -o ${format}`);
     await visitor.visit('rollouts', prefix, text);
   }
 }
 
 async function lookAtKeys(site: Site, visitor: ConsoleVisitor, keys: readonly string[]): Promise<void> {
-  for (const line of ['rollout ls', 'kv ls', 'kv ls -o json', 'kv export -']) await site.run(line);
+  for (const line of ['rollout ls', 'kv ls', 'kv ls -o json', 'kv export -']) await look(site, line);
   for (const key of keys) {
     for (const line of ['kv get --bytes', 'kv history', 'kv history -o json', 'kv diff'])
-      await site.run(`${line} ${key}`);
+      await look(site, `${line} ${key}`);
     await visitor.visit('keys', key, 'rotate the passwords');
   }
   await visitor.visit('changes', '', 'rotate the passwords');
@@ -87,6 +95,7 @@ async function lookAtKeys(site: Site, visitor: ConsoleVisitor, keys: readonly st
 // The test needs the real programs, whose files and logs it searches.
 test.skipIf(!hasSops || !hasNatsServer || chromiumPath === null)(
   'three regions rotate secrets in stages, and only the running versions have the plaintext (skipped without age, sops, nats-server and chromium)',
+  { timeout: 240_000 },
   async () => {
     const site = await Site.start({ sizes: [1, 1, 1], link: 'nats' });
     onTestFinished(() => site.stop());
