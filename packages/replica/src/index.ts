@@ -50,7 +50,8 @@ export { replayAll } from './state/history/replay.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
-export { downgradeObstacles, storedClusterVersion, storedFeatures } from './downgrade.ts';
+export { storedClusterVersion } from './downgrade.ts';
+export { revealsRelease } from './regions/announcements.ts';
 export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,
@@ -63,7 +64,7 @@ export {
 } from './stored-values.ts';
 export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
 export type { PeerMessage } from './turn/peer-message.ts';
-export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
+export { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
 export { CongestionWindow, type Flow } from './turn/congestion-window.ts';
 export type { HousekeepingStall, HousekeepingTask } from './writes/housekeeping-monitor.ts';
 export { orderNumberOf } from './state/leases/lease-order.ts';

@@ -1,5 +1,5 @@
 export { compactFolder } from './compact.ts';
-export { downgradeFolder, type Downgrade } from './downgrade.ts';
+export { canDowngrade } from './downgrade.ts';
 export { corruptCode, StorageOpenError, type StorageOpenErrorCode } from './errors.ts';
 export { lockFileName, lockFolder, requireUnlocked } from './folder-lock.ts';
 export type { GroupCommitLimits } from './group-commit.ts';

@@ -11,7 +11,7 @@ import type { CommandResult } from '../cli/dev-process.ts';
 import { skerry } from '../cli/in-process.ts';
 
 /** One node in this process, with the role `admin`. */
-export async function startCluster(clusterVersion = '0.5'): Promise<SecureRegion> {
+export async function startCluster(clusterVersion = '0.6'): Promise<SecureRegion> {
   const secure = await SecureRegion.start(['a'], { partitions: 1, clusterVersion });
   await asAdmin(secure, 'access role set admin --allow read,write,watch,operate:');
   const settled = `The cluster version is ${clusterVersion}`;

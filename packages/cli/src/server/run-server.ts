@@ -1,5 +1,5 @@
 import { exitCodes, startServer, type RunningServer, type ServerConfig, type RecoveryMode } from '@skerry/server';
-import { compactFolder, downgradeFolder, formatWithoutJournal, type Downgrade } from '@skerry/storage-lmdb';
+import { compactFolder, canDowngrade } from '@skerry/storage-lmdb';
 import { CliError } from '../base/exit-code.ts';
 import type { Terminal } from '../base/terminal.ts';
 import { visible } from '../output/format.ts';
@@ -61,17 +61,17 @@ export async function runServer(config: ServerConfig, options: RunServerOptions)
   }
 }
 
-/** Reports which earlier releases can open the data directory of a stopped node. Resolves to the exit code. */
+/** Reports whether the previous release can open the data directory of a stopped node. Resolves to the exit code. */
 export async function downgrade(config: ServerConfig, options: RunServerOptions): Promise<number> {
   const { terminal } = options;
   const directory = visible(config.dataFolder);
-  let outcome: Downgrade;
+  let isPossible: boolean;
   try {
-    outcome = await downgradeFolder(config.dataFolder);
+    isPossible = await canDowngrade(config.dataFolder);
   } catch (error) {
     return reportFailure(error, config, { ...options, what: 'cannot be downgraded' });
   }
-  if (outcome.kind === 'refused') {
+  if (!isPossible) {
     terminal.err(
       `skerry: ${config.node} cannot be downgraded: the cluster version of ${directory} is 0.6, which 0.5 cannot read\n` +
         'Nothing was changed. Start this version again. To move the data to a new 0.5 cluster, use skerry backup save and ' +
@@ -79,23 +79,7 @@ export async function downgrade(config: ServerConfig, options: RunServerOptions)
     );
     return 1;
   }
-  if (outcome.kind === 'previousOnly') {
-    terminal.out(`${directory} is ready for version 0.5\n`);
-    return 0;
-  }
-  if (config.clusterVersion !== '0.6')
-    terminal.err('Remove the setting clusterVersion before you start 0.3 or earlier, which do not know it.\n');
-  if (outcome.kind === 'converted')
-    terminal.out(`${directory} has format ${formatWithoutJournal} and is ready for version 0.4, 0.3, 0.2 or 0.1\n`);
-  else if (outcome.obstacles.length === 0)
-    terminal.out(
-      `${directory} is ready for version 0.4, 0.3 or 0.2 and needed no conversion. Version 0.1 cannot open it\n`,
-    );
-  else
-    terminal.out(
-      `${directory} is ready for version 0.4 or 0.3 and needed no conversion. Versions 0.2 and 0.1 cannot open it:\n` +
-        outcome.obstacles.map((obstacle) => `  ${visible(obstacle)}.\n`).join(''),
-    );
+  terminal.out(`${directory} is ready for version 0.5 and needed no conversion\n`);
   return 0;
 }
 

@@ -56,9 +56,7 @@ export class Upgrade {
 
   /** Reports the region's lineage to a peer. */
   sendLineage(node: NodeId): void {
-    const { versions } = this.#turn;
-    if ((versions.releaseOf(node) ?? 0) >= 4)
-      this.#turn.send(node, { kind: 'announcement', fields: { lineage: versions.lineage } });
+    this.#turn.send(node, { kind: 'announcement', fields: { lineage: this.#turn.versions.lineage } });
   }
 
   receive(from: NodeId, { lineage, clusterVersion }: Announcement): void {

@@ -109,9 +109,9 @@ export class RegionTime {
   }
 
   sendTo(peers: Iterable<NodeId>): void {
-    const { versions, epoch } = this.#turn;
+    const { connected, epoch } = this.#turn;
     const message = { kind: 'times', epoch: epoch.value, ...this.#report() } as const;
-    for (const peer of peers) if ((versions.releaseOf(peer) ?? 0) >= 5) this.#turn.send(peer, message);
+    for (const peer of peers) if (connected.has(peer)) this.#turn.send(peer, message);
   }
 
   receive(from: NodeId, { epoch, leadMs, partitions }: TimeReport & { readonly epoch: number }): void {

@@ -30,7 +30,6 @@ interface Source {
   isWaiting: boolean;
   /** The client has received part of this source's state. */
   isStatePartlySent: boolean;
-  hasResponded: boolean;
 }
 
 /** The maximum number of events that may be buffered while the state is sent. Beyond it, the watch starts over. */
@@ -59,8 +58,6 @@ export class JoinedWatch {
   readonly #behind: Set<PartitionId> = new Set();
   /** For a whole watch, the parts of the state so far. */
   #stateParts: StatePart[] = [];
-  /** For a whole watch, the partitions whose latest source is a node older than 0.5, which marks no transactions. */
-  readonly #unmarked: Set<PartitionId> = new Set();
   /** Incremented to cancel scheduled retries. */
   #generation = 0;
 
@@ -105,10 +102,6 @@ export class JoinedWatch {
     }
   }
 
-  get #isWhole(): boolean {
-    return this.#watch.operation.whole !== undefined && this.#unmarked.size === 0;
-  }
-
   #follow(partitions: readonly PartitionId[]): void {
     for (const { to, partitions: some } of this.#context.forwarder.groupByNode(partitions)) {
       if (to === null) this.#retry(some, () => this.#follow(some));
@@ -133,7 +126,7 @@ export class JoinedWatch {
       onAnswer: (answer) => (answer.kind === 'watch' ? this.#onPage(source, answer) : this.#onSourceLost(source)),
       onEnd: () => this.#onSourceLost(source),
     });
-    const source: Source = { partitions, sent, isWaiting: false, isStatePartlySent: false, hasResponded: false };
+    const source: Source = { partitions, sent, isWaiting: false, isStatePartlySent: false };
     this.#sources.add(source);
   }
 
@@ -167,18 +160,6 @@ export class JoinedWatch {
       if (page.behind === true) this.#behind.add(id);
       else this.#behind.delete(id);
     }
-    if (!source.hasResponded && this.#watch.operation.whole !== undefined) {
-      const wasWhole = this.#isWhole;
-      for (const id of source.partitions) {
-        if (page.whole === undefined) this.#unmarked.add(id);
-        else this.#unmarked.delete(id);
-      }
-      // The client learns from a state without `whole` that it must not wait for marks.
-      if (wasWhole && !this.#isWhole && this.#unsent.length === 0) return this.#startOver();
-      // The last old source has been upgraded. What it sent had no marks, so the client needs a new state.
-      if (!wasWhole && this.#isWhole) return this.#startOver();
-    }
-    source.hasResponded = true;
     if (page.reset !== undefined) return this.#sendsState(source) ? this.#sendState(source, page) : this.#startOver();
     this.#buffered.push({ source, page });
     if (this.#unsent.length > 0) {
@@ -235,7 +216,7 @@ export class JoinedWatch {
   }
 
   #send(plain: WatchPage, whole: WholeProgress): void {
-    const page = this.#isWhole ? { ...plain, whole } : plain;
+    const page = this.#watch.operation.whole === undefined ? plain : { ...plain, whole };
     const marked: WatchPage = this.#behind.size > 0 ? { ...page, behind: true } : page;
     this.#context.turn.answer(this.#watch.handle, marked);
   }

@@ -62,7 +62,6 @@ export class KeyReads {
         if (partition.isLeader) readLinearizably(partition, key, { isOpen: () => partition.isLeader, respond });
         break;
       }
-      case 'view':
       case 'replicaView':
       case 'repaired':
       case 'read':

@@ -5,7 +5,6 @@ import {
   compareStamps,
   equalDots,
   equalStamps,
-  mergeValues,
   valueDigest,
   valueStamp,
   type Value,
@@ -39,7 +38,7 @@ interface ReplicaRead {
   readonly answerOf: (value: Value | null, partition: Partition) => Answer;
 }
 
-type View = Extract<PeerResponse, { kind: 'view' | 'replicaView' }>;
+type View = Extract<PeerResponse, { kind: 'replicaView' }>;
 
 /** The result of a read: the newest committed value, and the pending writes of all consulted nodes. */
 interface Newest {
@@ -82,7 +81,7 @@ export class ReplicaReads {
       const count = nodes.filter((node) => node === turn.options.node || views.has(node)).length;
       if (count === 0 || count < Math.min(r, nodes.length)) return;
       const newest = newestOf(partition(), key, [...views.values()]);
-      answer = answerOf(mergedView(partition(), newest, [...views.values()]), partition());
+      answer = answerOf(mergedView(partition(), newest), partition());
       const stale = isHinted ? [] : [...views].filter(([node, view]) => this.#sendRepair(node, view, newest));
       unrepaired = new Set([turn.options.node, ...stale.map(([node]) => node)]);
       this.#repair(partition(), newest);
@@ -98,7 +97,7 @@ export class ReplicaReads {
     };
     const onResponse = (from: NodeId, response: PeerResponse): void => {
       if (response.kind === 'repaired') return onRepaired(from);
-      if ((response.kind !== 'view' && response.kind !== 'replicaView') || unrepaired !== null) return;
+      if (response.kind !== 'replicaView' || unrepaired !== null) return;
       if (response.writes.length > 0) partition().promotions.receivePush(from, response.writes);
       views.set(from, { ...response, partition: id, writes: response.writes.map(copyOfPending) });
       finishIfEnough();
@@ -122,12 +121,8 @@ export class ReplicaReads {
       return pending.acknowledgeWhenDurable({ kind: 'repairHeld', done });
     }
     const copy = replicaValueOf(partition, key);
-    const view = { partition: id, ask, writes: pending.ofKey(key).filter(({ durable }) => durable) };
-    const isCurrent = (this.#turn.versions.releaseOf(from) ?? 0) >= 4;
-    this.#turn.send(
-      from,
-      isCurrent ? { kind: 'replicaView', ...view, copy } : { kind: 'view', ...view, committed: copy.value },
-    );
+    const writes = pending.ofKey(key).filter(({ durable }) => durable);
+    this.#turn.send(from, { kind: 'replicaView', partition: id, ask, writes, copy });
   }
 
   /**
@@ -138,7 +133,7 @@ export class ReplicaReads {
     const { partition } = view;
     const missing = writes.filter((one) => !view.writes.some((theirs) => isSameWrite(one, theirs)));
     if (missing.length > 0) this.#turn.send(node, { kind: 'push', partition, writes: missing });
-    if (view.kind === 'view' || (missing.length === 0 && !isNewer(key, copy, view.copy))) return false;
+    if (missing.length === 0 && !isNewer(key, copy, view.copy)) return false;
     this.#turn.send(node, { kind: 'repair', partition, ask: view.ask, key, copy });
     return true;
   }
@@ -169,7 +164,7 @@ function newestOf(partition: Partition, key: string, views: readonly View[]): Ne
   let copy = replicaValueOf(partition, key);
   const writes: PendingWrite[] = partition.pending.ofKey(key).filter(({ durable }) => durable);
   for (const view of views) {
-    if (view.kind === 'replicaView' && view.copy.applied > copy.applied) copy = view.copy;
+    if (view.copy.applied > copy.applied) copy = view.copy;
     for (const one of view.writes)
       if (!partition.context.has(one.write.op.dot) && !writes.some((known) => isSameWrite(one, known)))
         writes.push(one);
@@ -177,12 +172,8 @@ function newestOf(partition: Partition, key: string, views: readonly View[]): Ne
   return { key, copy, writes: writes.sort((a, b) => compareStamps(a.write.op.stamp, b.write.op.stamp)) };
 }
 
-function mergedView({ state }: Partition, { copy, writes }: Newest, views: readonly View[]): Value | null {
+function mergedView({ state }: Partition, { copy, writes }: Newest): Value | null {
   let { value } = copy;
-  // A node of 0.3 does not report its index.
-  for (const view of views)
-    if (view.kind === 'view' && view.committed !== null)
-      value = value === null ? view.committed : mergeValues(value, view.committed).state;
   for (const op of state.duplicates.distinctOperations(writes, value))
     value = applyOperation(value, op, state.header.context).state;
   return value;

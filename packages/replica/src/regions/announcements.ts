@@ -1,11 +1,11 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
+import { isAtLeast, previousRelease } from '../state/cluster-version.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { featuresPull, readsAnnouncements } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../turn/announcement.ts';
 import type { Beats } from './beats.ts';
-import type { LinkMessage } from './link-message.ts';
+import { tryDecodeLinkFrame, type LinkMessage } from './link-message.ts';
 
 const announceEveryMs = 1_000;
 /** A change is announced immediately, but at most once in this interval. */
@@ -96,4 +96,16 @@ export class Announcements {
     const lineage = turn.versions.lineageOfRegion(config.voters);
     return `${clusterVersion.release} ${clusterVersion.isOrdered} ${lineage}`;
   }
+}
+
+/**
+ * For a frame of 0.3 or later, whether it tells if the sender's region has a node older than the previous release. Below
+ * the cluster version of that release, only the leader of partition 0 reports this.
+ */
+export function revealsRelease(frame: Uint8Array): boolean {
+  const message = tryDecodeLinkFrame(frame);
+  if (message?.kind === 'pull') return !readsAnnouncements(message.from);
+  if (message?.kind !== 'announcement') return message?.kind === 'beat' || message?.kind === 'parcels';
+  const { members, clusterVersion, lineage = 0 } = message.fields;
+  return members !== undefined || Math.max(clusterVersion?.release ?? 0, lineage) >= previousRelease;
 }

@@ -20,7 +20,7 @@ const endingCodes: ReadonlySet<number> = new Set(
 );
 
 /**
- * True if the leader must propose `safeEviction` before this command. That rules out a downgrade to 0.2, so a partition switches only when
+ * True if the leader must propose `safeEviction` before this command. A partition switches only when
  * the earlier rule could show half a transaction or drop the share of a bounded counter.
  */
 export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): boolean {

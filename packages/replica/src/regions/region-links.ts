@@ -34,7 +34,7 @@ import { RemovedRegions } from './removed-regions.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
 import { idleBeatMs } from '../turn/region-routes.ts';
-import { isAtLeast, unversionedRelease, type Release } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 
 const reconcileEveryMs = 200;
 /** How long `hurry` lasts. This is longer than the interval at which a waiting call repeats its request. */
@@ -185,7 +185,7 @@ export class RegionLinks {
     if (partitionOfFrame(frame) !== linkNumberOf(this.#partition) || isRemoved(state.header, from)) return;
     if (isAnnouncement(message)) {
       this.announcements.receive(from, message as AnnouncementMessage);
-      if (isLeader) this.#relayToFollowers(from, frame, message.kind === 'announcement' ? 4 : unversionedRelease);
+      if (isLeader) this.#relayToFollowers(from, frame);
       return;
     }
     if (message.kind === 'beat') return this.#onBeat(from, message, frame);
@@ -382,7 +382,7 @@ export class RegionLinks {
     const hasNews = copy !== 'outdated' && copy !== 'incomplete';
     if (isLeader) {
       const mustComplete = hasNews && this.#incompleteAtFollowers.delete(from);
-      this.#relayToFollowers(from, mustComplete ? this.#encode({ ...completeBeat(copy), kind: 'beat' }) : frame, 5);
+      this.#relayToFollowers(from, mustComplete ? this.#encode({ ...completeBeat(copy), kind: 'beat' }) : frame);
     } else if (copy === 'incomplete' && leader !== null) {
       const ask = this.#encode({ kind: 'beatAsk' });
       turn.send(leader, { kind: 'relay', partition: id, region: from, frame: ask, note: false });
@@ -426,15 +426,10 @@ export class RegionLinks {
       this.antiEntropy.begin(region);
   }
 
-  /**
-   * Relays the frame to the followers, because they also report the status of other regions and may become the leader.
-   * Nodes older than `release` cannot decode it.
-   */
-  #relayToFollowers(region: RegionId, frame: Uint8Array, release: Release = unversionedRelease): void {
+  /** Relays the frame to the followers, because they also report the status of other regions and may become the leader. */
+  #relayToFollowers(region: RegionId, frame: Uint8Array): void {
     const { turn, id } = this.#partition;
-    for (const peer of turn.connected)
-      if (release === unversionedRelease || (turn.versions.releaseOf(peer) ?? 0) >= release)
-        turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
+    for (const peer of turn.connected) turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
   }
 
   /** Records the other region's nodes, and any regions for which its heartbeat has newer information. */

@@ -188,7 +188,7 @@ export class ReturningRegions {
   }
 
   /**
-   * The holders of a sole survivor's leases may still rely on them, so the leases continue. The previous release can only end them
+   * The holders of a sole survivor's leases may still rely on them, so the leases continue. Cluster version 0.3 can only end them
    * with the log: then this returns null until their TTL has passed.
    */
   #nextLogKind(): 'nextLog' | 'nextLogKeepingLeases' | null {

@@ -64,7 +64,7 @@ export class Programs {
     const partition = this.#partition;
     if (id === undefined)
       return { code: 'BAD_REQUEST', detail: 'a write must include a client ID and a sequence number' };
-    // The command would prevent a region that never had history from downgrading to 0.2. In all other cases the log
+    // A region that never had history would reject the command, so it is not proposed. In all other cases the log
     // decides, because this node may lag.
     const { history, wantsHistory } = partition.regionState;
     if (history.generation === 0 && !wantsHistory && !id.retry) return historyDisabledRejection;

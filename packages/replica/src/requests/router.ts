@@ -115,7 +115,6 @@ export class RequestRouter {
 
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
   request(handle: RequestHandle, original: ClientRequest, isAdmitted = false): void {
-    // The request may be forwarded to a node of the previous release.
     const id = original.id && idAtVersion(original.id, this.#turn.versions.cluster);
     const request = id === undefined || id === original.id ? original : { ...original, id };
     const split = regionCallOf(request);

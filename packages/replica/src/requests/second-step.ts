@@ -26,8 +26,8 @@ export function isRemoval(operation: Operation): operation is RemovalOperation {
 }
 
 /**
- * True for a delete that runs only its second step. Below cluster version 0.4 it is an ordinary delete, as in the
- * previous release.
+ * True for a delete that runs only its second step. Below cluster version 0.4 it is an ordinary delete, as in
+ * release 0.3.
  */
 export function isRemoteOnly({ state }: Partition, operation: RemovalOperation): boolean {
   return operation.kind === 'delete' && operation.remoteOnly === true && isAtLeast(state.header.clusterVersion, 4);

@@ -2,8 +2,7 @@ import type { Part } from '@skerry/crdt';
 
 /**
  * The features up to 0.3, in the order of their introduction. The list is closed: later features need a cluster version instead. Nodes
- * still announce these names, because 0.3 uses a feature only if its peers do. A state header lists the ones in use, and `downgrade.ts`
- * derives from that whether 0.2 or 0.1 can open a directory.
+ * still announce these names, because 0.5 uses causal-context merge only if its peers do. A state header lists the ones in use.
  */
 export const features: readonly string[] = [
   'boundedCounter',
@@ -34,13 +33,10 @@ export const features: readonly string[] = [
 export const revisionsFeature = 'revisions';
 
 /** Registers can have flags, in every region. */
-export const flagsFeature = 'flags';
+const flagsFeature = 'flags';
 
 /** A partition that uses it has the commands of `lock-regions/` in its log. Other regions see only ordinary writes. */
 export const lockRegionsFeature = 'lockRegions';
-
-/** The IDs of commands and pending writes can carry an idempotency key. Other regions never see it. */
-export const idempotencyFeature = 'idempotency';
 
 /**
  * A partition that uses it keeps hiding the incomplete transactions of a lost region, and keeps an evicted region's shares of bounded

@@ -335,7 +335,7 @@ function encodeSession(session: Session): Uint8Array {
   return writer.finish();
 }
 
-export function decodeSession(bytes: Uint8Array): Session {
+function decodeSession(bytes: Uint8Array): Session {
   const reader = new ByteReader(bytes);
   const session = emptySession(reader.u48());
   session.quorumless = reader.bool();

@@ -18,8 +18,7 @@ export interface MemberRelease {
 }
 
 /**
- * The version information that a node sends to its peers, and a leader to other regions. Only nodes of 0.4 or later
- * receive it.
+ * The version information that a node sends to its peers, and a leader to other regions.
  */
 export interface Announcement {
   readonly clusterVersion?: ClusterVersion | undefined;
@@ -37,7 +36,7 @@ export interface Announcement {
   readonly rememberedBy?: RegionId | undefined;
 }
 
-/** Version 0.4 knows only two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
+/** The encoding dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
 interface EncodedAnnouncement extends Omit<Announcement, 'lineage'> {
   readonly lineage?: 'new' | 'upgraded' | undefined;
   readonly laterLineage?: Release | undefined;

@@ -51,7 +51,7 @@ const layout: Field<readonly PeerMessage[]> = list(
     push: [3, { partition, writes }],
     pushed: [4, { partition, dots }],
     viewAsk: [5, { partition, ask: count, key: text }],
-    view: [6, { partition, ask: count, writes, committed: optional(value) }],
+    // Code 6 was the response to `viewAsk` for a node of 0.3. Do not reuse it.
     chunk: [
       7,
       {

@@ -20,7 +20,7 @@ export interface ReplicaValue {
 
 export type ReadMessage = Extract<
   PeerMessage,
-  { kind: 'viewAsk' | 'view' | 'replicaView' | 'repair' | 'repaired' | 'readAsk' | 'read' }
+  { kind: 'viewAsk' | 'replicaView' | 'repair' | 'repaired' | 'readAsk' | 'read' }
 >;
 
 /** The messages that a `Partition` handles itself. This excludes node-level messages and reads of a key. */
@@ -65,14 +65,6 @@ export type PeerMessage =
    * value.
    */
   | { readonly kind: 'viewAsk'; readonly partition: PartitionId; readonly ask: number; readonly key: string }
-  | {
-      readonly kind: 'view';
-      readonly partition: PartitionId;
-      readonly ask: number;
-      readonly writes: readonly PendingWrite[];
-      readonly committed: Value | null;
-    }
-  /** Replaces `view` between nodes of 0.4 and later. */
   | {
       readonly kind: 'replicaView';
       readonly partition: PartitionId;
@@ -138,7 +130,6 @@ export type PeerMessage =
   | { readonly kind: 'announcement'; readonly fields: Announcement }
   /** See `Epoch`. */
   | { readonly kind: 'epoch'; readonly epoch: number }
-  /** Only between nodes of 0.5 and later. */
   | ({ readonly kind: 'times'; readonly epoch: number } & TimeReport)
   /** The members to which the sender has no connection. */
   | { readonly kind: 'unreached'; readonly members: readonly NodeId[] }

@@ -3,7 +3,7 @@ import { firstRequestNumber } from './responder.ts';
 import type { PeerMessage } from './peer-message.ts';
 import type { Turn } from './turn.ts';
 
-export type PeerResponse = Extract<PeerMessage, { kind: 'told' | 'view' | 'replicaView' | 'repaired' | 'read' }>;
+export type PeerResponse = Extract<PeerMessage, { kind: 'told' | 'replicaView' | 'repaired' | 'read' }>;
 
 export interface PeerRequest {
   readonly onResponse: (from: NodeId, response: PeerResponse) => void;

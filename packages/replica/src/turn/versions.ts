@@ -80,7 +80,7 @@ export class Versions {
   peerUp(node: NodeId, release: Release): void {
     this.#releases.set(node, release);
     // A peer's release is only an upper bound, so a joining node waits for the lineage that the peer reports.
-    if (this.lineage !== undefined || release <= unversionedRelease) this.lowerLineage(release);
+    if (this.lineage !== undefined) this.lowerLineage(release);
   }
 
   peerDown(node: NodeId): void {

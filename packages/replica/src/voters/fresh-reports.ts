@@ -22,7 +22,7 @@ interface FreshReportsParts {
 /**
  * Waits until this node has applied everything that each region had committed to partition 0 when the wait began. Unlike
  * {@link PositionRounds}, it needs no voter set, and includes every region that is not evicted. It sends the position requests of a
- * read, to which release 0.4 responds too.
+ * read.
  */
 export class FreshReports implements RegionReports {
   readonly #turn: Turn;

@@ -88,7 +88,7 @@ export class VotingRegions {
   rememberedBy(region: RegionId): void {
     const { isLeader, leader } = this.view.firstPartition;
     if (isLeader) this.rejoin(region);
-    else if (leader !== null && (this.#turn.versions.releaseOf(leader) ?? 0) >= 4)
+    else if (leader !== null && this.#turn.connected.has(leader))
       this.#turn.send(leader, { kind: 'announcement', fields: { rememberedBy: region } });
   }
 

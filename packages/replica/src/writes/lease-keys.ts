@@ -12,8 +12,8 @@ import type { Writes } from './writes.ts';
 
 /*
  * The lease information that the server's access rules need.
- * The key that a lease was granted with is stored in a system key that is attached to the lease. That record needs no
- * new command, and every version deletes it with the lease, so a cluster can still downgrade to 0.2.
+ * The key that a lease was granted with is stored in a system key that is attached to the lease. That record is
+ * deleted with the lease.
  */
 
 const recordPrefix = '\u0000skerry/lease/';
@@ -68,7 +68,7 @@ interface Partition extends PartitionCore {
 
 /**
  * A linearizable read of the leases of `key`'s partition. It is sent as a renewal of zero leases, which reaches every
- * partition that may have them, and which has no effect on a 0.2 replica.
+ * partition that may have them.
  */
 export function leaseQueryRequest(key: string, leaseQuery: LeaseQuery, timeoutMs: number | null): LeaseRequest {
   return { operation: { kind: 'renewLeases', leases: [], key }, timeoutMs, leaseQuery };

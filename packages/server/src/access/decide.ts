@@ -161,8 +161,8 @@ function decideInterval(request: ClientRequest, operation: IntervalOperation, ri
 }
 
 /**
- * Narrows a query of `prefix` to the parts `within` it. The responses are filtered as well, because the rules can change meanwhile, a prefix
- * can include system keys, and a node of 0.3 that serves a partition ignores the narrowing.
+ * Narrows a query of `prefix` to the parts `within` it. The responses are filtered as well, because the rules can change meanwhile, and a
+ * prefix can include system keys.
  */
 function narrowToPrefixes(request: ClientRequest, prefix: string, within: readonly string[]): ClientRequest {
   // A watch that is restarted was narrowed by the earlier rules.

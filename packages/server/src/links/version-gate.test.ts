@@ -1,5 +1,5 @@
-import { partitionId, regionId, replicaId } from '@skerry/base';
-import { features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
+import { nodeId, partitionId, regionId, replicaId } from '@skerry/base';
+import { encodeLinkFrame, features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { capturingLog } from '../testing/logs.ts';
 import { heldBytesMax, VersionGate } from './version-gate.ts';
@@ -73,7 +73,7 @@ test.each([
     run(60);
     expect(delivered).toEqual([]);
     expect(rejected).toEqual([
-      `south: the region runs version ${version}: ${remedy}, or stop all nodes and start them on 0.5`,
+      `south: the region runs version ${version}: ${remedy}, or stop all nodes and start them on 0.6`,
     ]);
     expect(lines).toEqual([expect.stringMatching(`"region":"south".*runs version ${version}`)]);
   },
@@ -93,6 +93,31 @@ test('a 0.3 region is not rejected, also when its announcements arrive through a
   run(60, () => gate.inspectRelayed([relayed]));
   run(60, () => gate.receive(south, announcement));
   expect([rejected, delivered.length]).toEqual([[], 2 * 240 + 60]);
+});
+
+/** An announcement of cluster version 0.4. Only partition 0 lists the releases of its region's nodes. */
+const announcementOf04 = (partition: number): Uint8Array =>
+  encodeLinkFrame(partitionId(partition), {
+    kind: 'announcement',
+    fields: {
+      clusterVersion: { release: 4, isOrdered: true },
+      ...(partition === 0 && { members: [{ node: nodeId('a'), release: 4 }] }),
+    },
+  });
+
+test('the traffic of a region that may run 0.4 is held until the replica has the releases of its nodes', () => {
+  const { gate, delivered } = start();
+  gate.receive(south, announcementOf04(1));
+  gate.entries(batch);
+  gate.receive(south, announcementOf04(0));
+  expect(delivered).toEqual([announcementOf04(1), announcementOf04(0), batch]);
+});
+
+test('the traffic of a region whose partition 0 has no leader is held for a few seconds at most', () => {
+  const { gate, delivered, rejected, run } = start();
+  gate.entries(batch);
+  run(4, () => gate.receive(south, announcementOf04(1)));
+  expect([delivered.includes(batch), rejected]).toEqual([true, []]);
 });
 
 test('a stall, a burst, many partitions or a flapping link do not cause a region to be rejected as version 0.1', () => {

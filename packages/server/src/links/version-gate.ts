@@ -1,11 +1,13 @@
 import { ByteReader, type RegionId } from '@skerry/base';
-import { features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
+import { features, revealsRelease, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
 import type { Logger } from 'pino';
 import { unsupportedVersion } from '../peers/unsupported-version.ts';
 
 /** A region is rejected after this many heartbeats of one partition, over at least this long, without an announcement. */
 const heartbeatsMin = 20;
 const unannouncedMsMin = 5_000;
+/** How long traffic waits for the releases of a region's nodes. Its other partitions must replicate while partition 0 has no leader. */
+const revealMsMax = 3_000;
 
 /** The limit per region for frames and entries that wait for its first announcement. The replica requests dropped ones again. */
 export const heldBytesMax: number = 16 * 1_024 * 1_024;
@@ -25,6 +27,8 @@ interface RemoteRegion {
   oldVersion: '0.1' | '0.2';
   /** By partition: the heartbeats since the last announcement or reconnection, and the arrival time of the first. */
   readonly heartbeats: Map<number, { count: number; readonly sinceMs: number }>;
+  /** When the first frame showed a release of 0.3 or later, if the verdict has been open since. */
+  announcedMs: number | null;
   /** Deliveries that wait while the verdict is unknown. */
   held: (() => void)[];
   heldBytes: number;
@@ -37,6 +41,8 @@ interface RemoteRegion {
  * announces its region once a second, on the same route as its heartbeats. The gate holds a region's traffic until a
  * frame shows a release of 0.3 or later, and rejects a region that keeps sending heartbeats without such a frame.
  * Silence never causes a rejection. One such frame lifts a rejection, so the connection stays open.
+ *
+ * The replica rejects regions of 0.3 and 0.4. The gate holds their traffic until the replica has the frame that decides this.
  */
 export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy'> {
   readonly #events: LinkEvents;
@@ -55,7 +61,7 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
       // Deliver the announcement before the held frames, because the replica may reject the region for its cluster
       // version.
       this.#events.receive(from, frame);
-      return this.#accept(from, remote);
+      return this.#onSupported(from, frame);
     }
     if (kind === 'featuresOf02') remote.oldVersion = '0.2';
     else if (kind === 'heartbeat') this.#countHeartbeat(from, remote, partitionOf(frame));
@@ -79,7 +85,7 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
   inspectRelayed(messages: readonly PeerMessage[]): void {
     for (const message of messages) {
       if (message.kind === 'relay' && kindOf(message.frame) === 'supported')
-        this.#accept(message.region, this.#remote(message.region));
+        this.#onSupported(message.region, message.frame);
     }
   }
 
@@ -102,9 +108,14 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
     this.#events.regionDown(region);
   }
 
-  #accept(region: RegionId, remote: RemoteRegion): void {
+  #onSupported(region: RegionId, frame: Uint8Array): void {
+    const remote = this.#remote(region);
     remote.heartbeats.clear();
     if (remote.verdict === 'accepted') return;
+    const nowMs = this.#options.nowMs();
+    remote.announcedMs ??= nowMs;
+    if (!revealsRelease(frame) && nowMs - remote.announcedMs < revealMsMax) return;
+    remote.announcedMs = null;
     if (remote.verdict === 'rejected') this.#options.log.info({ region }, 'accepted a region that was upgraded');
     remote.verdict = 'accepted';
     for (const deliver of takeHeld(remote)) deliver();
@@ -126,7 +137,15 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
   #remote(region: RegionId): RemoteRegion {
     let remote = this.#remotes.get(region);
     if (remote === undefined) {
-      remote = { verdict: 'unknown', oldVersion: '0.1', isUp: false, heartbeats: new Map(), held: [], heldBytes: 0 };
+      remote = {
+        verdict: 'unknown',
+        oldVersion: '0.1',
+        isUp: false,
+        heartbeats: new Map(),
+        announcedMs: null,
+        held: [],
+        heldBytes: 0,
+      };
       this.#remotes.set(region, remote);
     }
     return remote;

@@ -326,8 +326,9 @@ export class NodeServer {
         peerUp: (node, theirs) => loop.peerUp(node, theirs),
         peerDown: (node, reset) => loop.peerDown(node, reset),
         receive: (from, messages) => {
-          this.#links?.gate.inspectRelayed(messages);
+          // The replica must have a relayed announcement before the gate releases that region's frames.
           loop.receive(from, messages);
+          this.#links?.gate.inspectRelayed(messages);
         },
         onHello: (hello, theirs) => {
           this.maintenance.onHandshake(hello, theirs);

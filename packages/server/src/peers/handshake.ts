@@ -45,10 +45,7 @@ export interface PeerRefusal {
   readonly isTheirs?: true;
 }
 
-/**
- * Unknown fields are skipped. Version 0.3 rejects them, so new information for a node of 0.3 must go into the features
- * header.
- */
+/** Unknown fields are skipped. Version 0.3 rejects them, and would then not learn why it is refused. */
 const helloSchema = z.object({
   peerProtocolVersion: z.int(),
   cluster: z.string(),

@@ -115,7 +115,7 @@ export class PeerLink {
   }
 
   /**
-   * The status text travels as the payload of a ping (at most 125 bytes), which version 0.2 echoes without reading it.
+   * The status text travels as the payload of a ping (at most 125 bytes).
    */
   sendStatusText(statusText: string): void {
     if (this.#ended || this.isCut || statusText === this.#ownStatusText) return;

@@ -1,25 +1,21 @@
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '@skerry/base';
 import type { StorageReader, StorageWrite } from '@skerry/replica';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { openEnvironment, type Environment } from '../environment.ts';
 import { lockFileName } from '../folder-lock.ts';
 import { identityFileName, readIdentityFile, type StorageIdentity } from '../identity.ts';
-import { LmdbReader } from '../lmdb-reader.ts';
-import { downgradeFolder } from '../downgrade.ts';
 import { openStorage } from '../open-storage.ts';
 import { RecordedEvents, temporaryFolder } from '../testing/folders.ts';
 import { openTree } from '../testing/trees.ts';
-import { ensureJournal, removeJournal } from './carry-over.ts';
+import { ensureJournal } from './carry-over.ts';
 
 const journalFileBytes = 32 * 1_024;
 const mapBytes = 64 * 1_024 * 1_024;
 
 /** Opens the directory with or without a journal, writes `batches` more batches, and returns all records. */
 async function contentOf(folder: string, journal: boolean, batches = 0): Promise<readonly string[]> {
-  if (!journal && existsSync(folder)) await downgradeFolder(folder);
   const storage = await (journal ? openStorage : openTree)({ folder, events: new RecordedEvents(), journalFileBytes });
   for (let i = 0; i < batches; i++)
     await storage.submit([
@@ -64,79 +60,29 @@ async function crashes(folder: string, carry: (environment: Environment) => Prom
   return left;
 }
 
-describe('a data directory', () => {
-  it('gains a journal when it is opened and loses it on downgrade, and keeps all records both times', async () => {
+describe('a data directory without a journal', () => {
+  it('gains a journal when it is opened, and keeps all records', async () => {
     const folder = join(temporaryFolder(), 'node');
-    await contentOf(folder, false, 10);
+    const content = await contentOf(folder, false, 10);
     expect([formatOf(folder), filesOf(folder)]).toEqual([7, []]);
-    const content = await contentOf(folder, true, 40);
+    expect(await contentOf(folder, true)).toEqual(content);
     expect(formatOf(folder)).toBe(9);
     expect(filesOf(folder)).not.toEqual([]);
-    expect(await contentOf(folder, true)).toEqual(content);
-    expect(await contentOf(folder, false)).toEqual(content);
-    expect([formatOf(folder), filesOf(folder)]).toEqual([7, []]);
   });
 
-  it.each(casesInCi([0], [true, false]))(
-    'keeps all records after a crash at any step of a format conversion (adding a journal: %s)',
-    { timeout: 60_000 },
-    async (journal) => {
-      const folder = join(temporaryFolder(), 'node');
-      const content = await contentOf(folder, !journal, 20);
-      const identity = readIdentityFile(folder) as StorageIdentity;
-      const left = await crashes(folder, (environment) => {
-        const opened = { folder, environment, identity };
-        return journal ? ensureJournal(opened, journalFileBytes) : removeJournal(opened);
-      });
-      expect(left.length).toBeGreaterThanOrEqual(5);
-      for (const [index, one] of left.entries()) {
-        const again = join(temporaryFolder(), 'again');
-        cpSync(one, again, { recursive: true });
-        expect(await contentOf(one, true), `step ${index}`).toEqual(content);
-        expect(await contentOf(again, false), `step ${index}`).toEqual(content);
-        expect([formatOf(one), formatOf(again)]).toEqual([9, 7]);
-      }
-    },
-  );
-});
-
-describe('downgrading a data directory with compressed values', () => {
-  /** Counts the compressed records, which a version that uses format 7 would report as corrupt. */
-  async function compressedIn(folder: string): Promise<number> {
-    const environment = openEnvironment(folder, mapBytes);
-    const records = [...new LmdbReader(environment, () => {}, null).checkToEnd('')];
-    await environment.close();
-    return records.filter(({ value }) => value.isCompressed).length;
-  }
-
-  it(
-    'declares format 7 only after all values are decompressed, and loses no record in a crash at any step',
-    { tags: 'slow', timeout: 60_000 },
-    async () => {
-      const folder = join(temporaryFolder(), 'node');
-      const writes = Array.from({ length: 24 }, (_, i) => ({
-        key: `s/0000/0/k/${10 + i}`,
-        value: new Uint8Array(400_000).fill(i),
-      }));
-      const storage = await openStorage({ folder, events: new RecordedEvents(), journalFileBytes });
-      for (const write of writes) await storage.submit([write]);
-      await storage.close();
-      const identity = readIdentityFile(folder) as StorageIdentity;
-      const left = await crashes(folder, (environment) => removeJournal({ folder, environment, identity }));
-      const counts = new Set<number>();
-      for (const one of left) {
-        const count = await compressedIn(one);
-        counts.add(count);
-        if (count > 0) expect(formatOf(one)).toBe(9);
-        await downgradeFolder(one);
-        expect([formatOf(one), await compressedIn(one)]).toEqual([7, 0]);
-        const tree = await openTree({ folder: one, events: new RecordedEvents() });
-        expect(writes.filter(({ key, value }) => !Buffer.from(value).equals(tree.get(key) as Uint8Array))).toEqual([]);
-        await tree.close();
-      }
-      expect(counts.size, 'crashes with all, some and none compressed').toBeGreaterThanOrEqual(3);
-    },
-  );
+  it('keeps all records after a crash at any step of the conversion', async () => {
+    const folder = join(temporaryFolder(), 'node');
+    const content = await contentOf(folder, false, 20);
+    const identity = readIdentityFile(folder) as StorageIdentity;
+    const left = await crashes(folder, (environment) =>
+      ensureJournal({ folder, environment, identity }, journalFileBytes),
+    );
+    expect(left.length).toBeGreaterThanOrEqual(5);
+    for (const [index, one] of left.entries()) {
+      expect(await contentOf(one, true), `step ${index}`).toEqual(content);
+      expect(formatOf(one)).toBe(9);
+    }
+  });
 });
 
 describe('upgrading a format 7 data directory', () => {
@@ -155,7 +101,7 @@ describe('upgrading a format 7 data directory', () => {
 
   it(
     'applies the latest pending change (in the j/ records) to each key, even after a crash at any step',
-    { tags: 'slow', timeout: 60_000 },
+    { timeout: 60_000 },
     async () => {
       const folder = join(temporaryFolder(), 'node');
       const many = Array.from({ length: 2_100 }, (_, i) => [`s/many/${1_000 + i}`, i % 256] as const);

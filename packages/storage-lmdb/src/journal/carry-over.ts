@@ -1,21 +1,18 @@
-import type { StorageWrite } from '@skerry/replica';
-import { commitGroup, type Environment } from '../environment.ts';
+import { commitGroup } from '../environment.ts';
 import {
   formatVersion,
   formatWithoutJournal,
   readIdentityRecord,
   writeIdentityFile,
   writeIdentityRecord,
-  type StorageIdentity,
 } from '../identity.ts';
-import { LmdbReader } from '../lmdb-reader.ts';
 import type { OpenFolder } from '../open-folder.ts';
 import { encodeBatch, type EncodedBatch } from '../record.ts';
 import { decodeJournalBatch, writesOf } from './batch.ts';
 import { FolderDisk } from './disk.ts';
 import { emptyRuns } from './format-7.ts';
 import { encodeFilePage, pageBytes } from './format.ts';
-import { makeJournal, readJournal, removeEmptyFiles } from './journal.ts';
+import { makeJournal, readJournal } from './journal.ts';
 import { encodeJournalState, newJournalState, readJournalState, type JournalState } from './state.ts';
 
 /** The approximate size of one transaction. */
@@ -37,53 +34,14 @@ export async function ensureJournal(
   if (identity.formatVersion === formatWithoutJournal) await emptyRuns(environment);
   const there = readJournalState(environment);
   const state = there ?? newJournalState();
-  // Create the journal before the format changes, so that version 0.1 can still open the directory if the disk is full.
+  // Create the journal before the format changes, so that the directory stays as it was if the disk is full.
   if (there === null) await makeJournal({ disk: new FolderDisk(folder), state, fileBytes });
-  // An upgrade changes the identity file before the database, and a downgrade changes it last.
+  // The identity file changes before the database. The `--downgrade` of releases up to 0.5 changed it last.
   if (identity.formatVersion !== formatVersion) writeIdentityFile(folder, { ...identity, formatVersion });
-  setRecord(environment, identity, formatVersion);
+  if (readIdentityRecord(environment)?.formatVersion !== formatVersion)
+    writeIdentityRecord(environment, { ...identity, formatVersion });
   if (there === null) await commitGroup(environment, [encodeJournalState(state)]);
   return state;
-}
-
-/**
- * Downgrades the directory to the format without a journal or compression: decompresses the records, and checkpoints
- * the journal into LMDB. The identity file changes last. Rejects if the disk has too little space, in which case the
- * directory remains as usable as before.
- */
-export async function removeJournal({ folder, environment, identity }: Folder): Promise<void> {
-  if (identity.formatVersion === formatWithoutJournal) return;
-  await inflateAll(environment);
-  await checkpointAll({ folder, environment });
-  await commitGroup(environment, [encodeJournalState(null)]);
-  await removeEmptyFiles(new FolderDisk(folder));
-  setRecord(environment, identity, formatWithoutJournal);
-  writeIdentityFile(folder, { ...identity, formatVersion: formatWithoutJournal });
-}
-
-/**
- * Rewrites all compressed records uncompressed. Both forms read the same, so a crash between transactions is harmless.
- */
-async function inflateAll(environment: Environment): Promise<void> {
-  const reader = new LmdbReader(environment, () => {}, null);
-  for (let from: string | null = ''; from !== null;) {
-    const records = reader.checkToEnd(from);
-    const writes: StorageWrite[] = [];
-    let bytes = 0;
-    from = null;
-    // Finish each scan before committing, because LMDB cannot reuse pages that an open reader can still see.
-    for (const { key, value } of records) {
-      if (!value.isCompressed) continue;
-      if (bytes >= groupBytes) {
-        from = key;
-        break;
-      }
-      const plain = reader.get(key) as Uint8Array;
-      writes.push({ key, value: plain });
-      bytes += plain.length;
-    }
-    await commitGroup(environment, [encodeBatch(writes)]);
-  }
 }
 
 /** Checkpoints the whole journal into LMDB, and replaces the journal with one small empty file. */
@@ -105,9 +63,4 @@ export async function checkpointAll({ folder, environment }: Pick<Folder, 'folde
   for (const file of files) await disk.remove(file);
   // `list` syncs the directory. The deleted files must not reappear after LMDB stops referring to the journal.
   await disk.list();
-}
-
-function setRecord(environment: Environment, identity: StorageIdentity, version: number): void {
-  if (readIdentityRecord(environment)?.formatVersion !== version)
-    writeIdentityRecord(environment, { ...identity, formatVersion: version });
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { StorageCorruptError, type StorageWrite } from '@skerry/replica';
 import type { FolderStorage } from '../lmdb-storage.ts';
-import { downgradeFolder } from '../downgrade.ts';
+import { canDowngrade } from '../downgrade.ts';
 import { openStorage } from '../open-storage.ts';
 import { RecordedEvents, temporaryFolder } from '../testing/folders.ts';
 import { openTree } from '../testing/trees.ts';
@@ -105,7 +105,7 @@ describe('journal recovery', () => {
     writeFileSync(join(folder, 'data.mdb'), older);
     rmSync(join(folder, 'data.mdb-lock'));
     expect(await found(folder)).toBe('data.mdb and journal-1');
-    await expect(downgradeFolder(folder)).rejects.toBeInstanceOf(StorageCorruptError);
+    await expect(canDowngrade(folder)).rejects.toBeInstanceOf(StorageCorruptError);
     writeFileSync(join(folder, 'data.mdb'), newer);
     rmSync(join(folder, 'data.mdb-lock'));
     expect(await found(folder)).toBe(3);

@@ -45,7 +45,7 @@ export async function makeJournal({ disk, state, fileBytes }: JournalOptions): P
  * created but never used. A file with a record means that the tree was rolled back, by an older copy or a damaged meta
  * page. In that case, the function throws {@link StorageCorruptError} and removes nothing.
  */
-export async function removeEmptyFiles(disk: JournalDisk): Promise<void> {
+async function removeEmptyFiles(disk: JournalDisk): Promise<void> {
   const files = await disk.list();
   for (const file of files)
     if (contentEnd(await disk.read(file), pageBytes) > pageBytes)

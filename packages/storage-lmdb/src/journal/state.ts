@@ -26,8 +26,8 @@ export function readJournalState(environment: Environment): JournalState | null 
   throw new StorageCorruptError('the journal state in the database is incomplete', 'data.mdb');
 }
 
-/** Encodes the state as a batch for the tree. Null deletes the state, which means that there is no journal. */
-export function encodeJournalState(state: JournalState | null): EncodedBatch {
-  const value = state === null ? null : encodeValue(key, new TextEncoder().encode(JSON.stringify(state)));
-  return { keys: [key], values: [value], bytes: key.length + (value?.length ?? 0) };
+/** Encodes the state as a batch for the tree. */
+export function encodeJournalState(state: JournalState): EncodedBatch {
+  const value = encodeValue(key, new TextEncoder().encode(JSON.stringify(state)));
+  return { keys: [key], values: [value], bytes: key.length + value.length };
 }

@@ -29,7 +29,3 @@ export function needsScan(steps: readonly ProgramStep[]): boolean {
     allSteps(steps).some((step) => step.kind === 'read' && step.read.revision !== undefined)
   );
 }
-
-export function setsFlags(steps: readonly ProgramStep[]): boolean {
-  return singlePutKeyOf(steps) === null && allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
-}

@@ -54,17 +54,17 @@ export interface WaitingCommand {
 }
 
 const lockSetLayout: Field<LockSet> = record<LockSet>({ writes: list(text), reads: list(text) });
-export const preparedLayout: Field<PreparedPart> = record<PreparedPart>({
+const preparedLayout: Field<PreparedPart> = record<PreparedPart>({
   preparation: record<Preparation>(preparationFields),
   touch: lockSetLayout,
 });
-export const decisionLayout: Field<Decision> = record<Decision>({
+const decisionLayout: Field<Decision> = record<Decision>({
   name: nameLayout,
   end: ending,
   left: list(partition),
   whole: trailingWriteSet,
 });
-export const waitingLayout: Field<WaitingCommand> = record<WaitingCommand>({
+const waitingLayout: Field<WaitingCommand> = record<WaitingCommand>({
   name: text,
   command: bytes,
   touch: lockSetLayout,

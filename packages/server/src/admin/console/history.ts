@@ -22,7 +22,7 @@ export interface Sample {
   readonly conflicts: number;
   /** The writes that each other region has not confirmed, and the age of the oldest. Null means unknown. */
   readonly unconfirmed: Readonly<Record<string, { readonly writes: number | null; readonly seconds: number | null }>>;
-  /** The inbound lag behind each other region. A console served by a 0.2 node requires this field. */
+  /** The inbound lag behind each other region. */
   readonly lag: Readonly<Record<string, { readonly operations: number; readonly seconds: number }>>;
   readonly disk: {
     readonly usedBytes: number;
