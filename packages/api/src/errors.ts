@@ -151,7 +151,7 @@ const otherErrors = {
     retry: 'no',
   },
   PROTOCOL_VERSION: {
-    text: 'The two sides use different protocol versions.',
+    text: 'The two sides use different protocol versions, or one runs a release that the other no longer supports.',
     httpStatus: 400,
     definite: true,
     retry: 'otherNode',

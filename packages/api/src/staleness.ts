@@ -3,6 +3,6 @@ export function tooStale(stalenessMs: number | undefined, maxStalenessMs: number
   if (maxStalenessMs === undefined || maxStalenessMs === null || (stalenessMs ?? Infinity) <= maxStalenessMs)
     return null;
   return stalenessMs === undefined
-    ? 'the node has not heard from a leader since it started, or runs version 0.2, so it cannot meet maxStalenessMs'
+    ? 'the node has not heard from a leader since it started, so it cannot meet maxStalenessMs'
     : `the node last heard from the leader ${stalenessMs} ms ago, and maxStalenessMs is ${maxStalenessMs}`;
 }

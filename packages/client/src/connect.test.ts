@@ -1,3 +1,4 @@
+import { nodeFeatures, type ServerMessage } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
 import { endpointUrl } from './connection/directory.ts';
 import { connectWith } from './connect.ts';
@@ -49,6 +50,34 @@ describe('connecting', () => {
       await cluster.host.advance(100);
       expect(connecting.error).toMatchObject({ code: 'cluster' in change ? 'WRONG_CLUSTER' : 'PROTOCOL_VERSION' });
     }
+  });
+
+  it.each<[string, ServerMessage[]]>([
+    ['0.2', []],
+    ['0.4', [{ kind: 'features', features: ['after', 'regions', 'history', 'release=0.4'] }]],
+  ])('rejects a node of %s with the remedy, sends it no request, and uses a later node instead', async (_, old) => {
+    const cluster = new FakeCluster();
+    cluster.afterWelcome = (node) => (node === 'a' ? old : [nodeFeatures]);
+    const connecting = track(connectWith(cluster.host, { endpoints: ['ws://a'] }));
+    await cluster.host.advance(100);
+    expect(connecting.error).toMatchObject({
+      code: 'PROTOCOL_VERSION',
+      detail: expect.stringContaining('runs Skerry 0.4 or earlier: upgrade it to 0.5'),
+    });
+    expect(cluster.requests).toEqual([]);
+    expect((await cluster.connect()).connection?.node).toBe('b');
+  });
+
+  it('accepts a node whose features arrive in a later frame than its welcome', async () => {
+    const cluster = new FakeCluster();
+    cluster.afterWelcome = () => [];
+    cluster.mute.add('a');
+    const connecting = track(connectWith(cluster.host, { endpoints: ['ws://a'] }));
+    await cluster.host.advance(50);
+    expect(connecting.done).toBe(false);
+    cluster.send('a', nodeFeatures);
+    await cluster.host.advance(50);
+    expect(connecting.value?.connection?.node).toBe('a');
   });
 
   it('never switches to a node of a different cluster than the first node', async () => {

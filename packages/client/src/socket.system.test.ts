@@ -2,6 +2,7 @@ import {
   decodeClientFrame,
   encodeFrame,
   frameBytesMaxDefault,
+  nodeFeatures,
   protocolVersion,
   type ClientMessage,
   type ServerMessage,
@@ -49,6 +50,7 @@ async function serve(): Promise<{ url: string; drop: () => void; frames: () => n
           leaders: [null],
           regions: [],
         },
+        nodeFeatures,
       ];
     }
     if (message.kind !== 'request') return [];

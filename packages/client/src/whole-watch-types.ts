@@ -33,7 +33,7 @@ export interface WholeBatch {
   readonly coverage: Coverage;
   /** The node may lack data, for example because a partition has no leader. */
   readonly isBehind: boolean;
-  /** False if the node is older than 0.5. A transaction over several partitions can then arrive in parts. */
+  /** Always true, because the client rejects the nodes that cannot deliver whole transactions. */
   readonly isWhole: boolean;
   /** The region that served the batch. */
   readonly region: string;

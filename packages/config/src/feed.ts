@@ -4,7 +4,7 @@ import type { Client, Coverage, WatchedChange, WholeBatch } from '@skerry/client
 export type Watcher = Pick<Client, 'watch'> & Partial<Pick<Client, 'watchWhole'>> & { readonly home?: string };
 
 /** A batch from `watchWhole` or from a plain `watch`. A plain watch has no session token, so its coverage is `unknown`. */
-export interface FeedBatch extends Omit<WholeBatch, 'coverage'> {
+export interface FeedBatch extends Omit<WholeBatch, 'coverage' | 'isWhole'> {
   readonly coverage: Coverage | 'unknown';
 }
 
@@ -32,24 +32,14 @@ async function* plainBatches(
 ): AsyncGenerator<FeedBatch, void, undefined> {
   let state: WatchedChange<Uint8Array>[] = [];
   let isBehind = false;
-  let wasChangeBehind = false;
   for await (const batch of client.watch(target, { ...options, cursor: '', as: 'bytes' })) {
     const { events, reset, resetBegins, behind, region } = batch;
     const wasBehind: boolean = isBehind;
-    // A node of 0.2 marks only the state, so an unmarked change right after the state does not mean that it has caught up.
-    if (reset !== undefined || behind === true || events.length === 0 || wasChangeBehind) isBehind = behind === true;
-    wasChangeBehind = reset === undefined && behind === true;
+    isBehind = behind === true;
     if (resetBegins === true) state = [];
     if (reset !== undefined) for (const event of events) state.push(event);
     if (reset === 'more' || (reset === undefined && events.length === 0 && (isBehind || !wasBehind))) continue;
     const isState = reset === 'last';
-    yield {
-      events: isState ? state.splice(0) : events,
-      isState,
-      coverage: 'unknown',
-      isBehind,
-      isWhole: false,
-      region,
-    };
+    yield { events: isState ? state.splice(0) : events, isState, coverage: 'unknown', isBehind, region };
   }
 }

@@ -1,4 +1,4 @@
-import { SkerryError, type Runtime } from '@skerry/client';
+import type { Runtime } from '@skerry/client';
 import type { Binding } from './entries.ts';
 import { plainFeed, type Feed, type Watcher } from './feed.ts';
 import type { Memory } from './memory.ts';
@@ -86,21 +86,15 @@ export class Layers {
     } while (client.home !== this.region && !signal.aborted);
   }
 
-  /** Uses one watch for all layers, so that their changes arrive together. A client or node older than 0.5 needs one for each. */
+  /** Uses one watch for all layers, so that their changes arrive together. A client older than 0.5 needs one for each. */
   async #watchAll(client: Watcher, following: Following): Promise<void> {
     const versions = this.#versionsNow();
     const targets = [...new Set(versions.targets)];
-    const separately = targets.map((target) => [target]);
-    if (client.watchWhole === undefined || targets.length === 1) await this.#watch(client, separately, following);
-    else
-      for (let isUpgraded = true; isUpgraded;) {
-        try {
-          return void (await this.#watch(client, [targets], following));
-        } catch (error) {
-          if (!(error instanceof SkerryError && error.code === 'UPGRADE_FIRST')) throw error;
-        }
-        isUpgraded = await this.#watch(client, separately, following);
-      }
+    await this.#watch(
+      client,
+      client.watchWhole === undefined ? targets.map((target) => [target]) : [targets],
+      following,
+    );
   }
 
   #versionsNow(): StoredVersions {
@@ -113,11 +107,8 @@ export class Layers {
     return this.#versions;
   }
 
-  /**
-   * Runs one watch for each group of targets. Resolves with true if there are several watches, and their node has been
-   * upgraded so that one watch can replace them.
-   */
-  async #watch(client: Watcher, groups: readonly (readonly string[])[], following: Following): Promise<boolean> {
+  /** Runs one watch for each group of targets. */
+  async #watch(client: Watcher, groups: readonly (readonly string[])[], following: Following): Promise<void> {
     const versions = this.#versions as StoredVersions;
     const { runtime } = this.#owner;
     const stop = new AbortController();
@@ -147,17 +138,15 @@ export class Layers {
         if (state !== null) await following.onState(state);
         else if (views.every(({ latest }) => latest !== null)) following.onIncomplete?.(versions.gap());
       }));
-    const watch = async (view: FeedView): Promise<boolean> => {
+    const watch = async (view: FeedView): Promise<void> => {
       for await (const batch of view.feed) {
-        if (views.length > 1 && batch.isWhole && view.latest?.isWhole === false) return true;
         if (batch.isState) await following.verify?.(view.targets, options.signal);
         await update(() => versions.take(view, batch));
       }
-      return false;
     };
     const watches = views.map(watch);
     try {
-      return await Promise.race(watches);
+      await Promise.race(watches);
     } finally {
       stop.abort();
       await Promise.allSettled([...watches, queue]);

@@ -26,7 +26,7 @@ class Reader {
       version: version.padStart(5, '0'),
     }));
     const isBehind = coverage !== 'complete' && coverage !== 'replaced';
-    await this.versions.take(this.#view, { events, isState, coverage, isBehind, isWhole: true, region: 'r2' });
+    await this.versions.take(this.#view, { events, isState, coverage, isBehind, region: 'r2' });
     return this.values;
   }
 

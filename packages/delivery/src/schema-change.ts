@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import { SkerryError, type CallOptions } from '@skerry/client';
+import type { CallOptions } from '@skerry/client';
 import { decodeSchemaRecord, encodeSchemaRecord, schemaKeys, type PrefixSchema } from '@skerry/protocol';
 import { DeliveryError } from './errors.ts';
 import type { KeyChange, SchemaChange } from './plan-types.ts';
@@ -11,12 +11,7 @@ export async function readSchemaChange(
   prefix: string,
   { wanted, call }: { readonly wanted: readonly PrefixSchema[]; readonly call: CallOptions },
 ): Promise<SchemaChange | null> {
-  const response = await db.get(schemaKeys(prefix).current, { ...call, as: 'bytes' }).catch((error: unknown) => {
-    // The caller has read the apply record, which needs the same rights. So this is a node of 0.4, which has no such records.
-    if (error instanceof SkerryError && error.code === 'FORBIDDEN')
-      return { value: null, version: null, timeout: false };
-    throw error;
-  });
+  const response = await db.get(schemaKeys(prefix).current, { ...call, as: 'bytes' });
   const { value, version } = inTime(response, prefix, call);
   const stored = value === null ? [] : decodeSchemaRecord(value)?.schemas;
   if (stored === undefined)

@@ -1,8 +1,7 @@
 import type { ControlOperation, Operation } from '@skerry/api';
 
 /**
- * The number of requests that a client may have open in a queue until the node grants credit. Nodes of 0.2 never grant
- * any.
+ * The number of requests that a client may have open in a queue until the node grants credit.
  */
 export const creditDefault = 128;
 

@@ -11,7 +11,7 @@ export function votersField({ version, regions }: AnnouncedVoters): string {
   return `voters=${version}:${regions.join()}`;
 }
 
-/** Null if the node announces no voters, as those before 0.4 do. */
+/** Null if the node announces no voters. */
 export function votersIn(features: readonly string[]): AnnouncedVoters | null {
   for (const feature of features) {
     const [, version, regions = ''] = /^voters=(\d{1,15}):(.*)$/.exec(feature) ?? [];

@@ -77,14 +77,11 @@ async function locateDirectly(node: KnownNode, options: LocateOptions): Promise<
   const client = await probe({ base: clientUrl, path: receivingNodePath, timeoutMs }, expected, options);
   if (!('problem' in client)) return client;
   const admin = await atAdminPort;
-  if ('problem' in admin) return { problem: (client.isStranger === true ? client : admin).problem };
-  // Version 0.2 has no status on its client port, and with client certificates no WebSocket on its admin port.
-  return client.httpStatus === 404 && options.tls?.cert !== undefined ? { ...admin, socketUrl: clientUrl } : admin;
+  return 'problem' in admin ? { problem: (client.isStranger === true ? client : admin).problem } : admin;
 }
 
 interface Failure extends NotLocated {
   readonly isStranger?: boolean;
-  readonly httpStatus?: number;
   /** Why a relay could not reach the node. */
   readonly detail?: string;
   readonly replica?: number;
@@ -121,7 +118,6 @@ function failureOf({ status, headers }: Response, { code, detail }: Record<strin
   const replica = headers.get(replicaHeader);
   return {
     problem: `returned HTTP ${status}`,
-    httpStatus: status,
     ...(code === 'NO_ENDPOINT' && typeof detail === 'string' ? { detail } : {}),
     ...(replica === null ? {} : { replica: Number(replica) }),
   };

@@ -41,12 +41,11 @@ export interface Binding {
   readonly roles: readonly string[];
 }
 
-/** A node of 0.3 has no issuers or bindings. */
 export interface AccessRules {
   readonly roles: readonly Role[];
   readonly tokens: readonly Token[];
-  readonly issuers?: readonly Issuer[];
-  readonly bindings?: readonly Binding[];
+  readonly issuers: readonly Issuer[];
+  readonly bindings: readonly Binding[];
 }
 
 /** The identity that a valid JWT establishes. */

@@ -2,7 +2,7 @@ import { callAccess, type AccessRules, type Binding, type Token } from '../acces
 import { visible } from '../output/format.ts';
 import type { CliContext } from '../session/command.ts';
 import { ApiError, type Api } from '../session/http-api.ts';
-import { needsUpgrade, onceFinalized, needsLaterVersion, type Finalized } from './finalization.ts';
+import { needsUpgrade, onceFinalized, type Finalized } from './finalization.ts';
 import { olderFormsOf } from './older-forms.ts';
 import type { BackupAccess } from './read.ts';
 
@@ -27,7 +27,7 @@ export async function missingAccess(
   api: Api,
   context: CliContext,
 ): Promise<BackupAccess[]> {
-  const { roles, tokens, issuers = [], bindings = [] } = await callAccess<AccessRules>(api, context, { path: '' });
+  const { roles, tokens, issuers, bindings } = await callAccess<AccessRules>(api, context, { path: '' });
   const namesOf = (records: readonly { readonly name: string }[]): Set<string> =>
     new Set(records.map(({ name }) => name));
   const present = {
@@ -116,8 +116,6 @@ class AccessRestore implements RestoredAccess {
       await this.#finalized(() => callAccess(this.#api, this.#context, { method: 'PUT', path, body }));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      // An older node lacks the route, or takes a new action or field for a mistake.
-      if (error.status === 404 || error.status === 405) return needsLaterVersion;
       if (error.status === 400 || needsUpgrade(error)) return error.message;
       throw error;
     }

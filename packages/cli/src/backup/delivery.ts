@@ -7,7 +7,7 @@ import { Spinner } from '../output/spinner.ts';
 import type { SchemaApi } from '../schemas/schema-api.ts';
 import type { Session } from '../session/command.ts';
 import { ApiError } from '../session/http-api.ts';
-import { needsUpgrade, onceFinalized, needsLaterVersion } from './finalization.ts';
+import { needsUpgrade, onceFinalized } from './finalization.ts';
 import type { BackupRecord, BackupSchema } from './read.ts';
 
 export interface SavedDelivery {
@@ -30,9 +30,6 @@ interface Target extends Session {
   readonly call: ApplyOptions;
   readonly isNew: boolean;
 }
-
-/** How a node of 0.4 refuses a record of a kind that it does not know. */
-const unknownKind = /must name its kind|system keys can be changed only/;
 
 /** Selects the records and schemas that concern only keys with this prefix. */
 export function deliveryUnder({ applyRecords, schemaRecords, schemas }: SavedDelivery, prefix: string): SavedDelivery {
@@ -61,8 +58,7 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
       if (terminal.interrupted.aborted || !(error instanceof ApiError || isTypedError(error))) throw error;
       restored.failed++;
       spinner.end();
-      const why = unknownKind.test(error.message) ? needsLaterVersion : error.message;
-      terminal.err(`${visible(`Warning: ${what} was not restored: ${why}`)}\n`);
+      terminal.err(`${visible(`Warning: ${what} was not restored: ${error.message}`)}\n`);
       return 0;
     }
   };
@@ -90,7 +86,7 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
 /** Returns false if the prefix already has a record. */
 async function addRecord({ kind, prefix, value }: BackupRecord, { db, call, terminal }: Target): Promise<boolean> {
   const key = kind === 'applyRecord' ? recordKey('apply', prefix) : schemaKeys(prefix).current;
-  // Reading first needs no right to write, and gets a clear error from a node of an earlier release.
+  // Reading first needs no right to write.
   const { value: present } = await db.get(key, call);
   if (present !== null && kind === 'schemaRecord' && !equalBytes(present, value))
     terminal.err(`Warning: the schemas of ${visible(JSON.stringify(prefix))} differ from the backup, and were kept\n`);
@@ -117,7 +113,7 @@ function contentOf({ keys, format, schema, secret }: BackupSchema['record']): st
   return JSON.stringify([keys, format, schema, secret]);
 }
 
-/** False if the cluster has no schema that the token can see, as in an earlier release. */
+/** False if the cluster has no schema that the token can see, as below cluster version 0.4. */
 export async function hasSchemas(schemaApi: SchemaApi): Promise<boolean> {
   try {
     return (await schemaApi.list()).length > 0;

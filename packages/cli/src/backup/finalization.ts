@@ -6,9 +6,6 @@ import { ApiError } from '../session/http-api.ts';
 const finalizeMsMax = 5_000;
 const finalizePollMs = 100;
 
-/** A restore may go back to an older release on purpose, so this states the cause and advises no upgrade. */
-export const needsLaterVersion = 'it needs a later cluster version';
-
 export type Finalized = <Result>(write: () => Promise<Result>) => Promise<Result>;
 
 /** Returns a function that repeats a write while a new region may still finalize. All of its calls share one deadline. */

@@ -1,4 +1,4 @@
-import { AdminRefusal, type AdminConnection } from '../cluster/admin.ts';
+import { type AdminConnection } from '../cluster/admin.ts';
 import { visible } from '../output/format.ts';
 import { requestOwnRegion } from '../regions/own-region.ts';
 import type { Session } from '../session/command.ts';
@@ -18,9 +18,8 @@ export async function skipEarlierRevisions(
     await requestOwnRegion(await db.regions({ signal }), request, { db, signal, credentials });
   } catch (error) {
     signal.throwIfAborted();
-    // A node of an earlier release has no such route, and a merge does not need the right to operate.
-    const isOlder = error instanceof AdminRefusal && error.status === 404;
-    const reason = isOlder ? 'its release cannot skip them' : visible((error as Error).message);
+    // A merge does not need the right to operate.
+    const reason = visible((error as Error).message);
     terminal.err(
       `Warning: the region may reuse revisions from before the backup (${reason}). ` +
         'Restart its etcd and Consul clients\n',

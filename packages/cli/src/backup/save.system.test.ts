@@ -36,7 +36,7 @@ it('a backup skips unreachable nodes, and names a partition that has no reachabl
   expect(() => nextPart(status(all, ['n3']), new Set([0]))).toThrow('no replica of partition 1 is reachable');
 });
 
-/** Returns the parts that a backup requests from nodes of version 0.2, which respond with `statuses` in order. */
+/** Returns the parts that a local backup requests from nodes that respond with `statuses` in order. */
 async function askedOf(statuses: readonly number[], voters: readonly string[][][]): Promise<string[]> {
   const asked: string[] = [];
   const server = createServer(({ url = '', headers }, response) => {
@@ -62,7 +62,7 @@ async function askedOf(statuses: readonly number[], voters: readonly string[][][
   } as unknown as Database;
   try {
     const session = { db, terminal: testTerminal({}), output: 'table', home: null } as const;
-    for await (const piece of backupChunks(session, { prefix: '' }, undefined))
+    for await (const piece of backupChunks(session, { prefix: '', local: true }, undefined))
       expect(Buffer.from(piece).toString()).toBe('x');
     return asked;
   } finally {

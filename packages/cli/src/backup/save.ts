@@ -78,8 +78,6 @@ async function* attempt(
   const renewal = setInterval(() => void tellAll('renew', connection.signal), renewEveryMs);
   try {
     const cut = what.local === true ? null : await agreeOnCut(sources, count, connection);
-    if (cut === null && what.local !== true && count > 1)
-      session.terminal.err('Warning: a node runs version 0.2, so this backup may contain half of a transaction\n');
     for (const source of sources) {
       const { prefix, local = false, withAccess: access = false } = what;
       const query = new URLSearchParams({ prefix, consistent: String(!local), ...(access && { access: 'true' }) });
@@ -113,21 +111,12 @@ async function findSources({ db }: Session, connection: AdminConnection): Promis
 }
 
 /**
- * Agrees on a consistent cut. Every node finishes one step before any begins the next. Returns null if a node runs
- * version 0.2, which lacks these steps.
+ * Agrees on a consistent cut. Every node finishes one step before any begins the next.
  */
-async function agreeOnCut(
-  sources: readonly Source[],
-  count: number,
-  connection: AdminConnection,
-): Promise<CutPoint[] | null> {
+async function agreeOnCut(sources: readonly Source[], count: number, connection: AdminConnection): Promise<CutPoint[]> {
   for (const source of sources) {
     const order = { step: 'record', partitions: source.partitions };
-    const begun = await takeStep<{ id: string; count: number }>(source, order, connection).catch((error: unknown) => {
-      if (error instanceof AdminRefusal && error.status === 404) return null;
-      throw error;
-    });
-    if (begun === null) return null;
+    const begun = await takeStep<{ id: string; count: number }>(source, order, connection);
     source.id = begun.id;
     if (begun.count !== count) throw new CliError('partitions were split during the backup. Run the backup again');
   }

@@ -53,8 +53,8 @@ async function violationsOf(
 ): Promise<string[]> {
   const values = batch.map(({ key, stored }) => ({ key, value: stored.type === 'register' ? stored.value : null }));
   const results = await db.validate(values, call).catch((error: unknown) => {
-    // A rewind needs no right to read, and a node of an earlier release has no schemas.
-    if (isTypedError(error) && ['FORBIDDEN', 'UPGRADE_FIRST'].includes(error.code)) return [];
+    // A rewind needs no right to read.
+    if (isTypedError(error) && error.code === 'FORBIDDEN') return [];
     throw error;
   });
   return batch.flatMap(({ key, stored }, at) => {

@@ -8,7 +8,7 @@ import { readTextFile, settingsBytesMax } from '../base/text-file.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import { collect, onRun, parseDuration, withConnection, type CliContext } from '../session/command.ts';
 import { groupOptions } from '../session/help.ts';
-import { ApiError, settingsOf } from '../session/http-api.ts';
+import { settingsOf } from '../session/http-api.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
 interface IssuerFlags extends ConnectionFlags {
@@ -84,18 +84,10 @@ export function setIssuerCommand(context: CliContext): Command {
     const client = { clientId, clientSecret, promptConsent, scopes };
     const body = { url, audience, ...client, nameClaim, ca, jwks, keepKeysMs: flags.keepKeys };
     const path = `issuers/${encodeURIComponent(name)}`;
-    const issuer = await callAccess<Issuer>(settings, context, { method: 'PUT', path, body }).catch(explainOlderNode);
+    const issuer = await callAccess<Issuer>(settings, context, { method: 'PUT', path, body });
     context.terminal.out(settings.output === 'json' ? formatJson(issuer) : issuerTable([issuer]));
     return exitCode.valid;
   });
-}
-
-/** A node of 0.4 takes the later settings of an issuer for mistakes. */
-function explainOlderNode(error: unknown): never {
-  if (!(error instanceof ApiError) || error.problem.code !== 'UNKNOWN_FIELD') throw error;
-  throw new CliError(
-    '--client-secret and --prompt-consent need cluster version 0.5; upgrade every node, then run skerry upgrade finalize',
-  );
 }
 
 function readGiven<Content>(path: string | undefined, read: (path: string) => Content): Content | undefined {

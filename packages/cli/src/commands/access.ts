@@ -83,7 +83,7 @@ function listCommand(context: CliContext): Command {
   return onRun<ConnectionFlags>(context, command, async (flags) => {
     const settings = settingsOf(context, flags);
     const found = await callAccess<AccessRules>(settings, context, { path: '' });
-    const { roles, tokens, issuers = [], bindings = [] } = found;
+    const { roles, tokens, issuers, bindings } = found;
     const ofJwts = issuers.length + bindings.length === 0 ? [] : [issuerTable(issuers), bindingTable(bindings)];
     const text = [roleTable(roles), tokenTable(tokens), ...ofJwts].join('\n');
     context.terminal.out(settings.output === 'json' ? formatJson(found) : text);

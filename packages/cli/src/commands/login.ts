@@ -103,7 +103,9 @@ async function loginOptions(api: Api, context: CliContext): Promise<LoginOptions
     return await callApi<LoginOptions>(api, context, { path: loginPath });
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 404) throw error;
-    throw new CliError('the endpoint has no login; it needs Skerry 0.4, and a proxy must pass on /v1/access');
+    throw new CliError(
+      'the endpoint has no login; the node must run Skerry 0.5 or later, and a proxy must pass on /v1/access',
+    );
   }
 }
 

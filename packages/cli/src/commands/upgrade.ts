@@ -1,5 +1,4 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { regionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { CliError, exitCode } from '../base/exit-code.ts';
@@ -36,8 +35,8 @@ type Member = RegionUpgrade['nodes'][number];
 
 interface Survey {
   readonly status: UpgradeStatus;
-  /** The node that reported the status; null if no node of the region has the upgrade API. */
-  readonly source: { readonly node: string; readonly url: string } | null;
+  /** The node that reported the status. */
+  readonly source: { readonly node: string; readonly url: string };
   /** A node of the connected region responds, and runs an earlier release. */
   readonly hasOldNode: boolean;
 }
@@ -62,12 +61,10 @@ function statusCommand(context: CliContext): Command {
     'show the cluster version, and the release of every node and region',
   );
   return onAdminSession(context, command, async (session, connection) => {
-    const { status: reported, source } = await survey(session, connection);
+    const { status: reported } = await survey(session, connection);
     const status = await withRemoteReleases(reported, session, connection);
     if (session.output === 'json') session.terminal.out(formatJson(status));
     else session.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}`);
-    if (source === null)
-      session.terminal.err('The other regions are not listed, because no node of this region runs 0.4 or later.\n');
     return exitCode.valid;
   });
 }
@@ -78,7 +75,7 @@ function finalizeCommand(context: CliContext): Command {
   );
   return onAdminSession(context, command, async (session, connection) => {
     const { status: before, source, hasOldNode } = await survey(session, connection);
-    if (source === null || (hasOldNode && before.state !== 'finalized')) throw refusal(before.obstacles.join(', '));
+    if (hasOldNode && before.state !== 'finalized') throw refusal(before.obstacles.join(', '));
     const call = async (body?: object): Promise<UpgradeStatus> =>
       (await requestAdmin({ ...source, ...(body && { body }) }, connection)).json() as Promise<UpgradeStatus>;
     let status = await call({ finalize: true }).catch((error: unknown) => {
@@ -132,8 +129,7 @@ async function survey({ db }: Session, connection: AdminConnection): Promise<Sur
     }),
   );
   const nodes = replies.map(({ node, release }) => ({ node, release }));
-  const [oldest] = nodes.flatMap(({ release }) => release ?? []).toSorted();
-  if (oldest === undefined) {
+  if (nodes.every(({ release }) => release === null)) {
     const problems = replies.map((reply) => `${reply.node}: ${'problem' in reply ? reply.problem : ''}`);
     throw new CliError(`no node of ${region} responds: ${problems.join('; ')}`);
   }
@@ -147,21 +143,7 @@ async function survey({ db }: Session, connection: AdminConnection): Promise<Sur
     if (obstacles.length === 0) return { status, source: reply, hasOldNode: old.length > 0 };
     return { status: { ...status, state: 'waiting', obstacles }, source: reply, hasOldNode: true };
   }
-  const own: RegionUpgrade = {
-    region: regionId(region),
-    state: 'self',
-    clusterVersion: oldest,
-    nodes,
-    rejection: null,
-  };
-  const status = {
-    release: oldest,
-    clusterVersion: oldest,
-    state: 'waiting',
-    obstacles: nodes.map(phraseOf),
-    regions: [own],
-  } as const;
-  return { status, source: null, hasOldNode: true };
+  throw new CliError(`no node of ${region} reports its cluster version: ${nodes.map(phraseOf).join(', ')}`);
 }
 
 function describeMember({ node, release }: Member, region: string): string {

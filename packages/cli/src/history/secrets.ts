@@ -1,7 +1,6 @@
 import type { Difference } from '@skerry/client';
 import { plainTwinsOf } from '@skerry/delivery';
 import type { Command } from 'commander';
-import { isTypedError } from '../base/exit-code.ts';
 import { callOptions, type DeadlineFlags, type Session } from '../session/command.ts';
 import type { Labels } from './patch.ts';
 
@@ -23,15 +22,9 @@ export async function hiddenKeys(
   const keys = [...new Set(entries.map(({ key }) => key))];
   const twins = plainTwinsOf(keys);
   const { regions: _, ...call } = callOptions(flags, terminal);
-  try {
-    const values = keys.map((key) => ({ key, value: null }));
-    const results = await db.validate(values, call);
-    return new Set(keys.filter((key, at) => twins.has(key) || results[at]?.secret));
-  } catch (error) {
-    // A cluster with a node of an earlier release has no schemas.
-    if (isTypedError(error) && error.code === 'UPGRADE_FIRST') return twins;
-    throw error;
-  }
+  const values = keys.map((key) => ({ key, value: null }));
+  const results = await db.validate(values, call);
+  return new Set(keys.filter((key, at) => twins.has(key) || results[at]?.secret));
 }
 
 export async function printPatches(

@@ -4,7 +4,7 @@ import type { Session } from '../session/command.ts';
 /** After `region add`: warns that keys without a rule get no locks through the etcd and Consul APIs. */
 export async function warnOfMissingLockRegion({ db, terminal }: Session): Promise<void> {
   const rules = await db.lockRegions({ blocking: false, signal: terminal.interrupted }).catch((error: unknown) => {
-    // A node of 0.2 has neither API, and the region has been added whatever else went wrong.
+    // The region has been added, so a failure here must not fail the command.
     if (isTypedError(error)) return null;
     throw error;
   });

@@ -2,7 +2,7 @@ import type { RegionId } from '@skerry/base';
 import type { Voters } from '@skerry/client';
 import type { RegionStatus } from '@skerry/protocol';
 import { formatTable } from '../output/format.ts';
-import { behind, lagMs, seconds, unconfirmedWrites } from './figures.ts';
+import { behind, lagMs, seconds } from './figures.ts';
 import { conditions, conditionsOf, regionsWith, shortList, upCount } from './summary.ts';
 import { voterCell } from './voters.ts';
 
@@ -67,7 +67,7 @@ export function regionTable(
     },
     {
       heading: 'UNCONFIRMED',
-      cell: (row) => ofOther(row, (status) => unconfirmedWrites(status) ?? '?'),
+      cell: (row) => ofOther(row, (status) => status.unconfirmed?.writes ?? '?'),
       alignRight: true,
     },
     { heading: 'OLDEST', cell: (row) => ofOther(row, oldest), alignRight: true },

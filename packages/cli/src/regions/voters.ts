@@ -12,12 +12,12 @@ export const forceWarning: string =
   'Warning: the voters were changed without a majority. Reads with regions may miss earlier writes with regions, and a ' +
   'global lock may have two holders.\n';
 
-/** Returns null if the node runs 0.2, or if its region has no quorum to confirm the voters. */
+/** Returns null if the region has no quorum to confirm the voters. */
 export async function votersOf({ db, terminal }: Session): Promise<Voters | null> {
   try {
     return await db.votingRegions({ blocking: false, signal: terminal.interrupted });
   } catch (error) {
-    if (isTypedError(error) && ['UNKNOWN_OPERATION', 'NO_LEADER', 'TIMEOUT'].includes(error.code)) return null;
+    if (isTypedError(error) && ['NO_LEADER', 'TIMEOUT'].includes(error.code)) return null;
     throw error;
   }
 }

@@ -1,20 +1,19 @@
 import { isName } from '@skerry/base';
-import {
-  isEncryptionFormat,
-  type HttpSchemaBody,
-  type HttpSchemaResponse,
-  type HttpSchemasResponse,
-  type HttpSchemaSummary,
-  type HttpViolationsResponse,
+import type {
+  HttpSchemaBody,
+  HttpSchemaResponse,
+  HttpSchemasResponse,
+  HttpSchemaSummary,
+  HttpViolationsResponse,
 } from '@skerry/protocol';
 import { CliError } from '../base/exit-code.ts';
 import type { Terminal } from '../base/terminal.ts';
-import { ApiError, callApi, type Api, type ApiRequest } from '../session/http-api.ts';
+import { callApi, type Api, type ApiRequest } from '../session/http-api.ts';
 
 /** The node responds only after it has validated stored values, each of which can take up to its time limit. */
 const checkTimeoutMs = 600_000;
 
-/** The HTTP routes of schemas. A node of an earlier release, which has none, fails each call with `UPGRADE_FIRST`. */
+/** The HTTP routes of schemas. */
 export class SchemaApi {
   readonly #api: Api;
   readonly #terminal: Terminal;
@@ -26,14 +25,7 @@ export class SchemaApi {
 
   /** The operators' schemas, followed by those that manifests gave to prefixes. */
   async list(): Promise<readonly HttpSchemaSummary[]> {
-    const response = await this.#call<HttpSchemasResponse>({ path: '/v1/schemas?prefixes=true' }).catch(
-      (error: unknown) => {
-        // A node of 0.4 refuses the parameter.
-        if (!(error instanceof ApiError) || error.problem.code !== 'UNKNOWN_FIELD') throw error;
-        return this.#call<HttpSchemasResponse>({ path: '/v1/schemas' });
-      },
-    );
-    return response.schemas;
+    return (await this.#call<HttpSchemasResponse>({ path: '/v1/schemas?prefixes=true' })).schemas;
   }
 
   get(name: string): Promise<HttpSchemaResponse> {
@@ -46,15 +38,7 @@ export class SchemaApi {
     options: { readonly allowExisting: boolean },
   ): Promise<HttpSchemaResponse> {
     const path = `${pathOf(name)}?allowExisting=${options.allowExisting}`;
-    try {
-      return await this.#call({ method: 'PUT', path, body, timeoutMs: checkTimeoutMs });
-    } catch (error) {
-      // A node of 0.4 lists the formats that it knows.
-      if (!isEncryptionFormat(body.format) || !(error instanceof ApiError) || !error.message.includes('"toml"'))
-        throw error;
-      const detail = `the format ${body.format} needs cluster version 0.5 or later; upgrade every node, then run skerry upgrade finalize`;
-      throw new ApiError(error.status, { code: 'UPGRADE_FIRST', detail });
-    }
+    return this.#call({ method: 'PUT', path, body, timeoutMs: checkTimeoutMs });
   }
 
   delete(name: string): Promise<HttpSchemaResponse> {
@@ -72,14 +56,8 @@ export class SchemaApi {
     }
   }
 
-  async #call<Body>(order: ApiRequest): Promise<Body> {
-    try {
-      return await callApi<Body>(this.#api, { terminal: this.#terminal }, order);
-    } catch (error) {
-      const lacksRoute = error instanceof ApiError && error.status === 404 && !error.message.includes('does not exist');
-      if (!lacksRoute) throw error;
-      throw new ApiError(error.status, { code: 'UPGRADE_FIRST', detail: 'schemas require version 0.4 on the node' });
-    }
+  #call<Body>(order: ApiRequest): Promise<Body> {
+    return callApi<Body>(this.#api, { terminal: this.#terminal }, order);
   }
 }
 

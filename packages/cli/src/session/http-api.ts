@@ -34,8 +34,12 @@ export class ApiError extends CliError {
 
   constructor(status: number, problem: CommonResponseFields) {
     const isRefusal = [403, 404].includes(status) || refusalCodes.includes(problem.code);
+    // The detail of an unknown route is its path.
+    const isUnknown =
+      problem.code === 'UNKNOWN_FIELD' || (status === 404 && problem.detail?.startsWith('/v1/') === true);
+    const hint = isUnknown ? '. If the node runs Skerry 0.4 or earlier, upgrade it, or use the CLI of its release' : '';
     super(
-      `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}`,
+      `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}${hint}`,
       isRefusal ? exitCode.refused : exitCode.failure,
     );
     this.status = status;

@@ -1,5 +1,5 @@
 import { encryptionOf } from '@skerry/protocol';
-import { exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { exitCode, type ExitCode } from '../base/exit-code.ts';
 import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from '../cluster/database.ts';
 import { difference } from '../output/difference.ts';
 import { formatJson, jsonValue, visible } from '../output/format.ts';
@@ -61,9 +61,8 @@ async function mayBeSecret({ db }: Session, key: string): Promise<boolean> {
   try {
     const [validation] = await db.validate([{ key, value: null }], { blocking: false });
     return validation?.secret === true;
-  } catch (error) {
-    // A cluster with a node of an earlier release has no schemas.
-    return !isTypedError(error) || error.code !== 'UPGRADE_FIRST';
+  } catch {
+    return true;
   }
 }
 

@@ -27,10 +27,10 @@ export interface Script {
   readonly receipt?: Omit<ReceiptResult, 'region'>;
   readonly watch?: readonly Omit<WatchBatch, 'region'>[];
   readonly members?: readonly Member[];
-  /** Absent: the node runs 0.2. */
+  /** Absent: the region has no quorum. */
   readonly voters?: Pick<Awaited<ReturnType<Database['votingRegions']>>, 'version' | 'voters' | 'pending'>;
   readonly regions?: readonly RegionStatus[];
-  /** Absent: the node runs 0.2. */
+  /** Absent: the region has no quorum. */
   readonly lockRegions?: Awaited<ReturnType<Database['lockRegions']>>;
 }
 
@@ -276,7 +276,7 @@ export class MemoryDatabase implements Database {
 
   votingRegions(): ReturnType<Database['votingRegions']> {
     const { voters } = this.#script;
-    if (voters === undefined) return Promise.reject(new SkerryError({ code: 'UNKNOWN_OPERATION' }));
+    if (voters === undefined) return Promise.reject(new SkerryError({ code: 'NO_LEADER' }));
     return Promise.resolve({ ...voters, region: 'region-1', mayVote: true, incarnation: 1, lockTtlMsMax: 15_000 });
   }
 
@@ -293,7 +293,7 @@ export class MemoryDatabase implements Database {
   lockRegions(): ReturnType<Database['lockRegions']> {
     const { lockRegions } = this.#script;
     return lockRegions === undefined
-      ? Promise.reject(new SkerryError({ code: 'UPGRADE_FIRST' }))
+      ? Promise.reject(new SkerryError({ code: 'NO_LEADER' }))
       : Promise.resolve(lockRegions);
   }
 

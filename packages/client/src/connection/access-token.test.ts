@@ -88,7 +88,11 @@ describe('a token function', () => {
       cluster.frames.flat().flatMap((message) => (message.kind === 'token' ? message.token : []));
 
     /** The first token lasts 64 seconds by the node's clock. `next` is given the elapsed time. */
-    async function run(cluster: FakeCluster, next: (elapsedMs: number) => 'same' | 'later'): Promise<string[]> {
+    async function run(
+      cluster: FakeCluster,
+      next: (elapsedMs: number) => 'same' | 'later',
+      isRenewable = true,
+    ): Promise<string[]> {
       const nowMs = 1_800_000_000_000;
       const jwt = (seconds: number): string => `${encode({ alg: 'x' })}.${encode({ exp: nowMs / 1_000 + seconds })}.x`;
       const startMs = cluster.host.nowMs();
@@ -98,7 +102,7 @@ describe('a token function', () => {
       const connecting = connect(cluster, source, tokens);
       await cluster.host.settle();
       const db = await connecting;
-      if (cluster.hasFeatures) cluster.send('a', { kind: 'features', features: [renewalField(nowMs)] });
+      if (isRenewable) cluster.send('a', { kind: 'features', features: [renewalField(nowMs)] });
       for (let second = 0; second < 63; second++) await cluster.host.advance(1_000);
       await db.close();
       expect(tokens).toEqual([jwt(64)]);
@@ -120,9 +124,7 @@ describe('a token function', () => {
     });
 
     it('sends no renewal to a node that does not support renewals', async () => {
-      const cluster = new FakeCluster();
-      cluster.hasFeatures = false;
-      expect(await run(cluster, () => 'later')).toEqual([]);
+      expect(await run(new FakeCluster(), () => 'later', false)).toEqual([]);
     });
   });
 

@@ -18,6 +18,7 @@ import {
   votersIn,
   type AnnouncedVoters,
   type WelcomeMessage,
+  wholeFeature,
 } from '@skerry/protocol';
 import type { Host } from '../host.ts';
 import type { TokenSocket } from './access-token.ts';
@@ -77,17 +78,18 @@ const carefulMs = 5_000;
 /** The WebSocket close codes that mean that the node could not read a frame (RFC 6455, section 7.4.1). */
 const refusalCloseCode = /^100[2379]\b/;
 const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAME', 'FRAME_TOO_LARGE']);
+const unsupportedNode: GoodbyeMessage = {
+  kind: 'goodbye',
+  code: 'PROTOCOL_VERSION',
+  detail: 'the node runs Skerry 0.4 or earlier: upgrade it to 0.5 or later, or use a client or CLI of its release',
+};
 
 /**
  * One connection to one node. It performs the handshake, batches messages into frames, and checks liveness. A closed
  * link is never reused.
  */
 export class Link {
-  /** The request fields that the node accepts beyond those of 0.2. */
-  features: ReadonlySet<string> = new Set();
-  /** True if the node announces its release, as nodes do since 0.4. */
-  announcesRelease = false;
-  /** The voting regions as the node knows them; null if it does not announce them. */
+  /** The voting regions as the node knows them; null until it announces them. */
   voters: AnnouncedVoters | null = null;
   readonly url: string;
   readonly #host: Host;
@@ -100,6 +102,10 @@ export class Link {
   #goodbye: GoodbyeMessage | null = null;
   #down = false;
   #hasSentFeatures = false;
+  /** True once the node has announced the features of 0.5, the oldest release that this client supports. */
+  #isSupported = false;
+  /** The welcome and the messages after it, while the node's features have not arrived. */
+  #early: readonly ServerMessage[] = [];
   #queue: ClientMessage[] = [];
   #queueBytes = 0;
   /** The number of local reads in the queue. */
@@ -207,7 +213,7 @@ export class Link {
    */
   send(message: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
-    if (!this.#hasSentFeatures && this.announcesRelease && needsClientFeatures(message)) {
+    if (!this.#hasSentFeatures && needsClientFeatures(message)) {
       this.#hasSentFeatures = true;
       this.#queue.push({ kind: 'features', features: [schemasFeature, indirectFeature] });
     }
@@ -320,11 +326,11 @@ export class Link {
     // requests that it sends on the welcome.
     for (const message of messages) {
       if (message.kind !== 'features') continue;
-      this.features = new Set(message.features);
-      this.announcesRelease = message.features.some((word) => word.startsWith('release='));
+      this.#isSupported ||= message.features.includes(wholeFeature);
       this.voters = votersIn(message.features);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }
+    if (this.#welcome === null) messages = this.#onceSupported(messages);
     const rest: ServerMessage[] = [];
     for (const message of messages) {
       if (message.kind === 'welcome') this.#greet(message);
@@ -336,6 +342,23 @@ export class Link {
     if (this.#welcome !== null) cluster.voters = newestVoters(cluster.voters, this.voters);
     if (rest.length > 0 && !this.#down) this.#listener.onMessages(rest);
     if (this.#goodbye !== null) this.#end(this.#goodbye.detail);
+  }
+
+  /**
+   * Holds back the handshake until the node has announced its features. A busy node can send them in a later frame than
+   * its welcome, and a node of 0.2 never does, so the pong of a later ping ends the wait.
+   */
+  #onceSupported(messages: readonly ServerMessage[]): readonly ServerMessage[] {
+    const isFirst = this.#early.length === 0;
+    const all = [...this.#early, ...messages];
+    this.#early = [];
+    if (this.#isSupported || !all.some(({ kind }) => kind === 'welcome')) return all;
+    const goodbye = all.find(({ kind }) => kind === 'goodbye');
+    if (goodbye !== undefined) return [goodbye];
+    if (all.some(({ kind }) => kind === 'features' || kind === 'pong')) return [unsupportedNode];
+    this.#early = all;
+    if (isFirst) this.#ping(() => {});
+    return [];
   }
 
   #startRenewal(nodeUnixMs: number | null): TokenRenewal | null {

@@ -10,7 +10,7 @@ export function closeAsUnauthenticated(listener: SocketListener, detail: string)
 
 /**
  * Returns `open`, or an opener that always fails if the token is too large for any node. Such a token is never sent,
- * because a proxy or an older node would reject it without giving the reason.
+ * because a proxy would reject it without giving the reason.
  */
 export function unlessOversized(token: string | undefined, open: OpenSocket): OpenSocket {
   const problem = tokenSizeProblem(token ?? '');

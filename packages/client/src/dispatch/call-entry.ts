@@ -1,13 +1,5 @@
 import type { Linked, LinkedList, RegionId } from '@skerry/base';
-import type {
-  After,
-  Answer,
-  Causality,
-  ControlOperation,
-  Operation,
-  RegionCount,
-  RequestMessage,
-} from '@skerry/protocol';
+import type { After, Answer, ControlOperation, Operation, RegionCount, RequestMessage } from '@skerry/protocol';
 import type { Call, Settlement } from './call.ts';
 import type { SkerryError } from '../errors.ts';
 import type { Session } from '../session/session.ts';
@@ -59,12 +51,11 @@ export interface Stream {
   readonly onClosed: (error: SkerryError) => void;
 }
 
-/** A request of a stream, with the known state and features of the node that will receive it. */
+/** A request of a stream, with the known state of the node that will receive it. */
 export interface StreamRequest {
   readonly operation: ControlOperation;
   readonly after: After;
   readonly node: NodeSeen;
-  readonly features: ReadonlySet<string>;
 }
 
 type Settle = (result: CallResult<Settlement>) => void;
@@ -72,7 +63,7 @@ type Settle = (result: CallResult<Settlement>) => void;
 interface Attempt {
   readonly timeoutMs: number | null;
   readonly retry: boolean;
-  readonly after: After | Causality | null;
+  readonly after: After | null;
 }
 
 /** An open call. It can move between the dispatchers of different regions. */
@@ -102,8 +93,6 @@ export class CallEntry implements Linked<CallEntry> {
   heldUntilMs = 0;
   /** The writes that the last attempt asked the node to wait for, or null if there were none. */
   awaited: After['partitions'] | null = null;
-  /** The writes that a 0.2 node may have lacked in the last attempt, and was not asked to wait for. */
-  unchecked: After['partitions'] | null = null;
 
   constructor(request: CallRequest, call: Call, settle: Settle) {
     this.request = request;

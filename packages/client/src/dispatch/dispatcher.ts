@@ -3,7 +3,6 @@ import { type Answer, type MembersMessage, type ServerMessage, type WelcomeMessa
 import { Alarm, graceMs } from '../alarm.ts';
 import { isOfNode, type CallAction, type Greeting, type Settlement } from './call.ts';
 import { afterOf, noteAnswer } from '../session/after.ts';
-import { isOld, OldNodes } from '../session/old-nodes.ts';
 import { Connector } from '../connection/connector.ts';
 import type { Host } from '../host.ts';
 import type { DispatcherListener, DispatcherOptions, DispatcherParts } from './options.ts';
@@ -12,7 +11,6 @@ import { RouteHealth } from './route-health.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
 import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
-import { refusalOfFeatures, withAddedFields } from './node-features.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { Streams } from '../operations/streams.ts';
 import type { Route } from './route.ts';
@@ -29,7 +27,6 @@ export class Dispatcher {
   readonly #calls = new LinkedList<CallEntry>();
   readonly #open: OpenCalls;
   readonly #streams: Streams;
-  readonly #oldNodes: OldNodes;
   #region: RegionId | null;
   readonly #health: RouteHealth;
   readonly #alarm: Alarm;
@@ -67,17 +64,7 @@ export class Dispatcher {
       },
     });
     this.#open = new OpenCalls(this.#routes);
-    const { main } = this.#routes;
-    this.#oldNodes = new OldNodes(host, main, {
-      take: (entry) => this.take(entry),
-      advanceAll: () => this.#advanceAll(),
-    });
-    this.#streams = new Streams(host, {
-      open: this.#open,
-      main,
-      oldNodes: this.#oldNodes,
-      catchUpMs: options.catchUpMs,
-    });
+    this.#streams = new Streams(host, { open: this.#open, main: this.#routes.main, catchUpMs: options.catchUpMs });
     this.#alarm = new Alarm(host, () => this.#sweep());
     const addresses = {
       region: () => this.#region,
@@ -241,8 +228,7 @@ export class Dispatcher {
   /** Sends the call if it may be sent now. `isDequeued` means that its queue has just released it. */
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
     const isHeld = entry.request.regions !== undefined && this.#holdsRegionCalls();
-    if (this.#connector.current?.welcome == null || isHeld || this.#oldNodes.holds(entry))
-      return this.#apply(entry, entry.call.tick(nowMs));
+    if (this.#connector.current?.welcome == null || isHeld) return this.#apply(entry, entry.call.tick(nowMs));
     if (nowMs < entry.heldUntilMs) {
       const action = entry.call.tick(nowMs);
       if (action.kind !== 'wait') return this.#apply(entry, action);
@@ -307,19 +293,14 @@ export class Dispatcher {
     const route = this.#open.routeOf(entry);
     const link = route.link as Link;
     const { request } = entry;
-    const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits) ?? refusalOfFeatures(request, link);
+    const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail));
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
-    const attempt = { timeoutMs: action.timeoutMs, retry: action.retry, after };
     entry.awaited = after?.partitions ?? null;
-    entry.unchecked = null;
-    const sent =
-      after !== null && isOld(link)
-        ? { ...attempt, ...this.#oldNodes.attempt(entry, after, action.timeoutMs) }
-        : attempt;
-    link.send(withAddedFields(entry.message(requestId, sent), request, link), request.bytes);
+    const message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
+    link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);
   }
@@ -336,7 +317,7 @@ export class Dispatcher {
       settlement,
       ticket,
       region: isOfNode(settlement) ? this.#region : null,
-      behind: answered && ('behind' in settlement.answer || this.#oldNodes.isBehind(entry, settlement.answer)),
+      behind: answered && 'behind' in settlement.answer,
       sentMs: entry.firstSentMs,
     });
     if (this.#wanted) return;
@@ -445,10 +426,6 @@ export class Dispatcher {
     this.#open.remove(entry);
     if (answer.kind === 'error' && this.#health.refused(route, answer.code, nowMs)) {
       this.#apply(entry, entry.call.turnedAway(nowMs));
-      return this.#advance(entry, nowMs);
-    }
-    if (this.#oldNodes.isCutShort(entry, answer)) {
-      this.#apply(entry, entry.call.lost(nowMs));
       return this.#advance(entry, nowMs);
     }
     if (answer.kind !== 'error') this.#health.responded(entry, answer, nowMs);

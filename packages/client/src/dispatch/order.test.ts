@@ -8,9 +8,8 @@ const key = keyOf(partition);
 const replicas: Record<string, number> = { a: 0xa, b: 0xb, c: 0xc };
 
 /** A client at `a`; `b` leads the partition, and is asked straight. */
-async function setUp({ hasFeatures = true } = {}): Promise<{ region: FakeCluster; db: Client }> {
+async function setUp(): Promise<{ region: FakeCluster; db: Client }> {
   const region = ledRegion(['a', 'b', 'c', 'b']);
-  region.hasFeatures = hasFeatures;
   const db = await region.connect({ endpoints: ['ws://a'] });
   await sets(region, db, 100);
   return { region, db };
@@ -76,80 +75,6 @@ it('a quorum-less write tells its node to catch up first with an earlier write t
   await region.host.settle();
   const after = { partitions: [{ partition, positions: [{ origin: 1, sequence: 10 }] }], once: true };
   expect(region.requests.slice(before)).toMatchObject([{ node: 'a', request: { operation: { kind: 'set' }, after } }]);
-});
-
-describe('with nodes of version 0.2, after a write that the client sent directly to the leader,', () => {
-  it('a quorum-less write and later calls wait until their node has caught up with the earlier write', async () => {
-    const { region, db } = await setUp({ hasFeatures: false });
-    tell(region, 'b', 10);
-    await region.host.settle();
-    void db.set(key, 'v');
-    await region.host.settle();
-    region.onRequest = () => undefined;
-    const before = region.requests.length;
-    void db.set(key, 'w', local);
-    void db.get(key);
-    await region.host.settle();
-    const [question, ...others] = region.requests.slice(before);
-    expect(others).toEqual([]);
-    expect(question).toMatchObject({ node: 'a', request: { operation: { kind: 'get', consistent: false } } });
-    expect(question?.request.after).toMatchObject({ positions: [{ origin: 1, sequence: 10 }] });
-    tell(region, 'a', 10);
-    question?.answer(keyAnswer({}));
-    await region.host.settle();
-    expect(region.requests.slice(before + 1).map(({ node, request }) => [node, request.operation.kind])).toEqual([
-      ['a', 'set'],
-      ['a', 'get'],
-    ]);
-  });
-
-  it('a quorum-less write waits only briefly if its node is partitioned', async () => {
-    const { region, db } = await setUp({ hasFeatures: false });
-    tell(region, 'b', 10);
-    await region.host.settle();
-    void db.set(key, 'v');
-    await region.host.settle();
-    region.onRequest = (arrived) =>
-      arrived.request.after === undefined ? answer(arrived) : keyAnswer({ valid: false, timeout: true });
-    const write = track(db.set(key, 'w', { ...local, blocking: false }));
-    await region.host.advance(300);
-    expect(write.value).toMatchObject({ valid: true });
-  });
-
-  it('a local listing waits for the node to catch up, but only once', async () => {
-    const { region, db } = await setUp({ hasFeatures: false });
-    tell(region, 'b', 10);
-    await region.host.settle();
-    void db.set(key, 'v');
-    await region.host.settle();
-    region.onRequest = () => undefined;
-    const before = region.requests.length;
-    void db.list('', local);
-    await region.host.settle();
-    const questions = region.requests.slice(before);
-    expect(questions.map(({ request }) => request.operation.kind)).toEqual(['get']);
-    // Other writes continue in the meantime.
-    tell(region, 'b', 11);
-    region.onRequest = (arrived) => (arrived.request.operation.kind === 'list' ? undefined : answer(arrived));
-    void db.set(key, 'w');
-    await region.host.settle();
-    questions[0]?.answer(keyAnswer({}));
-    await region.host.settle();
-    expect(region.last.request.operation.kind).toBe('list');
-  });
-
-  it('a quorum-less write does not wait if its node has reported that it has caught up', async () => {
-    const { region, db } = await setUp({ hasFeatures: false });
-    tell(region, 'a', 10);
-    tell(region, 'b', 10);
-    await region.host.settle();
-    void db.set(key, 'v');
-    await region.host.settle();
-    const before = region.requests.length;
-    void db.set(key, 'w', local);
-    await region.host.settle();
-    expect(region.requests.slice(before)).toHaveLength(1);
-  });
 });
 
 describe('a read that depends on writes that the region has lost', () => {

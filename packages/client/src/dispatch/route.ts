@@ -27,11 +27,6 @@ export class Credit {
     this.#granted[queue] = requests;
   }
 
-  /** False for a node of 0.2, which knows nothing of admission control. */
-  get isGranted(): boolean {
-    return this.#granted.length > 0;
-  }
-
   /** Discards the grants, which are valid only for the connection that received them. */
   reset(): void {
     this.#granted = [];

@@ -43,8 +43,7 @@ export class SendQueue<Entry extends WithOperation> {
   }
 
   reportRejections(): void {
-    const { credit, link } = this.pipeline.route;
-    if (this.rejectedCount > 0 && credit.isGranted) link?.send({ kind: 'dropped', count: this.rejectedCount }, 8);
+    if (this.rejectedCount > 0) this.pipeline.route.link?.send({ kind: 'dropped', count: this.rejectedCount }, 8);
     this.rejectedCount = 0;
   }
 

@@ -18,7 +18,6 @@ export class Leases {
     this.#host = host;
     this.#calls = calls;
     this.#renewals = new Renewals({
-      host,
       partitionCount: () => calls.partitionCount,
       ask: (operation, signal, region) => calls.ask(operation, { signal }, region),
     });

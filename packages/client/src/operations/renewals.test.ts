@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Answer } from '@skerry/protocol';
 import type { Lease } from './lease.ts';
-import { errorAnswer, FakeCluster, track, type Arrived } from '../testing/fake-cluster.ts';
+import { FakeCluster, track, type Arrived } from '../testing/fake-cluster.ts';
 
 const ttlMs = 3_000;
 const granted: Answer = { kind: 'lease', timeout: false, outcome: 'applied', ttlMs };
@@ -84,16 +84,5 @@ describe('many leases', () => {
     );
     await cluster.host.advance(10_000);
     expect(leases.every(({ held }) => held)).toBe(true);
-  });
-
-  it('are renewed individually if the node does not support batches', async () => {
-    const { cluster, leases } = await withLeases(100, ({ request: { operation } }) =>
-      operation.kind === 'renewLeases' ? errorAnswer('UNKNOWN_OPERATION') : granted,
-    );
-    await cluster.host.advance(10_000);
-    expect(leases.every(({ held }) => held)).toBe(true);
-    expect(
-      cluster.requests.filter(({ request }) => request.operation.kind === 'renewLeases').length,
-    ).toBeLessThanOrEqual(2);
   });
 });

@@ -3,10 +3,6 @@ import { leasesPerRequestMax, partitionOf, type Answer, type ControlOperation, t
 import { expect } from '../answers.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
-import type { Host } from '../host.ts';
-
-/** After a node has rejected a batched renewal as unsupported, the client renews leases individually for this long. */
-const retryTogetherMs = 60_000;
 
 /** The maximum number of renewal batches in flight per group. Leases that become due meanwhile join the next batch. */
 const askingMax = 2;
@@ -29,7 +25,6 @@ interface Group {
 }
 
 interface RenewalsHost {
-  readonly host: Host;
   readonly partitionCount: () => number;
   readonly ask: (
     operation: Operation | ControlOperation,
@@ -42,7 +37,6 @@ interface RenewalsHost {
 export class Renewals {
   readonly #host: RenewalsHost;
   readonly #groups: Map<string, Group> = new Map();
-  #togetherFromMs = 0;
 
   constructor(host: RenewalsHost) {
     this.#host = host;
@@ -75,8 +69,7 @@ export class Renewals {
       const due = group.due.filter(({ signal }) => !signal.aborted);
       const batch = due.slice(0, leasesPerRequestMax);
       group.due = due.slice(leasesPerRequestMax);
-      const isTogether = batch.length > 1 && this.#host.host.nowMs() >= this.#togetherFromMs;
-      if (isTogether) await this.#askTogether(batch, group.region);
+      if (batch.length > 1) await this.#askTogether(batch, group.region);
       else await Promise.all(batch.map((one) => this.#askAlone(one, group.region)));
     }
     group.asking--;
@@ -99,11 +92,6 @@ export class Renewals {
       const { settlement } = await this.#host.ask({ kind: 'renewLeases', leases, key }, unlessAllAbort(batch), region);
       if (settlement.kind === 'answer') answer = expect(settlement.answer, 'renewed');
     } catch (error) {
-      if (error instanceof SkerryError && error.code === 'UNKNOWN_OPERATION') {
-        this.#togetherFromMs = this.#host.host.nowMs() + retryTogetherMs;
-        await Promise.all(batch.map((one) => this.#askAlone(one, region)));
-        return;
-      }
       for (const { reject } of batch) reject(error);
       return;
     }

@@ -4,12 +4,10 @@ import type { Host } from '../host.ts';
 import type { Link } from '../connection/link.ts';
 import type { OpenCalls } from '../dispatch/open-calls.ts';
 import type { Route } from '../dispatch/route.ts';
-import { isOld, type OldNodes } from '../session/old-nodes.ts';
 
 interface StreamsParts {
   readonly open: OpenCalls;
   readonly main: Route;
-  readonly oldNodes: OldNodes;
   readonly catchUpMs: number;
 }
 
@@ -89,10 +87,9 @@ export class Streams {
       this.#held.push(entry);
       return;
     }
-    const { open, main, oldNodes, catchUpMs } = this.#parts;
+    const { open, main, catchUpMs } = this.#parts;
     const asked = entry.stream.operation(link.welcome.region);
     const cursor = asked.kind === 'watch' ? asked.cursor : null;
-    if (cursor === '' && oldNodes.holdsState(entry, catchUpMs, () => this.resend(entry, main.link))) return;
     if (--this.#room === 0) link.measure(() => this.#goOn(link));
     const requestId = open.add(entry, this.#host.nowMs());
     entry.hasBatch = entry.isBehind = false;
@@ -100,17 +97,17 @@ export class Streams {
     const { partition, adjust } = entry.stream;
     const missing = main.views.missing(partition);
     const waitMs = node.stuck.has(partition) ? 0 : Number.isFinite(catchUpMs) ? Math.ceil(catchUpMs) : null;
-    const request = { operation: asked, after: { partitions: missing, waitMs }, node, features: link.features };
+    const request = { operation: asked, after: { partitions: missing, waitMs }, node };
     const { operation, after } = adjust?.(request) ?? request;
     const { partitions } = after;
     // A watch that starts from now shows no state, and must not be delayed.
-    const waits = partitions.length > 0 && cursor !== null && !isOld(link);
+    const waits = partitions.length > 0 && cursor !== null;
     entry.unchecked = waits ? [] : partitions;
     link.send({ kind: 'request', requestId, operation, timeoutMs: null, ...(waits && { after }) }, 256);
   }
 
   answered(entry: StreamEntry, answer: Answer): void {
-    const { open, main, oldNodes } = this.#parts;
+    const { open, main } = this.#parts;
     const { partition, onAnswer } = entry.stream;
     if (answer.kind !== 'watch') {
       open.remove(entry);
@@ -119,13 +116,11 @@ export class Streams {
     const isUnchecked = answer.reset !== undefined && !main.views.node.hasAll(entry.unchecked);
     // A node does not report its retired logs, so only the node can tell whether a state is behind. A watch that started
     // from now has not asked it, but a resumed one does.
-    if (isUnchecked && entry.hasBatch && !isOld(main.link)) return this.#restart(entry);
+    if (isUnchecked && entry.hasBatch) return this.#restart(entry);
     entry.hasBatch = true;
     entry.isBehind = answer.behind === true;
     main.views.token.fold(partition, main.views.node);
-    if (!isUnchecked) return onAnswer(answer, main.views.node);
-    if (answer.reset === 'last') oldNodes.whenCaughtUp(entry, () => this.#restart(entry));
-    onAnswer({ ...answer, behind: true }, main.views.node);
+    onAnswer(isUnchecked ? { ...answer, behind: true } : answer, main.views.node);
   }
 
   #restart(entry: StreamEntry): void {

@@ -79,8 +79,6 @@ export interface RawBatch extends Omit<WatchBatch, 'events'> {
   /** The log positions that the sending node has applied. */
   readonly node: NodeSeen;
   readonly whole: WholeProgress | undefined;
-  /** True if the request had the field `whole`. */
-  readonly knowsWhole: boolean;
 }
 
 /** Keeps one watch open across reconnects, and buffers its batches. */
@@ -111,7 +109,6 @@ export class WatchSource {
    * resumes.
    */
   #isBehind = false;
-  #knowsWhole = false;
   readonly #stream: Stream;
 
   constructor(
@@ -142,13 +139,7 @@ export class WatchSource {
         if (this.#isBehind || (this.#cursor !== null && isCursorOfOtherRegion(this.#cursor, region))) this.#cursor = '';
         return { kind: 'watch', key: this.#key, prefix: this.#prefix, cursor: this.#cursor };
       },
-      adjust:
-        adjust &&
-        ((request) => {
-          const adjusted = adjust(request);
-          this.#knowsWhole = 'whole' in adjusted.operation;
-          return adjusted;
-        }),
+      adjust,
       onAnswer: (answer, node) => this.#take(answer, node),
       onClosed: (error) => {
         this.fail(error);
@@ -208,7 +199,6 @@ export class WatchSource {
       region: this.#region,
       node,
       whole: answer.whole,
-      knowsWhole: this.#knowsWhole,
       ...(reset && { reset }),
       ...(reset && !this.#resetting && { resetBegins: true }),
       ...((answer.behind === true || (reset && this.#isBehind)) && { behind: true }),

@@ -1,4 +1,4 @@
-import { wholeFeature, wholePrefixesMax, type WatchEvent } from '@skerry/protocol';
+import { wholePrefixesMax, type WatchEvent } from '@skerry/protocol';
 import type { StreamRequest } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
 import { SessionToken, type NodeSeen } from '../session/token.ts';
@@ -46,7 +46,7 @@ export class WholeWatcher implements WholeWatch {
   #source: WatchSource | null = null;
   #gate = new TransactionGate([]);
   #state: PendingState | null = null;
-  /** The partitions of the last state. Null if the node is too old to report them. */
+  /** The partitions of the last state. Null before the first. */
   #partitions: readonly number[] | null = null;
   /** The partitions that have not been reported `final` in response to the current request. */
   #unfinished: Set<number> | null = null;
@@ -57,7 +57,6 @@ export class WholeWatcher implements WholeWatch {
    * the node itself lags.
    */
   #isForeign = false;
-  #isWhole = false;
   /** The last delivered batch, without its events. */
   #last: Omit<WholeBatch, 'events' | 'isState'> | null = null;
   #latest: RawBatch | null = null;
@@ -126,7 +125,7 @@ export class WholeWatcher implements WholeWatch {
   }
 
   #adjust(request: StreamRequest): StreamRequest {
-    const { operation, after, node, features } = request;
+    const { operation, after, node } = request;
     if (operation.kind !== 'watch') return request;
     this.#unfinished = this.#partitions && new Set(this.#partitions);
     this.#absorb(this.#node);
@@ -139,14 +138,13 @@ export class WholeWatcher implements WholeWatch {
       : awaited.lackedBy(operation.cursor === '' || this.#coverage !== 'complete' ? null : node);
     // If an earlier wait for the missing writes timed out, do not wait again.
     const waitMs = this.#coverage === 'complete' ? this.#parts.regions.catchUpMs : 0;
-    const adjusted = { ...request, after: { partitions, waitMs: Number.isFinite(waitMs) ? Math.ceil(waitMs) : null } };
-    if (!features.has(wholeFeature)) return adjusted;
     const isNarrowed = this.#targets.length > 1 && this.#targets.length <= wholePrefixesMax;
     const sync = operation.cursor !== '' && this.#gate.wantsSync;
     // A node that is catching up may yet learn that the token's logs are retired ones of its cluster.
     const seen = this.#isForeign ? this.#token.lackedBy(null) : partitions;
     return {
-      ...adjusted,
+      node,
+      after: { partitions, waitMs: Number.isFinite(waitMs) ? Math.ceil(waitMs) : null },
       operation: { ...operation, whole: { prefixes: isNarrowed ? this.#targets : [], sync, seen } },
     };
   }
@@ -164,23 +162,13 @@ export class WholeWatcher implements WholeWatch {
     this.#latest = page;
     this.#cursor = page.cursor;
     const events = page.events.map(toChange);
-    return {
-      region: page.region,
-      coverage: 'complete',
-      isBehind: false,
-      isWhole: last.isWhole,
-      isState: false,
-      events,
-    };
+    return { region: page.region, coverage: 'complete', isBehind: false, isWhole: true, isState: false, events };
   }
 
   /** Returns the events that may take effect. */
   #take(page: RawBatch): readonly WatchEvent[] {
     const { reset, whole } = page;
-    if (page.resetBegins === true) {
-      if (this.#targets.length > 1 && whole === undefined) throw tooOld();
-      this.#state = { events: [], isComplete: false, isLate: false };
-    }
+    if (page.resetBegins === true) this.#state = { events: [], isComplete: false, isLate: false };
     const isForeign = this.#isFromOtherCluster(page);
     if (isForeign !== this.#isForeign || (reset === undefined && this.#isStateOutdatedBy(page))) {
       this.#isForeign = isForeign;
@@ -191,7 +179,6 @@ export class WholeWatcher implements WholeWatch {
     this.#cursor = page.cursor;
     if (reset === undefined) {
       for (const partition of whole?.final ?? []) this.#unfinished?.delete(partition);
-      this.#isWhole ||= whole !== undefined;
       return this.#gate.take(page.events, whole?.spans ?? [], whole?.synced ?? []);
     }
     if (reset === 'last') this.#completeState(page);
@@ -199,10 +186,8 @@ export class WholeWatcher implements WholeWatch {
   }
 
   /** True if the page shows that the last state's coverage is out of date, so that the watch needs a new state. */
-  #isStateOutdatedBy({ behind, whole, knowsWhole }: RawBatch): boolean {
+  #isStateOutdatedBy({ behind, whole }: RawBatch): boolean {
     if (this.#coverage !== 'complete' && this.#coverage !== 'replaced') return behind !== true;
-    // The held parts of transactions can be completed only by a node that marks them.
-    if (!knowsWhole && this.#gate.wantsSync) return true;
     if (this.#isForeign) return false;
     // Every partition has a leader and expects no more of the token's writes, so the node will never catch up.
     const final = whole?.final ?? [];
@@ -210,17 +195,22 @@ export class WholeWatcher implements WholeWatch {
   }
 
   #completeState({ behind, whole, node }: RawBatch): void {
-    if (this.#targets.length > 1 && whole === undefined) throw tooOld();
+    // A node of 0.5 sends such a state if a node of 0.4 hosts one of the partitions.
+    if (whole === undefined)
+      throw new SkerryError({
+        code: 'UPGRADE_FIRST',
+        detail:
+          'a node of 0.4 serves a part of the watch, and marks no transactions: upgrade all nodes to 0.5 or later',
+      });
     (this.#state as PendingState).isComplete = true;
-    this.#isWhole = whole !== undefined;
-    this.#gate = new TransactionGate(whole?.parts ?? []);
-    this.#partitions = whole?.parts.map(({ partition }) => partition) ?? null;
-    this.#unfinished = this.#partitions && new Set(this.#partitions);
+    this.#gate = new TransactionGate(whole.parts);
+    this.#partitions = whole.parts.map(({ partition }) => partition);
+    this.#unfinished = new Set(this.#partitions);
     if (this.#isForeign) this.#coverage = behind === true ? 'unrelated' : 'replaced';
     else this.#coverage = behind === true ? 'partial' : 'complete';
     if (this.#coverage === 'complete') this.#joinsSession = false;
     this.#cancelDoubt();
-    if (this.#coverage === 'partial' && whole?.parts.some(({ mayBeLost }) => mayBeLost) === true) this.#doubt();
+    if (this.#coverage === 'partial' && whole.parts.some(({ mayBeLost }) => mayBeLost)) this.#doubt();
     if (!this.#isForeign) {
       this.#absorb(this.#node);
       this.#node = node;
@@ -263,9 +253,9 @@ export class WholeWatcher implements WholeWatch {
       (this.#coverage === 'partial' || this.#coverage === 'doubtful') && this.#unfinished?.size === 0 && gate.isEmpty;
     const coverage = isLost ? 'lost' : this.#coverage;
     const last = this.#last;
-    const isSame = last?.coverage === coverage && last.isBehind === (behind === true) && last.isWhole === this.#isWhole;
+    const isSame = last?.coverage === coverage && last.isBehind === (behind === true);
     if (state === null && events.length === 0 && isSame) return null;
-    this.#last = { region, coverage, isBehind: behind === true, isWhole: this.#isWhole };
+    this.#last = { region, coverage, isBehind: behind === true, isWhole: true };
     return { ...this.#last, isState: state !== null, events: events.map(toChange) };
   }
 
@@ -278,13 +268,13 @@ export class WholeWatcher implements WholeWatch {
   }
 
   /** True if the page's node knows none of the token's logs, not even as retired logs. */
-  #isFromOtherCluster({ node, reset, whole, knowsWhole }: RawBatch): boolean {
+  #isFromOtherCluster({ node, reset, whole }: RawBatch): boolean {
     if (node === this.#node) return false;
     this.#absorb(this.#node);
     if (!this.#token.isUnknownTo(node)) return false;
     // A node does not report its retired logs, and only the last page of a state tells whether the token names one.
     if (reset === 'last') return whole?.parts.some(({ hasRetiredSeen }) => hasRetiredSeen) !== true;
-    return knowsWhole && this.#state?.isComplete === false ? this.#isForeign : true;
+    return this.#state?.isComplete === false ? this.#isForeign : true;
   }
 
   #absorb(node: NodeSeen | null): void {
@@ -296,13 +286,6 @@ function toChange(event: WatchEvent): WatchedChange<Uint8Array> {
   const { key, value, version } = event;
   // The value is a view of its frame, which it would keep in memory.
   return value === null ? toEntry(event, 'bytes') : { key, value: value.slice(), version };
-}
-
-function tooOld(): SkerryError {
-  return new SkerryError({
-    code: 'UPGRADE_FIRST',
-    detail: 'a watch of several prefixes requires nodes of version 0.5',
-  });
 }
 
 function commonPrefixOf([first = '', ...others]: readonly string[]): string {

@@ -21,7 +21,7 @@ export function afterOf(request: CallRequest, views: Views, defaultMs: number): 
 /**
  * Returns the writes that the request depends on, that the session has seen, and that the node is not known to have.
  */
-export function missingFor({ operation, partition, others, shows }: CallRequest, views: Views): After['partitions'] {
+function missingFor({ operation, partition, others, shows }: CallRequest, views: Views): After['partitions'] {
   // A quorum-less write takes its timestamp from the node's clock, which must have passed the writes that the session has seen.
   if (shows || isQuorumless(operation)) return views.missing(partition);
   if (partition === null || !dependsOnValue.has(operation.kind)) return none;

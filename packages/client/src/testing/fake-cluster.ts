@@ -39,8 +39,8 @@ export class FakeCluster {
   readonly unreachable = new Set<string>();
   /** Nodes that send a welcome but ignore pings. */
   readonly mute = new Set<string>();
-  /** If false, the nodes act as version 0.2 and announce no features. */
-  hasFeatures = true;
+  /** The messages that follow a node's welcome in the same frame. */
+  afterWelcome: (node: string) => readonly ServerMessage[] = () => [nodeFeatures];
   readonly dials: string[] = [];
   readonly frames: ClientMessage[][] = [];
   readonly requests: Arrived[] = [];
@@ -208,7 +208,7 @@ export class FakeCluster {
     };
     switch (message.kind) {
       case 'hello':
-        send(this.welcome(node, message), ...(this.hasFeatures ? [nodeFeatures] : []));
+        send(this.welcome(node, message), ...this.afterWelcome(node));
         return;
       case 'ping':
         if (!this.mute.has(node)) send({ kind: 'pong', nonce: message.nonce });

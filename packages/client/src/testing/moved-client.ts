@@ -30,15 +30,8 @@ export function seen(cluster: FakeCluster, node: string, [one, two]: readonly [n
   cluster.send(node, message);
 }
 
-/** `hasFeatures` is false for nodes of 0.2. */
-type SetUpOptions = Partial<ConnectOptions> & { readonly hasFeatures?: boolean };
-
-export async function setUp({ hasFeatures = true, ...options }: SetUpOptions = {}): Promise<{
-  cluster: FakeCluster;
-  db: Client;
-}> {
+export async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cluster: FakeCluster; db: Client }> {
   const cluster = new FakeCluster(layout);
-  cluster.hasFeatures = hasFeatures;
   const db = await cluster.connect({ endpoints: ['ws://a'], ...options });
   cluster.onRequest = () => got;
   return { cluster, db };
@@ -50,7 +43,7 @@ export async function setUp({ hasFeatures = true, ...options }: SetUpOptions = {
  */
 export async function moved(
   atD: readonly [number, number],
-  options: SetUpOptions = {},
+  options: Partial<ConnectOptions> = {},
 ): Promise<{ cluster: FakeCluster; db: Client }> {
   const { cluster, db } = await setUp(options);
   seen(cluster, 'a', [10, 5]);

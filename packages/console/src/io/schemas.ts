@@ -1,5 +1,5 @@
 import type { Violation } from '@skerry/client';
-import { type Nodes, RefusedError } from './nodes.ts';
+import type { Nodes } from './nodes.ts';
 
 export interface SchemaSummary {
   readonly name: string;
@@ -27,13 +27,9 @@ export interface ViolationPage {
 }
 
 export async function listSchemas(nodes: Nodes): Promise<readonly SchemaSummary[]> {
-  const list = (query: string): Promise<{ readonly schemas: readonly SchemaSummary[] }> =>
-    nodes.readClientApi(`v1/schemas${query}`);
-  const { schemas } = await list('?prefixes=true').catch((error: unknown) => {
-    // A node of 0.4 refuses the parameter.
-    if (error instanceof RefusedError && error.status === 400) return list('');
-    throw error;
-  });
+  const { schemas } = await nodes.readClientApi<{ readonly schemas: readonly SchemaSummary[] }>(
+    'v1/schemas?prefixes=true',
+  );
   return schemas;
 }
 

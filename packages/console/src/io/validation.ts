@@ -1,16 +1,9 @@
-import { SkerryError, type Client, type Validation, type ValueToValidate } from '@skerry/client';
+import type { Client, Validation, ValueToValidate } from '@skerry/client';
 import { plainTwinsOf } from '@skerry/delivery';
 
-const withoutSchema: Validation = { schemas: [], secret: false, violations: [] };
-
-/** Like `db.validate`, with a timeout. A cluster that is too old for schemas has none. */
-export async function validate(db: Client, values: readonly ValueToValidate[]): Promise<Validation[]> {
-  try {
-    return await db.validate(values, { blocking: false, timeoutMs: 5_000 });
-  } catch (error) {
-    if (error instanceof SkerryError && error.code === 'UPGRADE_FIRST') return values.map(() => withoutSchema);
-    throw error;
-  }
+/** Like `db.validate`, with a timeout. */
+export function validate(db: Client, values: readonly ValueToValidate[]): Promise<Validation[]> {
+  return db.validate(values, { blocking: false, timeoutMs: 5_000 });
 }
 
 /**

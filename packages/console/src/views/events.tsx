@@ -27,9 +27,7 @@ export function EventsView({ cluster, rest }: ViewProps): JSX.Element {
             ))}
           </select>
         </label>
-        <span class="hint">
-          Each node keeps its last 500 events until it restarts. Nodes of version 0.2 record none.
-        </span>
+        <span class="hint">Each node keeps its last 500 events until it restarts.</span>
       </p>
       <section class="card" aria-label="Timeline">
         <Timeline entries={entries.slice(0, count)} />

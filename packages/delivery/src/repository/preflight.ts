@@ -78,20 +78,11 @@ async function requireWritable(store: RolloutStore, [first]: readonly ChangeSet[
   await store.write({ else: [emptyRecord(first)] }).catch((error: unknown) => explainForbidden(error, 'write', prefix));
   if (schemas === undefined) return;
   const write = schemas.value === null ? { delete: schemas.key } : { set: schemas.key, value: schemas.value };
-  await store.write({ else: [write] }).catch((error: unknown) => {
-    if (!(error instanceof SkerryError) || error.detail.includes('"schema"') || !isUnknownKind(error)) throw error;
-    const detail = `the schemas of ${prefix} need cluster version 0.5 or later; upgrade every node, then run skerry upgrade finalize`;
-    throw new SkerryError({ code: 'UPGRADE_FIRST', detail });
-  });
+  await store.write({ else: [write] });
 }
 
 function emptyRecord({ prefix, record }: ChangeSet): TxnAction {
   return { set: applyRecordKey(prefix), value: encodeRecord({ ...record, hashes: new Map() }) };
-}
-
-/** A node of 0.4 refuses a schema record as forbidden, or as a key that names no kind of record. */
-function isUnknownKind({ code, detail }: SkerryError): boolean {
-  return code === 'FORBIDDEN' || (code === 'BAD_REQUEST' && detail.includes('must name its kind'));
 }
 
 async function findStartObstacle(

@@ -23,10 +23,7 @@ export async function readVoters(db: RegionClient, signal: AbortSignal): Promise
   try {
     return await db.voters({ region, signal });
   } catch (error) {
-    if (!(error instanceof SkerryError)) throw error;
-    if (error.code === 'UNKNOWN_OPERATION')
-      throw new SkerryError({ code: 'UPGRADE_FIRST', detail: `global locks require version 0.3 in ${region}`, region });
-    if (error.code !== 'REGION_UNKNOWN') throw error;
+    if (!(error instanceof SkerryError) || error.code !== 'REGION_UNKNOWN') throw error;
     const detail = `a global lock needs a majority of the voting regions, but no node of ${region} is known; add one to the endpoints, or check skerry region ls`;
     throw new SkerryError({ code: 'REGION_UNKNOWN', detail });
   }
