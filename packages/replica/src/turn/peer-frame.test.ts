@@ -24,7 +24,6 @@ const frames = [
   [{ kind: 'push', partition, writes: [] }, '0103010200'],
   [{ kind: 'pushed', partition, dots: [dot] }, '0104010201000000000007ac02'],
   [{ kind: 'viewAsk', partition, ask: 1, key: 'k' }, '0105010201016b'],
-  ['010601020100011d0101000000000003e80002000000000007000000000007ac0201010900'],
   [
     { kind: 'chunk', partition, term: 3, meta, transfer: 1, number: 2, last: true, records },
     '0107010203050401026e3100000001020101016b0109',

@@ -187,17 +187,26 @@ describe('a cluster of version 0.6', () => {
 });
 
 describe.each([3, 4, 5])('a cluster of version 0.%i', (upgradedFrom) => {
-  it('keeps that version while nodes go back to 0.5 and forward again, and is then finalized in one step', () => {
+  it('keeps that version while a node goes back to 0.5 and forward again, and is then finalized in one step', () => {
     const old = new Set<string>();
-    const featuresOf = (_: string, node: string) => (old.has(node) ? handshakeOf05 : handshakeFeatures);
+    const featuresOf = (name: string, node: string) =>
+      name === 'r2' && old.has(node) ? handshakeOf05 : handshakeFeatures;
     const world = createdBy05({ nodes: [1, 3], upgradedFrom, featuresOf });
-    old.add('n3');
-    restart(world, ['r2']);
+    // A simulated node takes itself for the current release, so the old one must not lead.
+    const region = world.world('r2');
+    const follower = region.names.find((name) => name !== region.leader()) as NodeId;
+    const restartFollower = (): void => {
+      region.crash(follower);
+      region.start(follower);
+      world.run(2_000);
+    };
+    old.add(follower);
+    restartFollower();
     world.ask('r2', set('k', 'v'));
     world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
-    expect(statusOf(world, 'r1').obstacles).toEqual(['node n3 of r2 runs 0.5']);
+    expect(statusOf(world, 'r1').obstacles).toEqual([`node ${follower} of r2 runs 0.5`]);
     old.clear();
-    restart(world, ['r2']);
+    restartFollower();
     expect(versionsIn(world)).toEqual([upgradedFrom]);
     expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
     untilFinalized(world);
