@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import type { LinkKind } from '../faults/lib/scenario.ts';
+import type { LinkKind } from '../harness/cluster.ts';
 import type { Distribution } from './lib/keys.ts';
 import { quickParts, type QuickPart } from './quick/part.ts';
 import { workloadNames, workloads, type WorkloadName } from './lib/workloads.ts';

@@ -1,5 +1,5 @@
+import { withRegion } from '../harness/region.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
-import { withRegion } from './lib/region.ts';
 import { Relays, type LineFault } from './lib/relays.ts';
 import type { Scenario } from './lib/scenario.ts';
 

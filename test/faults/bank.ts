@@ -1,9 +1,9 @@
 import type { Client } from '@skerry/client';
-import { withCluster, type Cluster } from './lib/cluster.ts';
-import type { Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
+import type { RegionNode } from '../harness/node.ts';
+import type { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { spread, type Figure, type Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const accountCount = 20;
 const clientCount = 30;

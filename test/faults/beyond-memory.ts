@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
 import { inParallel } from './lib/in-parallel.ts';
 import { keyOf } from './lib/many-keys.ts';
 import { MemoryLimit } from './lib/memory-limit.ts';
 import { memoryMiB } from './lib/memory.ts';
-import type { RegionNode } from './lib/region-node.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import { report, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
 
 const mebibyte = 1_024 * 1_024;

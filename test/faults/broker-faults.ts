@@ -1,6 +1,6 @@
-import { withCluster, type Cluster } from './lib/cluster.ts';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
+import { hasNatsServer, type NatsBroker } from '../harness/nats-broker.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
-import { hasNatsServer, type NatsBroker } from './lib/nats-broker.ts';
 import { allRegionsProblems } from './lib/regions-alike.ts';
 import type { Scenario } from './lib/scenario.ts';
 

@@ -1,10 +1,10 @@
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { Clocks, hasFaketime } from './lib/clocks.ts';
 import { hurtAgainAndAgain, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
-import { withRegion } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 const trials = 12;
 const [second, hour, tenYears] = [1, 3_600, 10 * 365 * 24 * 3_600];

@@ -1,12 +1,12 @@
+import { withCluster } from '../harness/cluster.ts';
+import type { RegionNode } from '../harness/node.ts';
+import type { Region } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { chromiumPath } from '../lib/chromium.ts';
-import { withCluster } from './lib/cluster.ts';
 import { fill, keyOf, valueOf } from './lib/many-keys.ts';
 import { anonymousMiB } from './lib/memory.ts';
 import { PlainBrowser } from './lib/plain-browser.ts';
-import type { Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { type Figure, report, spread, type Scenario } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 const answerMsMax = 300;
 const pageMiBMax = 100;

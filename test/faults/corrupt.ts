@@ -1,10 +1,10 @@
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
-import { withRegion, type Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { report, spread, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 import { lostAt, Writers } from './lib/writers.ts';
 
 const exitCodeCorrupt = 65;

@@ -11,11 +11,11 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import type { RegionNode } from '../harness/node.ts';
+import { until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
 import { faultScenario, type Hurt, type Scene } from './lib/fault-run.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const dataFile = 'data.mdb';
 const pageBytes = 4_096;

@@ -1,10 +1,10 @@
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { eio, enospc, FailingDisks, hasFiu, type DiskCall } from './lib/failing-disks.ts';
 import { hurtAgainAndAgain, type Hurt, type Scene } from './lib/fault-run.ts';
-import { withRegion } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const trials = 14;
 /** EX_IOERR: what a node whose disk failed ends with. */

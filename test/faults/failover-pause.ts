@@ -1,9 +1,9 @@
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../harness/node.ts';
+import type { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { runFailover } from './lib/failover.ts';
-import type { Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 /**
  * The maximum time that the old leader stays paused after writes have resumed without it. Each trial picks a random

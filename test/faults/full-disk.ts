@@ -1,11 +1,11 @@
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../harness/node.ts';
+import { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
 import { disksFor, SmallDisk } from './lib/disks.ts';
-import { Region } from './lib/region.ts';
 import { withLastWords } from './lib/last-words.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { report, spread, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 import { lostAt, Writers } from './lib/writers.ts';
 
 const mebibyte = 1_024 * 1_024;

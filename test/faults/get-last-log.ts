@@ -2,12 +2,12 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { withRegion, type Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { besideSources } from './lib/beside-sources.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import { judgeClaims } from './lib/judge-claims.ts';
 import { journalsIn, totalOf, type CallersSpec, type Claim, type Journal } from './lib/log-journals.ts';
 import { report, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const processCount = 8;
 const callersPerProcess = 8;

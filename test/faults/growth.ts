@@ -1,11 +1,11 @@
 import { nodeId } from '@skerry/base';
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { dumpsOf, judgeRound } from './lib/judge.ts';
 import { Load, type Acknowledgement } from './lib/load.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { percentiles, type Figure, type Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const partitions = 16;
 const copies = 3;

@@ -1,10 +1,10 @@
+import { withRegion } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { longestGap, type LongestGap } from './lib/gaps.ts';
 import { dumpsOf, judgeRound } from './lib/judge.ts';
 import { Load, type Round } from './lib/load.ts';
-import { withRegion } from './lib/region.ts';
 import { spread, type Figure, type Scenario } from './lib/scenario.ts';
 import { Stalls } from './lib/stalls.ts';
-import { pause } from './lib/until.ts';
 
 /** The time after an order in which its pause in acknowledgements must lie, and as long before it for comparison. */
 const windowMs = 300;

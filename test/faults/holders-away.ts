@@ -1,10 +1,10 @@
 import { partitionOf } from '@skerry/protocol';
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { Expectations, timed, within } from './lib/expect.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const partitions = 4;
 const copies = 3;

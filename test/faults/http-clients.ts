@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { ForeignClients, type Language } from './lib/foreign-clients.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 interface ForeignClient {
   readonly name: string;

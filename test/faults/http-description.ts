@@ -1,5 +1,5 @@
+import { withRegion } from '../harness/region.ts';
 import { ForeignClients } from './lib/foreign-clients.ts';
-import { withRegion } from './lib/region.ts';
 import type { Scenario } from './lib/scenario.ts';
 
 /**

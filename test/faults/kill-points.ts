@@ -1,13 +1,13 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { withCluster } from '../harness/cluster.ts';
+import type { RegionNode } from '../harness/node.ts';
+import { until } from '../harness/until.ts';
 import { besideSources } from './lib/beside-sources.ts';
-import { withCluster } from './lib/cluster.ts';
 import { hurtAgainAndAgain, type Hurt, type Scene } from './lib/fault-run.ts';
 import { allRegionsProblems } from './lib/regions-alike.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const moments = ['before', 'under way', 'after'] as const;
 

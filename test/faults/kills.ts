@@ -1,7 +1,7 @@
+import type { RegionNode } from '../harness/node.ts';
+import { pause } from '../harness/until.ts';
 import { faultScenario, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 /** Fault F1 at random moments; `kill-points` does it at named ones. */
 export const kills: Scenario = faultScenario(

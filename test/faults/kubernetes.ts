@@ -5,12 +5,12 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { skerryBin } from '../harness/cli.ts';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import type { BedOptions } from './kubernetes/main.ts';
 import { rows } from './kubernetes/rows/index.ts';
 import type { Row } from './kubernetes/trial.ts';
 import { checkoutOf, whyNoBuilds, type Release } from './lib/builds.ts';
-import { skerryBin } from './lib/region-node.ts';
 import { report, tooSlow, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
 
 /** Each Kubernetes version runs with another major version of Helm, because Helm 4 applies changes differently. */

@@ -1,9 +1,9 @@
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
 import { Expectations, within } from './lib/expect.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const writes = 50;
 const patienceMs = 60_000;

@@ -1,11 +1,11 @@
 import { cpSync, renameSync } from 'node:fs';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
+import type { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
-import { withCluster, type Cluster } from './lib/cluster.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
-import type { Region } from './lib/region.ts';
 import { allRegionsProblems } from './lib/regions-alike.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const trials = 8;
 const tombstoneKeepMs = 500;

@@ -1,9 +1,9 @@
+import { withRegion, type Region } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { LoudCaller, loudRows } from './lib/loud-caller.ts';
 import { memoryMiB } from './lib/memory.ts';
 import { PacedWriter, sharedNowMs } from './lib/paced-writers.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import { percentiles, type Figure, type Report, type Scenario } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 const perSecond = 100;
 const p99MsMax = 100;

@@ -1,11 +1,11 @@
 import { encodeFrame, protocolVersion } from '@skerry/protocol';
 import { WebSocket } from 'ws';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { memoryMiB } from './lib/memory.ts';
 import { openFilesMax } from './lib/open-files.ts';
-import { withRegion } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { report, spread, type Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const mebibyte = 1_024 * 1_024;
 const openingAtOnce = 200;

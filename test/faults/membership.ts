@@ -1,9 +1,9 @@
 import { nodeId, replicaId } from '@skerry/base';
+import type { RegionNode } from '../harness/node.ts';
+import { until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
 import { faultScenario, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const votersAtStart = 3;
 const patienceMs = 60_000;

@@ -1,9 +1,9 @@
 import type { Client, View } from '@skerry/client';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { Expectations, within } from './lib/expect.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const patienceMs = 20_000;
 /** Writes on the two sides of a cut are ordered by their clocks, which are read in milliseconds. */

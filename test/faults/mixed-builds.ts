@@ -1,8 +1,9 @@
+import { skerryBin } from '../harness/cli.ts';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
 import { binOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
 import type { Round } from './lib/load.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import { skerryBin, type RegionNode } from './lib/region-node.ts';
 import { connectLoad, failuresOf, rollTo } from './lib/rolling-upgrade.ts';
 import type { Report, Scenario, ScenarioContext } from './lib/scenario.ts';
 

@@ -1,13 +1,13 @@
+import { skerryBin } from '../harness/cli.ts';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
+import type { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { binOf, previousRelease, whyNoBuilds, type Release } from './lib/builds.ts';
 import { Clocks, hasFaketime } from './lib/clocks.ts';
-import { withCluster, type Cluster } from './lib/cluster.ts';
 import { fill, missing } from './lib/kept.ts';
-import { skerryBin } from './lib/region-node.ts';
-import type { Region } from './lib/region.ts';
 import { connectLoad, failuresOf, rollTo } from './lib/rolling-upgrade.ts';
 import { report, type Report, type Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const daySeconds = 86_400;
 const tombstoneKeepMs = 500;

@@ -1,9 +1,9 @@
 import { pathToFileURL } from 'node:url';
+import type { RegionNode } from '../harness/node.ts';
+import { until } from '../harness/until.ts';
 import { besideSources } from './lib/beside-sources.ts';
 import { faultScenario, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const otherVersion = ['--import', pathToFileURL(besideSources('other-version.mjs')).href];
 

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { WebSocket } from 'ws';
+import type { Region } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { faultScenario, type Heal, type Hurt } from './lib/fault-run.ts';
 import { addUnderOneId } from './lib/one-id.ts';
-import type { Region } from './lib/region.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 const socketsEach = 30;
 

@@ -1,7 +1,7 @@
 import type { Client } from '@skerry/client';
-import { withRegion, type Region } from './lib/region.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { percentiles, type Figure, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 const clientCount = 8;
 const factors = [2, 4] as const;

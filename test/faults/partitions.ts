@@ -1,9 +1,9 @@
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { hurtAgainAndAgain, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
 import { Networks } from './lib/networks.ts';
-import { withRegion } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const trials = 24;
 const flapMs = 150;

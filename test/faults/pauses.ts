@@ -1,5 +1,5 @@
+import type { RegionNode } from '../harness/node.ts';
 import { faultScenario, type Hurt } from './lib/fault-run.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
 
 /** Half-way between the least and the most that an election timeout is drawn to. */

@@ -1,8 +1,8 @@
+import type { RegionNode } from '../harness/node.ts';
+import { Region } from '../harness/region.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
 import { disksFor, missingPrograms, PowerDisk } from './lib/disks.ts';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
-import { Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
 
 const trials = 20;

@@ -1,10 +1,10 @@
 import { checkAppliedOnce, type VersionRecord } from '@skerry/checkers';
 import type { Client } from '@skerry/client';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { Expectations, timed } from './lib/expect.ts';
 import { dumpsOf, differences } from './lib/judge.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const count = 10_000;
 /** Calls of the one client that are open at once. */

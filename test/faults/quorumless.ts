@@ -1,9 +1,9 @@
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { Expectations, isOpenAfter, timed, within } from './lib/expect.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 /** What "at once" may take at most: a sync and two hops on a busy machine. */
 const atOnceMs = 250;

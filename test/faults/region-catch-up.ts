@@ -1,12 +1,12 @@
-import { withCluster, type Cluster, type ClusterOptions } from './lib/cluster.ts';
+import { withCluster, type Cluster, type ClusterOptions } from '../harness/cluster.ts';
+import { hasNatsServer } from '../harness/nats-broker.ts';
+import type { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { inParallel } from './lib/in-parallel.ts';
 import { localViews, viewDifferences } from './lib/local-views.ts';
-import { hasNatsServer } from './lib/nats-broker.ts';
 import { PacedWriter, sharedNowMs, type DoneWrite } from './lib/paced-writers.ts';
 import { processorMs } from './lib/processor-time.ts';
-import type { Region } from './lib/region.ts';
 import type { Figure, Report, Scenario, ScenarioContext } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 /** Measures how fast a region catches up after an outage. */
 const operations = 200_000;

@@ -1,10 +1,10 @@
 import type { Client } from '@skerry/client';
-import { withCluster, type Cluster } from './lib/cluster.ts';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
+import type { Region } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { inParallel } from './lib/in-parallel.ts';
 import { entryText, localViews, viewDifferences } from './lib/local-views.ts';
-import type { Region } from './lib/region.ts';
 import { spread, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 /** Measures how fast two regions converge after a network partition heals. */
 const keyCount = 10_000;

@@ -1,8 +1,8 @@
 import { randomPick, SeededRandom } from '@skerry/base';
 import type { Client, Entry } from '@skerry/client';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { Clocks, hasFaketime } from './lib/clocks.ts';
-import { withCluster, type Cluster } from './lib/cluster.ts';
 import { entryText, localViews, viewDifferences } from './lib/local-views.ts';
 import { Journal, type Caller } from './lib/model-journal.ts';
 import { keyOf, keysPerType, ModelSession } from './lib/model-session.ts';

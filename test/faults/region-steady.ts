@@ -1,10 +1,10 @@
-import { withCluster, type Cluster, type ClusterOptions } from './lib/cluster.ts';
-import { hasNatsServer } from './lib/nats-broker.ts';
+import { withCluster, type Cluster, type ClusterOptions } from '../harness/cluster.ts';
+import { hasNatsServer } from '../harness/nats-broker.ts';
+import type { RegionNode } from '../harness/node.ts';
+import type { Region } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { changeOf, PacedWriter, ViewWatcher, type WriterSpec } from './lib/paced-writers.ts';
-import type { Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { joined, percentiles, type Figure, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 /** Measures cross-region replication latency under a steady load. */
 const writesPerSecond = 2_000;

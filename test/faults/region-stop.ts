@@ -1,12 +1,12 @@
 import type { Client } from '@skerry/client';
-import { withCluster, type Cluster, type ClusterOptions } from './lib/cluster.ts';
+import { withCluster, type Cluster, type ClusterOptions } from '../harness/cluster.ts';
+import { hasNatsServer } from '../harness/nats-broker.ts';
+import type { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { localViews, viewDifferences, type LocalView } from './lib/local-views.ts';
 import { Journal, type Caller } from './lib/model-journal.ts';
-import { hasNatsServer } from './lib/nats-broker.ts';
 import { judgeKey, type Action, type Shown, type Write } from './lib/plain-model.ts';
-import type { Region } from './lib/region.ts';
 import { report, spread, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 /** Measures client failover time when every node of a region is killed. */
 const goOnMsMax = 2_000;

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { fill, keyOf, valueOf } from './lib/many-keys.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import { report, spread, type Figure, type Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const fullKeyCount = 1_000_000;
 const mebibyte = 1_024 * 1_024;

@@ -1,6 +1,6 @@
+import { withRegion } from '../harness/region.ts';
 import { dumpsOf, judgeRound } from './lib/judge.ts';
 import { Load, longestGapMs } from './lib/load.ts';
-import { withRegion } from './lib/region.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
 
 export const rollingRestart: Scenario = {

@@ -1,8 +1,8 @@
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion } from '../harness/region.ts';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { hurtAgainAndAgain, type Hurt } from './lib/fault-run.ts';
 import { HangingDisks } from './lib/hanging-disk.ts';
-import { withRegion } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
 
 const trials = 10;

@@ -1,9 +1,9 @@
+import { Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { Line } from '../lib/line.ts';
 import { inParallel } from './lib/in-parallel.ts';
 import { freePorts } from '../lib/ports.ts';
-import { Region } from './lib/region.ts';
 import type { Report, Scenario, ScenarioContext } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const line = { mbitPerSecond: 5, roundTripMs: 250 };
 const shareMin = 0.7;

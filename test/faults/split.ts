@@ -1,12 +1,13 @@
 import { nodeId } from '@skerry/base';
 import { connect, type Client } from '@skerry/client';
+import { skerryBin } from '../harness/cli.ts';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { binOf, clientOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
 import { dumpsOf, judgeRound } from './lib/judge.ts';
 import { Load, type Acknowledgement } from './lib/load.ts';
-import { withRegion, type Region } from './lib/region.ts';
-import { skerryBin, type RegionNode } from './lib/region-node.ts';
 import { percentiles, type Figure, type Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const partitions = 8;
 const keyCount = 100_000;

@@ -1,13 +1,13 @@
 import { spawnSync } from 'node:child_process';
 import { connect, type Socket } from 'node:net';
 import { pathToFileURL } from 'node:url';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { besideSources } from './lib/beside-sources.ts';
 import { CpuLimit } from './lib/cpu-limits.ts';
 import { hurtAgainAndAgain, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
-import { withRegion } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
 
 const trials = 12;
 const heapMiB = 48;

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { Client } from '@skerry/client';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
+import type { RegionNode } from '../harness/node.ts';
+import type { Region } from '../harness/region.ts';
+import { pause } from '../harness/until.ts';
 import { BusyMachine } from './lib/busy-machine.ts';
-import { withCluster, type Cluster } from './lib/cluster.ts';
 import { hurtAgainAndAgain, type Heal, type Hurt, type Scene } from './lib/fault-run.ts';
 import { Races, type RaceCounts } from './lib/races.ts';
-import type { Region } from './lib/region.ts';
-import type { RegionNode } from './lib/region-node.ts';
 import type { Report, Scenario, ScenarioContext } from './lib/scenario.ts';
-import { pause } from './lib/until.ts';
 
 /** Some ten minutes. */
 const trials = 70;

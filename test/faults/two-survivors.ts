@@ -1,8 +1,8 @@
+import { withRegion, type RegionOptions } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
 import { Expectations, within } from './lib/expect.ts';
-import { withRegion, type RegionOptions } from './lib/region.ts';
 import { spread, type Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const writes = 100;
 const patienceMs = 20_000;

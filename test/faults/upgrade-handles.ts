@@ -1,7 +1,8 @@
 import type { Client } from '@skerry/client';
+import { skerryBin } from '../harness/cli.ts';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
 import { binOf, clientOf, previousRelease, releases, whyNoBuilds, type Release } from './lib/builds.ts';
-import { skerryBin, type RegionNode } from './lib/region-node.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import { report, type Scenario } from './lib/scenario.ts';
 
 const bootstrapToken = 'the-bootstrap-token-of-this-scenario';

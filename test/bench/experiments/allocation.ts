@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../../faults/lib/until.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory } from '../../lib/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import type { ClosedRun } from '../generator.ts';

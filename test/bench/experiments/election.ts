@@ -1,6 +1,6 @@
-import { Region } from '../../faults/lib/region.ts';
-import type { RegionNode } from '../../faults/lib/region-node.ts';
-import { until } from '../../faults/lib/until.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { Region } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
 import { spreadOf, type Spread } from '../lib/statistics.ts';
 import { electionTrial, type ElectionSettings } from './election-trial.ts';
 

@@ -1,6 +1,6 @@
-import { Region } from '../../faults/lib/region.ts';
-import type { RegionNode } from '../../faults/lib/region-node.ts';
-import { pause, until } from '../../faults/lib/until.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { spreadOf } from '../lib/statistics.ts';
 
 const inFlight = 256;

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { pause } from '../../faults/lib/until.ts';
+import { pause } from '../../harness/until.ts';
 import { createTestDirectory } from '../../lib/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { ownMemoryMiB } from '../experiments/memory.ts';

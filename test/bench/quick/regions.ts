@@ -1,6 +1,6 @@
-import { Cluster } from '../../faults/lib/cluster.ts';
 import { changeOf, PacedWriter, ViewWatcher } from '../../faults/lib/paced-writers.ts';
-import { pause } from '../../faults/lib/until.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { pause } from '../../harness/until.ts';
 import { Histogram } from '../lib/histogram.ts';
 import type { Collected, QuickOptions } from './part.ts';
 

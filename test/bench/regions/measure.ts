@@ -1,10 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../../faults/lib/cluster.ts';
 import { crossRegionChecks, delaysToLastRegion, withManyRegions } from '../../faults/lib/many-regions.ts';
 import { sharedNowMs } from '../../faults/lib/paced-writers.ts';
-import type { LinkKind } from '../../faults/lib/scenario.ts';
-import { pause } from '../../faults/lib/until.ts';
+import type { Cluster, LinkKind } from '../../harness/cluster.ts';
+import { pause } from '../../harness/until.ts';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { savePhaseProfiles, type Period } from '../fleet/profiles.ts';
 import type { Flags } from '../flags.ts';

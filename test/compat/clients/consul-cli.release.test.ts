@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { outputOf, programPath, type Program } from '../lib/programs.ts';
+import { outputOf, type Program } from '../../harness/program.ts';
+import { programPath } from '../lib/programs.ts';
 import { onBothServers, type Sandbox } from '../lib/scenario.ts';
 
 const client = { client: 'Consul CLI', needs: ['consul'] };

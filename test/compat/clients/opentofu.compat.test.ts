@@ -1,7 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { outputOf, programPath, type Program } from '../lib/programs.ts';
+import { outputOf, type Program } from '../../harness/program.ts';
+import { programPath } from '../lib/programs.ts';
 import { onBothServers, type Sandbox } from '../lib/scenario.ts';
 
 /** The resource is built in, so OpenTofu downloads no provider. Creating it blocks until the test writes the file `release`. */

@@ -1,9 +1,11 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { pause } from '../../faults/lib/until.ts';
+import type { Program } from '../../harness/program.ts';
+import { signalIfAlive } from '../../harness/spawn.ts';
+import { pause } from '../../harness/until.ts';
 import { Line } from '../../lib/line.ts';
 import { freePorts } from '../../lib/ports.ts';
-import { programPath, signalIfAlive, type Program } from '../lib/programs.ts';
+import { programPath } from '../lib/programs.ts';
 import type { Sandbox } from '../lib/scenario.ts';
 import { bodyOf, type Protocol } from '../lib/servers.ts';
 

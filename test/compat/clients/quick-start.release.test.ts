@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { DevProcess } from '../../integration/cli/dev-process.ts';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { DevProcess } from '../../integration/cli/dev-process.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import { outputOf, type Program } from '../../harness/program.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { outputOf, programPath, type Program } from '../lib/programs.ts';
+import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';
 import { bothCommands } from './both-commands.ts';
 

@@ -1,8 +1,9 @@
 import { expect } from 'vitest';
-import type { RegionNode } from '../../faults/lib/region-node.ts';
-import type { Region } from '../../faults/lib/region.ts';
-import { pause } from '../../faults/lib/until.ts';
-import { outputOf, programPath } from '../lib/programs.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { outputOf } from '../../harness/program.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause } from '../../harness/until.ts';
+import { programPath } from '../lib/programs.ts';
 import { compatTest, type Sandbox } from '../lib/scenario.ts';
 import { startEtcd } from '../lib/servers.ts';
 

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
-import { outputOf, programPath } from '../lib/programs.ts';
+import { outputOf } from '../../harness/program.ts';
+import { programPath } from '../lib/programs.ts';
 import { onBothServers } from '../lib/scenario.ts';
 
 const row = { client: 'etcdctl', scenario: 'shares a lock with the Lock service', needs: ['etcdctl'] };

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
-import { outputOf, programPath } from '../lib/programs.ts';
+import { outputOf } from '../../harness/program.ts';
+import { programPath } from '../lib/programs.ts';
 import { compatTest, type Sandbox } from '../lib/scenario.ts';
 
 const row = { client: 'etcd Go client', needs: ['etcd-writers'] };

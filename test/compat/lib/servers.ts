@@ -1,7 +1,8 @@
 // The real etcd and Consul, on loopback.
+import { Program } from '../../harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
-import { Program, programPath } from './programs.ts';
+import { programPath } from './programs.ts';
 
 export type Protocol = 'etcd' | 'consul';
 

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { lock } from '@skerry/recipes';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { useConsul } from '../lib/every-api/consul.ts';
 import { connectNative, hungMs, type Deployment, type Target } from '../lib/every-api/deployment.ts';
 import { connectEtcd, useEtcd } from '../lib/every-api/etcd.ts';
 import { httpJson, useHttp } from '../lib/every-api/http.ts';
 import { useNative } from '../lib/every-api/native.ts';
 import { within } from '../lib/expect.ts';
-import type { RegionNode } from '../lib/region-node.ts';
-import type { Region } from '../lib/region.ts';
-import { pause, until } from '../lib/until.ts';
 
 /** Longer than the interval of any periodic task that could commit an entry. */
 const quietMs = 3_000;

@@ -1,6 +1,7 @@
 // The process that runs the scenario `aging` on a shared clock. Its arguments are the values of `--link` and `--only`.
+import type { LinkKind } from '../../harness/cluster.ts';
 import { withDeployment } from '../lib/every-api/deployment.ts';
-import type { LinkKind, Report } from '../lib/scenario.ts';
+import type { Report } from '../lib/scenario.ts';
 import { runSteps } from './steps.ts';
 
 export type DriverMessage = { readonly line: string } | { readonly report: Report };

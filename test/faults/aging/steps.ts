@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
+import type { RegionNode } from '../../harness/node.ts';
+import { pause } from '../../harness/until.ts';
 import { advanceSharedClock } from '../lib/clocks.ts';
 import { consul, createSession } from '../lib/every-api/consul.ts';
 import { hungMs, type Deployment, type Target } from '../lib/every-api/deployment.ts';
 import { httpJson } from '../lib/every-api/http.ts';
-import type { RegionNode } from '../lib/region-node.ts';
 import type { Figure, Report } from '../lib/scenario.ts';
-import { pause } from '../lib/until.ts';
 import { checkAll, committedIn, untilGone, untilIdle, visit } from './checks.ts';
 import { Residents } from './residents.ts';
 

@@ -1,10 +1,11 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { skerryBin } from '../../harness/cli.ts';
+import type { ClusterOptions } from '../../harness/cluster.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { until } from '../../harness/until.ts';
 import { besideSources } from '../lib/beside-sources.ts';
-import type { ClusterOptions } from '../lib/cluster.ts';
 import { hungMs } from '../lib/every-api/deployment.ts';
-import { skerryBin, type RegionNode } from '../lib/region-node.ts';
-import { until } from '../lib/until.ts';
 import type { Sample } from './verdict.ts';
 
 interface Heap {

@@ -1,7 +1,7 @@
+import { pause } from '../../harness/until.ts';
 import { hungMs, withDeployment, type Deployment } from '../lib/every-api/deployment.ts';
 import { within } from '../lib/expect.ts';
 import type { Figure, Report, Scenario, ScenarioContext } from '../lib/scenario.ts';
-import { pause } from '../lib/until.ts';
 import { Sampler } from './sampler.ts';
 import { resources, trendsOf, type Resource, type Sample } from './verdict.ts';
 import { churnWave, tokensOf } from './workload.ts';

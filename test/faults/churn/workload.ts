@@ -3,14 +3,14 @@ import type { Client } from '@skerry/client';
 import { apply, plan, runRollout, startRollout } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 import { lock } from '@skerry/recipes';
+import type { RegionNode } from '../../harness/node.ts';
+import { until } from '../../harness/until.ts';
 import { bindInstance } from '../lib/every-api/binding.ts';
 import { useConsul } from '../lib/every-api/consul.ts';
 import { connectNative, hungMs, type Deployment } from '../lib/every-api/deployment.ts';
 import { connectEtcd, useEtcd } from '../lib/every-api/etcd.ts';
 import { useHttp } from '../lib/every-api/http.ts';
 import { useNative } from '../lib/every-api/native.ts';
-import type { RegionNode } from '../lib/region-node.ts';
-import { until } from '../lib/until.ts';
 
 /** Coprime with the number of nodes, so that the rollouts visit every node. */
 const roundsPerWave = 9;

@@ -1,5 +1,5 @@
 import { SkerryError, type CallOptions, type Client } from '@skerry/client';
-import { pause } from '../lib/until.ts';
+import { pause } from '../../harness/until.ts';
 
 export const keyPrefix = 'load/';
 export const majority = { regions: 'majority' } as const;

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import type { Client } from '@skerry/client';
+import type { Region } from '../../harness/region.ts';
 import { Line } from '../../lib/line.ts';
 import type { Datacenters } from '../lib/datacenters.ts';
 import { timed, within } from '../lib/expect.ts';
-import type { Region } from '../lib/region.ts';
 import { report, type Figure, type Report } from '../lib/scenario.ts';
 
 export const roundTripMs = 80;

@@ -1,8 +1,8 @@
 import type { Client } from '@skerry/client';
+import { pause, until } from '../../harness/until.ts';
 import type { Datacenters } from '../lib/datacenters.ts';
 import { within } from '../lib/expect.ts';
 import { joined, report, type Report } from '../lib/scenario.ts';
-import { pause, until } from '../lib/until.ts';
 import { Application, keyPrefix, majority, type Write } from './application.ts';
 import { Leadership, ttlMs } from './leadership.ts';
 

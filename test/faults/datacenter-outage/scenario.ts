@@ -1,6 +1,7 @@
+import type { LinkKind } from '../../harness/cluster.ts';
+import { hasNatsServer } from '../../harness/nats-broker.ts';
 import { withDatacenters, type Datacenters } from '../lib/datacenters.ts';
-import { hasNatsServer } from '../lib/nats-broker.ts';
-import { joined, report, type LinkKind, type Report, type Scenario, type ScenarioContext } from '../lib/scenario.ts';
+import { joined, report, type Report, type Scenario, type ScenarioContext } from '../lib/scenario.ts';
 import { measureLatency, roundTripMs } from './latency.ts';
 import { loseDatacenter } from './outage.ts';
 import { countUnconfirmed } from './unconfirmed.ts';

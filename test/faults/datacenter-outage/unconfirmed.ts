@@ -1,10 +1,10 @@
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import type { Datacenters } from '../lib/datacenters.ts';
 import { Expectations } from '../lib/expect.ts';
-import type { RegionNode } from '../lib/region-node.ts';
-import type { Region } from '../lib/region.ts';
 import { report, type Report } from '../lib/scenario.ts';
-import { pause, until } from '../lib/until.ts';
 
 const prefix = 'unconfirmed/';
 const writesPerStep = 20;

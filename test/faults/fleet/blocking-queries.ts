@@ -1,10 +1,10 @@
 import { Agent, get } from 'node:http';
+import type { RegionNode } from '../../harness/node.ts';
+import { withRegion } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
 import { inParallel } from '../lib/in-parallel.ts';
 import { peakMiB } from '../lib/memory.ts';
-import { withRegion } from '../lib/region.ts';
-import type { RegionNode } from '../lib/region-node.ts';
 import { report, type Figure, type Report } from '../lib/scenario.ts';
-import { until } from '../lib/until.ts';
 import { besideWriter } from './other-writer.ts';
 import { prefix, Tally } from './workload.ts';
 

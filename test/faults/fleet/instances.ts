@@ -1,11 +1,11 @@
 import type { Client } from '@skerry/client';
+import type { RegionNode } from '../../harness/node.ts';
+import { withRegion, type Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { within } from '../lib/expect.ts';
 import { inParallel } from '../lib/in-parallel.ts';
 import { peakMiB } from '../lib/memory.ts';
-import { withRegion, type Region } from '../lib/region.ts';
-import type { RegionNode } from '../lib/region-node.ts';
 import { report, type Figure, type Report } from '../lib/scenario.ts';
-import { pause, until } from '../lib/until.ts';
 import { besideWriter, type Phase } from './other-writer.ts';
 import { keyCount, prefix, Tally, valueOf, type Instance, type Join } from './workload.ts';
 

@@ -1,5 +1,5 @@
+import type { RegionNode } from '../../harness/node.ts';
 import { PacedWriter, sharedNowMs } from '../lib/paced-writers.ts';
-import type { RegionNode } from '../lib/region-node.ts';
 import { percentiles, report, type Figure, type Report } from '../lib/scenario.ts';
 
 /** Runs one phase of a scenario, and returns its duration as a figure. */

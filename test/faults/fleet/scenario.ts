@@ -1,5 +1,5 @@
+import type { RegionNode } from '../../harness/node.ts';
 import { openFilesMax } from '../lib/open-files.ts';
-import type { RegionNode } from '../lib/region-node.ts';
 import { joined, report, type Report, type Scenario } from '../lib/scenario.ts';
 import { runBlockingQueries } from './blocking-queries.ts';
 import { joinEtcd } from './etcd-instance.ts';

@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
+import { pause, until } from '../../harness/until.ts';
 import { within } from '../lib/expect.ts';
-import { pause, until } from '../lib/until.ts';
 import { readProcFile } from './cluster/processes.ts';
 
 export type ClientOptions = Parameters<typeof connect>[0];

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { appendFileSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { pause, until } from '../../harness/until.ts';
 import type { Release as Version } from '../lib/builds.ts';
 import { Expectations, within } from '../lib/expect.ts';
 import { show, type Figure, type Report } from '../lib/scenario.ts';
-import { pause, until } from '../lib/until.ts';
 import type { Api } from './cluster/api.ts';
 import type { Directories } from './cluster/control-plane.ts';
 import type { Kubelet } from './cluster/kubelet.ts';

@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
+import { pause } from '../../harness/until.ts';
 import type { CallerJournal } from './caller-journal.ts';
-import { pause } from './until.ts';
 
 /** Makes one call after the other. */
 export interface Caller {

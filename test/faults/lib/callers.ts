@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import type { Addition, History, VersionRecord } from '@skerry/checkers';
 import type { Client } from '@skerry/client';
+import type { Region } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
 import { CallerAtNode, CallerOfRegion, type Caller } from './caller.ts';
 import { CallerJournal, type Open } from './caller-journal.ts';
-import type { Region } from './region.ts';
-import { until } from './until.ts';
 
 export interface CallersOptions {
   /** Callers of consistent calls, who find their nodes themselves. Default 12. */

@@ -1,13 +1,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectWith, type Client } from '@skerry/client';
+import { withCluster, type Cluster, type LinkKind } from '../../harness/cluster.ts';
+import { NatsBroker } from '../../harness/nats-broker.ts';
+import type { Region } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
-import { withCluster, type Cluster } from './cluster.ts';
-import { NatsBroker } from './nats-broker.ts';
-import type { Region } from './region.ts';
-import type { LinkKind, Report } from './scenario.ts';
-import { until } from './until.ts';
+import type { Report } from './scenario.ts';
 import { WideArea } from './wide-area.ts';
 
 export interface DatacenterOptions {

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RegionNode } from './region-node.ts';
+import type { RegionNode } from '../../harness/node.ts';
 
 /** Numbers of errors. */
 export const eio = 5;

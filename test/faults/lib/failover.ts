@@ -1,9 +1,9 @@
+import type { RegionNode } from '../../harness/node.ts';
+import { withRegion, type Region, type RegionOptions } from '../../harness/region.ts';
+import { pause } from '../../harness/until.ts';
 import { dumpsOf, judgeRound } from './judge.ts';
 import { Load, longestGapMs } from './load.ts';
-import { withRegion, type Region, type RegionOptions } from './region.ts';
-import type { RegionNode } from './region-node.ts';
 import { spread, type Figure, type Report, type ScenarioContext } from './scenario.ts';
-import { pause } from './until.ts';
 
 /** How a leader is taken away from under 50 clients, and how it comes back. */
 export interface Failover {

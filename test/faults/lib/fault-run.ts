@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { encodeHistory } from '@skerry/checkers';
+import { withRegion, type Region, type RegionOptions } from '../../harness/region.ts';
+import { pause } from '../../harness/until.ts';
 import { Callers, type CallerRound, type CallersOptions } from './callers.ts';
 import { dumpsOf } from './judge.ts';
 import { judgeCallers } from './judge-callers.ts';
-import { withRegion, type Region, type RegionOptions } from './region.ts';
 import { withLastWords } from './last-words.ts';
 import { spread, type Figure, type Report, type Scenario, type ScenarioContext } from './scenario.ts';
-import { pause } from './until.ts';
 
 /** One kind of fault to inject into a region. */
 export interface Hurt {

@@ -1,9 +1,9 @@
 import { connect, type Client } from '@skerry/client';
 import { lock } from '@skerry/recipes';
+import type { Cluster } from '../../harness/cluster.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { clientOf, releases } from './builds.ts';
-import type { Cluster } from './cluster.ts';
-import type { Region } from './region.ts';
-import { pause, until } from './until.ts';
 
 /** With less rest, the callers saturate two cores, and every restart takes much longer. */
 const restMs = 250;

@@ -10,8 +10,8 @@ import {
   type DumpEntry,
   type WriteFact,
 } from '@skerry/checkers';
+import type { Region } from '../../harness/region.ts';
 import type { Round } from './load.ts';
-import type { Region } from './region.ts';
 
 /** What every running node holds under `prefix` in its own state. Call it when the region has settled. */
 export async function dumpsOf(region: Region, prefix: string): Promise<Dump[]> {

@@ -1,8 +1,8 @@
 import { clientId } from '@skerry/base';
 import type { Operation } from '@skerry/protocol';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
 import { newClientId, RawCaller } from './raw-caller.ts';
-import type { RegionNode } from './region-node.ts';
-import type { Region } from './region.ts';
 
 const lease = { lease: 'kept-lease', key: 'more/leased' };
 

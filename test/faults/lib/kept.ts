@@ -1,6 +1,6 @@
 import { clientId } from '@skerry/base';
+import type { Region } from '../../harness/region.ts';
 import { newClientId, RawCaller } from './raw-caller.ts';
-import type { Region } from './region.ts';
 
 /** The data of every kind that a three-node region holds, for tests that later open its data directories. */
 export interface Kept {

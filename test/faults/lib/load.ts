@@ -1,7 +1,7 @@
 import { HistoryRecorder, type History, type KeyValueInput, type OpenCall, type VersionRecord } from '@skerry/checkers';
 import type { Client, Response } from '@skerry/client';
-import type { Region } from './region.ts';
-import { until } from './until.ts';
+import type { Region } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
 
 export interface LoadOptions {
   /** Default 50. Each has a connection of its own and always one call open. */

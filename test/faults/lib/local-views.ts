@@ -1,7 +1,7 @@
 import type { Entry } from '@skerry/client';
-import type { Cluster } from './cluster.ts';
-import type { Region } from './region.ts';
-import type { RegionNode } from './region-node.ts';
+import type { Cluster } from '../../harness/cluster.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
 
 /** What one node shows under a prefix by its own state alone, values of all types included. */
 export interface LocalView {

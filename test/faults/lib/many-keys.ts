@@ -1,4 +1,4 @@
-import type { Region } from './region.ts';
+import type { Region } from '../../harness/region.ts';
 
 const valueBytes = 256;
 const keysPerTxn = 500;

@@ -1,11 +1,11 @@
 import { lock } from '@skerry/recipes';
-import { Cluster, type ClusterOptions } from './cluster.ts';
+import { skerryBin } from '../../harness/cli.ts';
+import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { runAs, writeRelease } from './delivery.ts';
 import { OpenRollout } from './open-rollout.ts';
 import { changeOf, PacedWriter, ViewWatcher } from './paced-writers.ts';
-import type { Region } from './region.ts';
-import { skerryBin } from './region-node.ts';
-import { pause, until } from './until.ts';
 
 export interface ManyRegionsOptions extends Pick<ClusterOptions, 'link' | 'bin' | 'folder' | 'nodeArgs'> {
   readonly count: number;

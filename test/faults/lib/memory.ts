@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { RegionNode } from './region-node.ts';
+import type { RegionNode } from '../../harness/node.ts';
 
 export function memoryMiB(node: RegionNode): number {
   return anonymousMiB(node.pid);

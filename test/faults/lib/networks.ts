@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import type { RegionOptions } from './region.ts';
+import type { RegionOptions } from '../../harness/region.ts';
 
 const inUse = new Set<Networks>();
 process.on('exit', () => {

@@ -1,8 +1,8 @@
 import { clientId, type ClientId } from '@skerry/base';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { newClientId, RawCaller } from './raw-caller.ts';
-import type { Region } from './region.ts';
-import type { RegionNode } from './region-node.ts';
-import { pause, until } from './until.ts';
 
 /** Amounts by which the two increment, told apart in the sum as long as there are less than a thousand of either. */
 const amounts = [1, 1_000] as const;

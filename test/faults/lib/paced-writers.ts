@@ -1,8 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import type { RegionNode } from '../../harness/node.ts';
+import { until } from '../../harness/until.ts';
 import { besideSources } from './beside-sources.ts';
-import type { RegionNode } from './region-node.ts';
-import { until } from './until.ts';
 
 /** What a process of `paced-writer.mjs` is told. */
 export interface WriterSpec {

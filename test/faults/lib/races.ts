@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import { election, getLastLog, lock, type Hold } from '@skerry/recipes';
-import { pause } from './until.ts';
+import { pause } from '../../harness/until.ts';
 
 const server = 'shared';
 const ttlMs = 3_000;

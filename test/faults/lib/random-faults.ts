@@ -1,10 +1,10 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import type { Cluster } from '../../harness/cluster.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause } from '../../harness/until.ts';
 import type { Clocks } from './clocks.ts';
-import type { Cluster } from './cluster.ts';
 import type { Isolation } from './plain-model.ts';
-import type { Region } from './region.ts';
-import type { RegionNode } from './region-node.ts';
-import { pause } from './until.ts';
 
 /** Undoes a fault. */
 type End = () => Promise<void>;

@@ -1,4 +1,4 @@
-import type { Cluster } from './cluster.ts';
+import type { Cluster } from '../../harness/cluster.ts';
 import { differences, dumpsOf } from './judge.ts';
 
 /** Where regions do not hold the same when all of it has arrived everywhere (I9, I11). */

@@ -1,7 +1,7 @@
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
+import { until } from '../../harness/until.ts';
 import { Relays } from './relays.ts';
-import { until } from './until.ts';
 
 it('a relay that cuts a connection in the middle of a frame forwards no further bytes', async () => {
   const got: Buffer[] = [];

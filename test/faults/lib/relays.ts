@@ -1,7 +1,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import type { Addresses, RegionOptions } from '../../harness/region.ts';
 import { FrameSplitter, type Piece } from './frames.ts';
 import { freePorts } from '../../lib/ports.ts';
-import type { Addresses, RegionOptions } from './region.ts';
 
 /** What becomes of the bytes of a connection, each way. */
 export interface LineFault {

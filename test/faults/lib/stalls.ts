@@ -1,6 +1,6 @@
 import { pathToFileURL } from 'node:url';
+import type { RegionOptions } from '../../harness/region.ts';
 import { besideSources } from './beside-sources.ts';
-import type { RegionOptions } from './region.ts';
 
 /**
  * A period in which a process made no progress. Times are milliseconds since the Unix epoch, so that they are

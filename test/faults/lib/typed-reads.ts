@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import type { Cluster } from './cluster.ts';
+import type { Cluster } from '../../harness/cluster.ts';
 import type { Shown } from './plain-model.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
-import type { Region } from './region.ts';
-import type { RegionNode } from './region-node.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
 
 /** An acknowledged write. Every value is written once in all the run. */
 export interface Acknowledged {

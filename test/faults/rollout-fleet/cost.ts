@@ -1,8 +1,8 @@
+import { withRegion } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { timed } from '../lib/expect.ts';
 import { openFilesMax } from '../lib/open-files.ts';
 import { processorMs } from '../lib/processor-time.ts';
-import { withRegion } from '../lib/region.ts';
-import { pause, until } from '../lib/until.ts';
 import { activityOf } from './idle.ts';
 import { Instances } from './instances.ts';
 import { applyRelease, binIn, bootstrapToken, hungMs, type Site } from './pipeline.ts';

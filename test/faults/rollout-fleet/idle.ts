@@ -1,7 +1,7 @@
 import { reportLeaseMs } from '@skerry/protocol';
-import type { Region } from '../lib/region.ts';
+import type { Region } from '../../harness/region.ts';
+import { pause } from '../../harness/until.ts';
 import { report, type Report } from '../lib/scenario.ts';
-import { pause } from '../lib/until.ts';
 import { bootstrapToken } from './pipeline.ts';
 
 const renewalOperations = new Set(['leaseKeepAlive', 'renewLeases']);

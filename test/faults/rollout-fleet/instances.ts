@@ -2,12 +2,12 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Client } from '@skerry/client';
 import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import type { Region } from '../../harness/region.ts';
+import { pause, until } from '../../harness/until.ts';
 import { Tally } from '../fleet/workload.ts';
 import { besideSources } from '../lib/beside-sources.ts';
 import { inParallel } from '../lib/in-parallel.ts';
 import { processorMs } from '../lib/processor-time.ts';
-import type { Region } from '../lib/region.ts';
-import { pause, until } from '../lib/until.ts';
 import { bootstrapToken, hungMs, prefix, type Site } from './pipeline.ts';
 
 export interface BindingsSpec {

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { Region } from '../../harness/region.ts';
 import { besideSources } from '../lib/beside-sources.ts';
-import type { Region } from '../lib/region.ts';
 
 export const prefix = 'fleet/';
 export const bootstrapToken = 'the-bootstrap-token-of-this-scenario';

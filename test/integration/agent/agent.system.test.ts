@@ -12,13 +12,13 @@ import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startAgent } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import type { Program } from '../../harness/program.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
 import { freeBasePort, freePorts } from '../../lib/ports.ts';
 import { runOn } from '../cli/dev-commands.ts';
-import { DevProcess } from '../cli/dev-process.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
 import { mountTmpfs } from '../storage/processes.ts';
 import { startRegion } from '../versions/regions.ts';
 
@@ -60,11 +60,9 @@ class Host {
     env: Readonly<Record<string, string>> = {},
     wrapper: readonly string[] = [],
   ): Program {
-    const command = [process.execPath, skerryBin, 'agent', '--prefix', this.#prefix, '--dir', 'files', ...flags];
     const usual = { SKERRY_ENDPOINTS: dev.nodes()[0]?.client ?? '', SKERRY_ACCESS_TOKEN: accessToken };
-    const program = new Program([...wrapper, ...command], { cwd: this.#root, env: { ...usual, ...env } });
-    onTestFinished(() => program.kill());
-    return program;
+    const options = { wrapper, cwd: this.#root, env: { ...usual, ...env } };
+    return killedAtEnd(startAgent(['--prefix', this.#prefix, '--dir', 'files', ...flags], options));
   }
 
   path(name: string): string {

@@ -2,12 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { Program } from '../../compat/lib/programs.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startAgent } from '../../harness/cli.ts';
+import type { Program } from '../../harness/program.ts';
 import { hasCommand } from '../storage/processes.ts';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
@@ -33,12 +33,10 @@ beforeAll(async () => {
 
 afterAll(() => skerry.stop());
 
-function startAgent(wrapper: readonly string[], flags: readonly string[], cwd = temporaryDirectory()): Program {
+function agentUnder(wrapper: readonly string[], flags: readonly string[], cwd = temporaryDirectory()): Program {
   const files = ['--prefix', 'shop/', '--dir', 'files', '--layout', 'volume'];
-  const command = [...wrapper, process.execPath, skerryBin, 'agent', ...files, ...flags];
-  const agent = new Program(command, { cwd, env: { SKERRY_ENDPOINTS: skerry.region().nodes[0]?.clientUrl ?? '' } });
-  onTestFinished(() => agent.kill());
-  return agent;
+  const env = { SKERRY_ENDPOINTS: skerry.region().nodes[0]?.clientUrl ?? '' };
+  return killedAtEnd(startAgent([...files, ...flags], { wrapper, cwd, env }));
 }
 
 describe.skipIf(!canRunContainers)('in a PID namespace (skipped without root and tini)', () => {
@@ -49,7 +47,7 @@ describe.skipIf(!canRunContainers)('in a PID namespace (skipped without root and
     const directory = temporaryDirectory();
     const file = join(directory, 'zombies');
     const flags = ['--health', health, '--health-interval', '50ms', '--health-timeout', '200ms'];
-    const agent = startAgent([...container, ...wrapper], flags, directory);
+    const agent = agentUnder([...container, ...wrapper], flags, directory);
     const counts = (): string[] => (existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : []);
     await agent.until('eight timeouts', () => counts().length > 8);
     // The init may need a moment for the latest child, so the lowest of the last counts is the lasting one.
@@ -90,7 +88,7 @@ describe.skipIf(!hasCommand('nginx'))('with an absolute include path in nginx.co
       const main = `pid pid; error_log stderr; events {} http { access_log off; ${paths.join(' ')} include ${sites}; }`;
       await db.set(`${prefix}nginx.conf`, main);
       await db.set(`${prefix}sites/shop.conf`, site);
-      const { code, stdout, stderr } = await startAgent(
+      const { code, stdout, stderr } = await agentUnder(
         [],
         ['--prefix', prefix, '--once', '--check', command],
         directory,
@@ -127,7 +125,7 @@ describe.skipIf(!hasCommand('nginx'))('with an absolute include path in nginx.co
 });
 
 test('SIGHUP stops the agent cleanly, without a reload', async () => {
-  const agent = startAgent([], ['--reload', 'true']);
+  const agent = agentUnder([], ['--reload', 'true']);
   await agent.prints(': healthy');
   agent.signal('SIGHUP');
   const { code, stdout } = await agent.ended;

@@ -2,10 +2,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { until } from '../../faults/lib/until.ts';
+import { skerryBin, startCli } from '../../harness/cli.ts';
+import { Program } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { endProcessesIn } from '../../lib/leftover-processes.ts';
 import { freePorts } from '../../lib/ports.ts';
@@ -28,7 +28,7 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
   function apply(site: string, flags: readonly string[] = [], region = 0): Program {
     writeFileSync(join(directory, 'config', 'site.conf'), site);
     const words = ['apply', 'config', '--prefix', 'shop/', '-m', 'a test', '--endpoint', endpointOf(region), ...flags];
-    return new Program([process.execPath, skerryBin, ...words], { cwd: directory, input: '' });
+    return startCli(words, { cwd: directory, input: '' });
   }
 
   async function exitOf(program: Program, code: number): Promise<string> {

@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Reloader } from '../../../packages/cli/src/agent/reloader.ts';
 import { listProcesses } from '../../../packages/cli/src/lock/processes.ts';
-import { Program, signalIfAlive } from '../../compat/lib/programs.ts';
-import { until } from '../../faults/lib/until.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { Program } from '../../harness/program.ts';
+import { signalIfAlive } from '../../harness/spawn.ts';
+import { until } from '../../harness/until.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
-import { temporaryDirectory } from '../deploy/program.ts';
 import { mountTmpfs } from '../storage/processes.ts';
 
 const compiled = new URL('../../../packages/cli/dist/agent/', import.meta.url).href;

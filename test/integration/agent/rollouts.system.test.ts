@@ -3,8 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { outputOf, type Program } from '../../compat/lib/programs.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
+import { outputOf, type Program } from '../../harness/program.ts';
 import { Fleet, type Host } from './fleet.ts';
 
 /* The cases in which an agent's process and its commands matter. The controller's decisions are tested in `packages/delivery`. */

@@ -1,21 +1,17 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startAgent } from '../../harness/cli.ts';
+import type { Program } from '../../harness/program.ts';
 import { ageEncrypt, createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
-import { freePorts } from '../../lib/ports.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
 
 const deadEndpoint = async (): Promise<string> => `ws://127.0.0.1:${(await freePorts(1))[0]}`;
 
 function agentIn(root: string, flags: readonly string[], env: Readonly<Record<string, string>>): Program {
-  const command = [process.execPath, skerryBin, 'agent', '--prefix', 'shop/', '--dir', 'files', ...flags];
-  const program = new Program(command, { cwd: root, env });
-  onTestFinished(() => program.kill());
-  return program;
+  return killedAtEnd(startAgent(['--prefix', 'shop/', '--dir', 'files', ...flags], { cwd: root, env }));
 }
 
 test('an agent with --sops does not start without that program', async () => {

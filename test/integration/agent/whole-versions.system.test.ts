@@ -4,10 +4,10 @@ import { connect, type Client } from '@skerry/client';
 import { bindConfig, type Config, type ConfigOptions } from '@skerry/config';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { TestRegion } from '../../../packages/server/src/testing/region.ts';
-import { Program } from '../../compat/lib/programs.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { endpointOf, skerry, startRegion } from '../cli/in-process.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startAgent } from '../../harness/cli.ts';
+import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import type { Program } from '../../harness/program.ts';
 import { TwoRegions } from '../region/two-regions.ts';
 
 type Values = Readonly<Record<string, string | null>>;
@@ -40,10 +40,8 @@ class Host {
   }
 
   agent(endpoint: string, ...flags: readonly string[]): Program {
-    const command = [process.execPath, skerryBin, 'agent', '--prefix', this.#prefix, '--dir', 'files', ...flags];
-    const program = new Program(command, { cwd: this.root, env: { SKERRY_ENDPOINTS: endpoint } });
-    onTestFinished(() => program.kill());
-    return program;
+    const options = { cwd: this.root, env: { SKERRY_ENDPOINTS: endpoint } };
+    return killedAtEnd(startAgent(['--prefix', this.#prefix, '--dir', 'files', ...flags], options));
   }
 
   readonly files = (): Values => {

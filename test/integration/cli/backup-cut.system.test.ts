@@ -6,7 +6,7 @@ import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../../../packages/cli/src/testing/fake-node.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
-import { endpointOf, skerry, startRegion } from './in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 
 const accounts = Array.from({ length: 24 }, (_, i) => `bank/${i}`);
 

@@ -4,11 +4,11 @@ import type { KeyValue } from '@skerry/checkers';
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../packages/server/src/testing/until.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { BackupLoad, loadedValues, partitionCount } from './backup-load.ts';
 import { runOn } from './dev-commands.ts';
-import { DevProcess } from './dev-process.ts';
-import { endpointOf, skerry, startRegion } from './in-process.ts';
 
 async function connected(dev: DevProcess, region = 0): Promise<Client> {
   return connect({ endpoints: [dev.nodes()[region]?.client ?? ''] });

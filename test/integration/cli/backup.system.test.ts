@@ -5,9 +5,9 @@ import { gzipSync } from 'node:zlib';
 import { connect, type Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readBackup } from '../../../packages/cli/src/backup/read.ts';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { runOn } from './dev-commands.ts';
-import { DevProcess } from './dev-process.ts';
 
 let dev: DevProcess;
 let db: Client;

@@ -1,12 +1,12 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { writeSkerryScript } from '../../harness/cli.ts';
+import { Program } from '../../harness/program.ts';
 import { hasAge } from '../../lib/encryption.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
 import { repository } from '../packages/project.ts';
-import { entry } from './dev-process.ts';
 import { patternOf, stepsOf } from './tutorial-steps.ts';
 
 /** Returns a directory in the state that `npm install` leaves, with the bundle of this checkout as the command. */
@@ -14,7 +14,7 @@ function installedDirectory(): string {
   const root = temporaryDirectory();
   const bin = join(root, 'node_modules', '.bin');
   mkdirSync(bin, { recursive: true });
-  writeFileSync(join(bin, 'skerry'), `#!/bin/sh\nexec '${process.execPath}' '${entry}' "$@"\n`, { mode: 0o755 });
+  writeSkerryScript(bin);
   writeFileSync(join(root, '.gitconfig'), '[user]\nname = Alice\nemail = alice@example.com\n');
   writeFileSync(join(root, 'shell-state'), '');
   return root;

@@ -1,9 +1,11 @@
 import { closeSync, fstatSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { skerryBin } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import { isAlive } from '../../harness/spawn.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { runOn } from './dev-commands.ts';
-import { DevProcess, entry, isAlive } from './dev-process.ts';
 
 const basePort = await freeBasePort();
 let dev: DevProcess;
@@ -33,7 +35,7 @@ describe('skerry dev with real nodes', () => {
     expect(await runOn(dev, 'kv', 'del', 'a')).toEqual({ code: 0, out: 'deleted\n', err: '' });
     expect(await runOn(dev, 'kv', 'del', 'a')).toEqual({ code: 0, out: 'there was no such key\n', err: '' });
     // The nested command finds the lock held. The lock is free again afterwards.
-    const inside = ['lock', 'l', '--no-wait', '--', process.execPath, entry, 'lock', 'l', '--no-wait'];
+    const inside = ['lock', 'l', '--no-wait', '--', process.execPath, skerryBin, 'lock', 'l', '--no-wait'];
     expect(await dev.skerry(...inside, '--', 'true')).toEqual({
       code: 2,
       out: '',

@@ -1,9 +1,10 @@
 import { connect } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { CommandResult } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { runOn } from './dev-commands.ts';
-import { DevProcess, type CommandResult } from './dev-process.ts';
 
 let dev: DevProcess;
 

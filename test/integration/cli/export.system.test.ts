@@ -4,9 +4,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { skerryBin } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { runOn } from './dev-commands.ts';
-import { DevProcess, entry } from './dev-process.ts';
 
 let dev: DevProcess;
 
@@ -59,7 +60,7 @@ test.each([
   ['set', 'k', '-'],
   ['import', '-'],
 ])('Ctrl-C stops kv %s while it waits for standard input', async (...words) => {
-  const child = spawn(process.execPath, [entry, 'kv', ...words], {
+  const child = spawn(process.execPath, [skerryBin, 'kv', ...words], {
     env: { ...process.env, SKERRY_DATA: dev.folder },
     stdio: ['pipe', 'ignore', 'ignore'],
   });

@@ -1,9 +1,9 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { election, lock, type Waiting } from '@skerry/recipes';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { runOn } from './dev-commands.ts';
-import { DevProcess } from './dev-process.ts';
 
 const eventually = { timeout: 30_000 };
 const accessToken = 'the-token-to-begin-with';

@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ciphertextPattern, sopsFile } from '../../../packages/cli/src/testing/encrypted-files.ts';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
-import type { CommandResult } from './dev-process.ts';
-import { skerry } from './in-process.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
 
 interface Listed {
   readonly revision: number;

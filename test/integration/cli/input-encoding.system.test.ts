@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { entry } from './dev-process.ts';
+import { skerryBin } from '../../harness/cli.ts';
 
 // Only Linux exposes the raw bytes of a process's arguments.
 test.runIf(process.platform === 'linux')(
@@ -8,10 +8,10 @@ test.runIf(process.platform === 'linux')(
   () => {
     // The shell produces the invalid byte, because Node.js would encode the argument as UTF-8.
     const script = `exec "$0" "$1" kv get "$(printf 'caf\\351')" --endpoint ws://127.0.0.1:1`;
-    const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, entry], { encoding: 'utf8' });
+    const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, skerryBin], { encoding: 'utf8' });
     expect([status, stderr]).toEqual([1, 'skerry: argument 3 is not UTF-8: caf\\xE9\n']);
     const server = `exec "$0" "$1" server --data-folder "$(printf '/caf\\351')"`;
     // Supervisors recognize an invalid configuration by exit code 78.
-    expect(spawnSync('sh', ['-c', server, process.execPath, entry]).status).toBe(78);
+    expect(spawnSync('sh', ['-c', server, process.execPath, skerryBin]).status).toBe(78);
   },
 );

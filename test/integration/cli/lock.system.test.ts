@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { skerryBin } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, entry } from './dev-process.ts';
 
 let dev: DevProcess;
 
@@ -30,7 +31,7 @@ test(
   async () => {
     const file = join(dev.folder, 'early');
     const work = `echo $$ > '${file}'; kill -9 $PPID; exec sleep 20`;
-    const holder = spawn(process.execPath, [entry, 'lock', 'early', '--ttl', '2000', '--', 'sh', '-c', work], {
+    const holder = spawn(process.execPath, [skerryBin, 'lock', 'early', '--ttl', '2000', '--', 'sh', '-c', work], {
       env: { ...process.env, SKERRY_DATA: dev.folder },
       stdio: 'ignore',
     });
@@ -51,7 +52,7 @@ test.each(['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGKILL'] as const)(
     const work = `'${process.execPath}' -e 'setInterval(() => {}, 1000); require("node:fs").writeFileSync(process.argv[1], String(process.pid))' '${file}'; true`;
     const holder = spawn(
       process.execPath,
-      [entry, 'lock', signal, '--ttl', '3000', '--', 'sh', '-c', work],
+      [skerryBin, 'lock', signal, '--ttl', '3000', '--', 'sh', '-c', work],
       // Discard the output, so that a surviving process cannot hold a pipe open and block the test.
       { env: { ...process.env, SKERRY_DATA: dev.folder }, stdio: 'ignore' },
     );

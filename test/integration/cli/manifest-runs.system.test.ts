@@ -8,9 +8,9 @@ import { rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import type { CommandResult } from './dev-process.ts';
-import { skerry } from './in-process.ts';
 
 /* The corners of planning and applying a manifest. `repository.system.test.ts` takes the example through its pipeline. */
 

@@ -4,7 +4,7 @@ import { connect, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectDatabase } from '../../../packages/cli/src/client/client-database.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
-import { endpointOf, skerry, startRegion } from './in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 
 /** Serves the port under `/skerry`, and nothing else. */
 async function proxyWithPath(port: number): Promise<string> {

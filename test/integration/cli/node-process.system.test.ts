@@ -5,9 +5,9 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../packages/server/src/testing/until.ts';
+import { spawnNode } from '../../harness/node.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
-import { entry } from './dev-process.ts';
 
 const patienceMs = 15_000;
 let folder: string;
@@ -33,7 +33,7 @@ async function start(stdout: number | 'pipe' | 'ignore', settings: object = {}):
   const file = join(folder, 'node.json');
   const own = { node: 'a', region: 'north', bootstrap: ['a'], dataFolder: join(folder, 'data') };
   writeFileSync(file, JSON.stringify({ ...own, clientPort, adminPort, peerPort: 0, ...settings }));
-  node = spawn(process.execPath, [entry, 'server', '--config', file], {
+  node = spawnNode(['--config', file], {
     detached: true,
     stdio: ['ignore', stdout, 'ignore'],
   });
@@ -85,7 +85,7 @@ test('SIGHUP does not kill a node that is still reading its settings', async () 
   // The node waits at a named pipe until the test supplies the settings.
   const pipe = join(folder, 'pipe.json');
   await once(spawn('mkfifo', [pipe]), 'exit');
-  node = spawn(process.execPath, [entry, 'server', '--config', pipe], { detached: true, stdio: 'ignore' });
+  node = spawnNode(['--config', pipe], { detached: true, stdio: 'ignore' });
   exit = once(node, 'exit');
   const writer = await open(pipe, 'w');
   await writer.writeFile(readFileSync(join(folder, 'node.json')));

@@ -6,9 +6,9 @@ import { runCli } from '../../../packages/cli/src/program.ts';
 import { testTerminal } from '../../../packages/cli/src/testing/test-terminal.ts';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import type { CommandResult } from './dev-process.ts';
-import { skerry } from './in-process.ts';
 
 const files = {
   'prod/app.yaml': 'timeoutMs: 2000\nretries: 3\nlogLevel: info\n',

@@ -6,9 +6,9 @@ import { deliveryPrefix } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import type { CommandResult } from './dev-process.ts';
-import { skerry } from './in-process.ts';
 
 const root = createTestDirectory('record-values');
 const stages = '--stages 100% --bake 10ms';

@@ -5,10 +5,10 @@ import { rolloutStatus } from '@skerry/delivery';
 import { deliveryPrefix, recordsUnder } from '@skerry/protocol';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
-import { until } from '../../faults/lib/until.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import type { CommandResult } from './dev-process.ts';
-import { skerry } from './in-process.ts';
 import { Checkout } from './repository-checkout.ts';
 
 type Files = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
-import { until } from '../../faults/lib/until.ts';
+import { outputOf, Program } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { Checkout } from './repository-checkout.ts';
 import { claimsOf, MockGitHub, workflowPath } from './repository-github.ts';

@@ -1,10 +1,10 @@
 import { rolloutStatus, type TargetResult } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 import { afterAll, test as base, beforeAll, describe, expect } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
-import { until } from '../../faults/lib/until.ts';
-import { entry, type CommandResult } from './dev-process.ts';
-import { skerry } from './in-process.ts';
+import { startCli, type CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
+import { outputOf, Program } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
 import { rights, Site, type Instance } from './repository-site.ts';
 
 /* `examples/config-repo` goes through its pipeline as git commits. Each test starts with a new checkout and an empty store. */
@@ -83,7 +83,7 @@ test('an apply that is killed and run again resumes the same rollout', async ({ 
   for (const instance of prod) instance.checksWaitFor = released;
   const env = { SKERRY_ENDPOINTS: site.endpoint, SKERRY_ACCESS_TOKEN: await site.token(rights.schemas) };
   const flags = '--bake 50ms --deadline 2m';
-  const job = new Program([process.execPath, entry, 'apply', ...flags.split(' ')], { cwd: checkout.directory, env });
+  const job = startCli(['apply', ...flags.split(' ')], { cwd: checkout.directory, env });
   onTestFinished(() => job.kill());
   await job.until('a canary in production', () => prod.some((one) => one.runs('app.yaml') === after));
   await job.kill();

@@ -9,9 +9,9 @@ import { testTerminal } from '../../../packages/cli/src/testing/test-terminal.ts
 import { ciphertextPattern, sopsFile } from '../../../packages/cli/src/testing/encrypted-files.ts';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import type { CommandResult } from './dev-process.ts';
-import { skerry } from './in-process.ts';
 import {
   followRolloutStatus,
   plan,

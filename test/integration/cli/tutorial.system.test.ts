@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { writeSkerryScript } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, entry } from './dev-process.ts';
 import { patternOf, stepsOf, type Step } from './tutorial-steps.ts';
 import { repository } from '../packages/project.ts';
 
@@ -19,7 +20,7 @@ beforeAll(async () => {
     SKERRY_TLS_CLIENTS: 'true',
   });
   await dev.ready();
-  writeFileSync(join(dev.folder, 'skerry'), `#!/bin/sh\nexec '${process.execPath}' '${entry}' "$@"\n`, { mode: 0o755 });
+  writeSkerryScript(dev.folder);
   mkdirSync(join(dev.folder, 'docs'));
   writeFileSync(join(dev.folder, 'docs', 'errors.md'), '# Errors\n');
   writeFileSync(join(dev.folder, 'some.log'), 'one\ntwo\n');

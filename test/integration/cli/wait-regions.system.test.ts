@@ -1,8 +1,8 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { DevProcess } from '../../harness/dev.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { runOn } from './dev-commands.ts';
-import { DevProcess } from './dev-process.ts';
 
 const everywhere = ['region-1', 'region-2', 'region-3'];
 let dev: DevProcess;

@@ -4,9 +4,9 @@ import { apply, plan, promoteRollout, runRollout, startRollout, type Gate } from
 import { encodeIndexes, recordsUnder, rolloutKeys } from '@skerry/protocol';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { DevProcess } from '../../harness/dev.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess } from '../cli/dev-process.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';
 import { setSchema } from './keys.ts';

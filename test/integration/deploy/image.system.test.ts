@@ -5,9 +5,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { filesOf } from '../../../packages/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/cli/src/certs/folder.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { outputOf, Program } from '../../harness/program.ts';
+import { singleNode } from '../../harness/settings.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { repository } from '../packages/project.ts';
-import { Program, singleNode, temporaryDirectory } from './program.ts';
 
 // Tests have no container engine, so these run the Containerfile's commands with a temporary directory for /opt/skerry.
 const containerfile = readFileSync(join(repository, 'infra/containers/Containerfile'), 'utf8');
@@ -21,8 +23,7 @@ function commandOf(pattern: RegExp, prefix: string): string[] {
 
 async function layOutImage(): Promise<string> {
   const prefix = join(temporaryDirectory(), 'skerry');
-  const layOut = new Program(commandOf(/^RUN (\[.*)$/m, prefix));
-  expect(await layOut.ended, layOut.output).toBe(0);
+  await outputOf(killedAtEnd(new Program(commandOf(/^RUN (\[.*)$/m, prefix))));
   return prefix;
 }
 
@@ -42,14 +43,13 @@ for (const tls of ['off', 'set by variables', 'set by flags'])
     };
     const flags = tls === 'set by flags' ? ['--tls-ca', ca, '--tls-cert', cert, '--tls-key', key, '--tls-clients'] : [];
     const [, target = ''] = /ln -s \/opt\/skerry(\S+) \/usr\/local\/bin\/skerry/.exec(containerfile) ?? [];
-    const node = new Program([prefix + target, 'server', ...flags], env);
+    const node = killedAtEnd(new Program([prefix + target, 'server', ...flags], { env }));
     await node.prints('node started');
-    const check = (): Program => new Program(commandOf(/^HEALTHCHECK[^[]*(\[.*)$/m, prefix), env);
-    const healthy = check();
-    expect(await healthy.ended, healthy.output).toBe(0);
+    const check = (): Program => killedAtEnd(new Program(commandOf(/^HEALTHCHECK[^[]*(\[.*)$/m, prefix), { env }));
+    await outputOf(check());
     expect(node.output).not.toMatch(/"level":"(warn|error)"/);
     await node.kill();
-    expect(await check().ended).toBe(1);
+    expect((await check().ended).code).toBe(1);
   });
 
 test('the image has only the versions that the lockfile names', async () => {

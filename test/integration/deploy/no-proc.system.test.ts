@@ -2,7 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Program, singleNode, skerry, temporaryDirectory } from './program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startNodeProgram } from '../../harness/node.ts';
+import type { Program } from '../../harness/program.ts';
+import { singleNode } from '../../harness/settings.ts';
 
 /** Like a container, these namespaces give the first process the id 1 at every start. */
 const isolated = ['unshare', '--mount', '--pid', '--kill-child', 'sh', '-c'] as const;
@@ -10,7 +13,8 @@ const hideProc = 'mount -t tmpfs none /proc';
 const canIsolate = spawnSync(isolated[0], [...isolated.slice(1), hideProc]).status === 0;
 
 function startNode(directory: string, script = 'exec "$@"'): Program {
-  return new Program([...isolated, `${hideProc} && ${script}`, 'sh', ...skerry, 'server'], singleNode(directory));
+  const wrapper = [...isolated, `${hideProc} && ${script}`, 'sh'];
+  return killedAtEnd(startNodeProgram([], { wrapper, env: singleNode(directory) }));
 }
 
 describe.skipIf(!canIsolate)('without /proc (skipped without root)', () => {

@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished } from 'vitest';
-import { entry } from '../cli/dev-process.ts';
+import { skerryBin } from '../../harness/cli.ts';
 
-export const skerry: readonly string[] = [process.execPath, entry];
+export const skerry: readonly string[] = [process.execPath, skerryBin];
 
 /** A program that is killed when the test ends. */
 export class Program {

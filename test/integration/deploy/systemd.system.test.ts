@@ -2,7 +2,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Program, singleNode, skerry, temporaryDirectory } from './program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startNodeProgram } from '../../harness/node.ts';
+import { outputOf, Program } from '../../harness/program.ts';
+import { singleNode } from '../../harness/settings.ts';
 
 // Tests cannot start systemd, so these apply the unit's settings themselves.
 const unit = readFileSync(new URL('../../../infra/systemd/skerry.service', import.meta.url), 'utf8');
@@ -30,35 +33,33 @@ test.skipIf(!hasCompiler)(
     const restrict = join(directory, 'restrict');
     const families = setting('Service', 'RestrictAddressFamilies').replaceAll(' ', ',');
     execFileSync('cc', [`-DALLOWED=${families}`, '-o', restrict, join(import.meta.dirname, 'deny-address-families.c')]);
-    const node = new Program([restrict, ...skerry, 'server'], {
+    const env = {
       ...singleNode(directory),
       SKERRY_HOST: '0.0.0.0',
       SKERRY_BOOTSTRAP_TOKEN: crypto.randomUUID(),
       SKERRY_ADVERTISE_CLIENT_URL: 'ws://127.0.0.1:1',
       SKERRY_ADVERTISE_PEER_URL: 'ws://127.0.0.1:2',
       SKERRY_ADVERTISE_ADMIN_URL: 'http://127.0.0.1:3',
-    });
+    };
+    const node = killedAtEnd(startNodeProgram([], { wrapper: [restrict], env }));
     await node.prints('node started');
-    node.process.kill('SIGTERM');
-    expect(await node.ended, node.output).toBe(0);
+    node.signal('SIGTERM');
+    await outputOf(node);
   },
 );
 
 test.skipIf(!isLinux)('a node survives a reload before any of its code has run (skipped without Linux)', async () => {
   // The shell stands in for the time that Node.js needs to start.
-  const node = new Program(
-    ['sh', '-c', 'sleep 0.3; exec "$@"', 'sh', ...skerry, 'server'],
-    singleNode(temporaryDirectory()),
-  );
-  const reload = new Program(commandOf(setting('Service', 'ExecReload'), node.process.pid as number));
-  expect(await reload.ended, reload.output).toBe(0);
+  const wrapper = ['sh', '-c', 'sleep 0.3; exec "$@"', 'sh'];
+  const node = killedAtEnd(startNodeProgram([], { wrapper, env: singleNode(temporaryDirectory()) }));
+  await outputOf(killedAtEnd(new Program(commandOf(setting('Service', 'ExecReload'), node.child.pid as number))));
   await node.prints('settings reloaded');
 });
 
 test.skipIf(!isLinux)('a reload fails if the node exits during its start (skipped without Linux)', async () => {
   const node = new Program(['sleep', '0.3']);
-  const reload = new Program(commandOf(setting('Service', 'ExecReload'), node.process.pid as number));
-  expect([await node.ended, await reload.ended]).toEqual([0, 1]);
+  const reload = killedAtEnd(new Program(commandOf(setting('Service', 'ExecReload'), node.child.pid as number)));
+  expect([(await node.ended).code, (await reload.ended).code]).toEqual([0, 1]);
 });
 
 test('the unit sends SIGTERM only to the node, and restarts it however often it fails', () => {

@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
+import { startCli } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import { outputOf } from '../../harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { Line } from '../../lib/line.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, entry } from '../cli/dev-process.ts';
 import type { Checkout } from '../cli/repository-checkout.ts';
 import { generateCheckout } from '../cli/repository-scale.ts';
 
@@ -28,7 +29,7 @@ afterAll(async () => {
 
 function run(checkout: Checkout, endpoint: string, command: string): Promise<string> {
   const options = { cwd: checkout.directory, env: { SKERRY_ENDPOINTS: endpoint } };
-  return outputOf(new Program([process.execPath, entry, ...command.split(' ')], options));
+  return outputOf(startCli(command.split(' '), options));
 }
 
 async function timeOf(checkout: Checkout, endpoint: string, command: string): Promise<number> {

@@ -3,7 +3,11 @@ import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { connect } from '@skerry/client';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { Program, singleNode, skerry, temporaryDirectory } from '../deploy/program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
+import { startCli } from '../../harness/cli.ts';
+import { startNodeProgram } from '../../harness/node.ts';
+import { outputOf } from '../../harness/program.ts';
+import { singleNode } from '../../harness/settings.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { seedOf } from './operator.ts';
 
@@ -12,8 +16,8 @@ afterEach(removeServers);
 const eventually = { timeout: 60_000, interval: 50 };
 
 async function output(args: readonly string[], env: Record<string, string> = {}): Promise<string> {
-  const command = new Program([...skerry, ...args], env);
-  expect(await command.ended, command.output).toBe(0);
+  const command = killedAtEnd(startCli(args, { env }));
+  await outputOf(command);
   return command.output;
 }
 
@@ -31,7 +35,7 @@ test.skipIf(!hasNatsServer)(
     const link = { SKERRY_LINK: 'nats', SKERRY_NATS_SERVERS: server.url, SKERRY_NATS_CREDENTIALS_FILE: file };
     const start = async (region: string) => {
       const env = { ...singleNode(directory, region), ...link };
-      const node = new Program([...skerry, 'server'], env);
+      const node = killedAtEnd(startNodeProgram([], { env }));
       await node.prints('node started');
       const [, endpoint = ''] = /"clientUrl":"([^"]+)"/.exec(node.output) ?? [];
       const db = await connect({ endpoints: [endpoint], failover: false });
@@ -57,11 +61,12 @@ test.skipIf(!hasNatsServer)(
 
 test('a node does not start with an unusable credentials file', async () => {
   const directory = temporaryDirectory();
-  const node = new Program([...skerry, 'server', '--nats-credentials-file', directory], {
+  const env = {
     ...singleNode(directory),
     SKERRY_LINK: 'nats',
     SKERRY_NATS_SERVERS: 'nats://127.0.0.1:1',
-  });
-  expect(await node.ended).toBe(78);
+  };
+  const node = killedAtEnd(startNodeProgram(['--nats-credentials-file', directory], { env }));
+  expect((await node.ended).code).toBe(78);
   expect(node.output).toContain(`natsCredentialsFile: cannot use the NATS credentials in ${directory}`);
 });

@@ -8,10 +8,10 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { skerryBin } from '../../harness/cli.ts';
+import { endpointOf, startRegion } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
-import { entry } from '../cli/dev-process.ts';
-import { endpointOf, startRegion } from '../cli/in-process.ts';
 import { hasPrometheus, startPrometheus, type Prometheus } from './prometheus.ts';
 
 const script = fileURLToPath(new URL('../../../examples/gates/error-rate.mjs', import.meta.url));
@@ -216,7 +216,7 @@ describe.skipIf(!hasPrometheus)('the error rate gate (skipped without prometheus
     mkdirSync(files);
     const apply = (value: string, ...flags: string[]) => {
       writeFileSync(join(files, 'app'), value);
-      return node([entry, 'apply', files, '--prefix', 'shop/', ...flags], { SKERRY_ENDPOINTS: endpoint });
+      return node([skerryBin, 'apply', files, '--prefix', 'shop/', ...flags], { SKERRY_ENDPOINTS: endpoint });
     };
     await expect.poll(() => apply('old'), { timeout: 30_000 }).toMatchObject({ code: 0 });
     const db = await connect({ endpoints: [endpoint] });
@@ -236,7 +236,7 @@ describe.skipIf(!hasPrometheus)('the error rate gate (skipped without prometheus
         await config.close();
       });
     }
-    const status = () => node([entry, 'rollout', 'status', 'shop/'], { SKERRY_ENDPOINTS: endpoint });
+    const status = () => node([skerryBin, 'rollout', 'status', 'shop/'], { SKERRY_ENDPOINTS: endpoint });
     const roll = async (value: string, env = '') => {
       await expect.poll(async () => (await status()).output, { timeout: 30_000 }).toMatch(/healthy +2 /);
       const result = await apply(

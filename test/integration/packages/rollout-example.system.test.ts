@@ -1,9 +1,9 @@
 import { connect } from '@skerry/client';
 import { rolloutKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
+import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { Program } from '../../harness/program.ts';
 import { freePorts } from '../../lib/ports.ts';
-import { endpointOf, skerry, startRegion } from '../cli/in-process.ts';
 import { repository } from './project.ts';
 
 /* The example's failures. The test of the README runs it to its end. */

@@ -2,11 +2,11 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { outputOf, Program } from '../../harness/program.ts';
 import { createIdentity, hasSops, sopsDecrypt, sopsEncrypt } from '../../lib/encryption.ts';
 import { Checkout } from '../cli/repository-checkout.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
 

@@ -5,10 +5,10 @@ import type { StoredLogin } from '../../../packages/cli/src/login/login-store.ts
 import { runCli } from '../../../packages/cli/src/program.ts';
 import { testTerminal } from '../../../packages/cli/src/testing/test-terminal.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { until } from '../../faults/lib/until.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { skerry } from '../../harness/in-process.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import type { CommandResult } from '../cli/dev-process.ts';
-import { skerry } from '../cli/in-process.ts';
 
 /** One node in this process, with the role `admin`. */
 export async function startCluster(clusterVersion = '0.6'): Promise<SecureRegion> {

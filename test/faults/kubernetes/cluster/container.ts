@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { pause } from '../../lib/until.ts';
+import { pause } from '../../../harness/until.ts';
 import { resolvConf } from './network.ts';
 import { atNormalPriority, descendantsOf, readProcFile } from './processes.ts';
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pause, until } from '../../lib/until.ts';
+import { pause, until } from '../../../harness/until.ts';
 import { Api, apiAddress } from './api.ts';
 
 export interface Directories {

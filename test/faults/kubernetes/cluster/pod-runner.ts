@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { get as httpGet } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { join } from 'node:path';
-import { pause } from '../../lib/until.ts';
+import { pause } from '../../../harness/until.ts';
 import { pathOf, type Api } from './api.ts';
 import { Container, type Image } from './container.ts';
 import type { Directories } from './control-plane.ts';

@@ -1,4 +1,4 @@
-import { pause } from '../../lib/until.ts';
+import { pause } from '../../../harness/until.ts';
 import { Release } from '../release.ts';
 import type { Row } from '../trial.ts';
 
