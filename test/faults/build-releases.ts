@@ -1,7 +1,16 @@
-// Builds every release that the tests use. A release that is not in the git history is left out, and its tests are skipped.
-import { checkoutOf, releases, whyNoBuilds } from './lib/builds.ts';
+// usage: build-releases [RELEASE…]
+// Builds these releases, or all of them. `previous` names the previous release. A release that is not in the git history is left
+// out, and its tests are skipped.
+import { checkoutOf, previousRelease, releases, whyNoBuilds } from './lib/builds.ts';
 
-for (const release of releases) {
+const names = process.argv.slice(2).map((name) => (name === 'previous' ? previousRelease : name));
+const unknown = names.find((name) => !releases.some((release) => release === name));
+if (unknown !== undefined) {
+  process.stderr.write(`${unknown} is not a release; use previous, ${releases.join(', ')}\n`);
+  process.exit(1);
+}
+
+for (const release of releases.filter((each) => names.length === 0 || names.includes(each))) {
   const obstacle = whyNoBuilds(release);
   process.stdout.write(`${obstacle ?? `Preparing the build of version ${release}…`}\n`);
   if (obstacle === null) await checkoutOf(release);
