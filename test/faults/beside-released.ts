@@ -4,7 +4,6 @@ import { inParallel } from './lib/in-parallel.ts';
 import { skerryBin } from './lib/region-node.ts';
 import { report, type Figure, type Scenario } from './lib/scenario.ts';
 
-const load = { count: 30_000, open: 256 };
 const keyCount = 10_000;
 const value = 'v'.repeat(256);
 const names = ['consistent sets', 'quorum-less sets, until all are promoted', 'catch-up of a region'];
@@ -16,12 +15,13 @@ export const besideReleased: Scenario = {
   name: 'beside-released',
   summary: `sets with and without a quorum, and the catch-up of a region, run at least 0.9 times as fast as with version ${previousRelease}`,
   trials: 9,
-  run: async ({ trials, say }) => {
+  run: async ({ trials, say, short = false }) => {
     const skipped = whyNoBuilds(previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
+    const count = short ? 1_000 : 30_000;
     return withCluster({ sizes: [3, 3], bin: await binOf(previousRelease) }, (released) =>
       withCluster({ sizes: [3, 3], bin: skerryBin }, async (own) => {
-        const builds = { released: await stepsOf(released), own: await stepsOf(own) };
+        const builds = { released: await stepsOf(released, count), own: await stepsOf(own, count) };
         const rounds: number[][] = [];
         for (let round = 0; round <= trials; round++) rounds.push(await inTurns(builds, round % 2 === 0));
         for (const [round, ratios] of rounds.entries())
@@ -48,11 +48,11 @@ async function inTurns(builds: Record<'released' | 'own', Steps>, isOwnFirst: bo
 }
 
 /** The second region is cut off while the first one is measured, and has all of that to catch up with. */
-async function stepsOf(cluster: Cluster): Promise<Steps> {
+async function stepsOf(cluster: Cluster, count: number): Promise<Steps> {
   const home = cluster.region(0);
   const db = await home.client(home.nodes, { failover: false });
   const write = async (consistent: boolean): Promise<void> => {
-    await inParallel(load, (index) => db.set(`key/${index % keyCount}`, value, { consistent }));
+    await inParallel({ count, open: 256 }, (index) => db.set(`key/${index % keyCount}`, value, { consistent }));
     await home.settled();
   };
   return [

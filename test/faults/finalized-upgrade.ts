@@ -7,6 +7,7 @@ import { hasNatsServer } from './lib/nats-broker.ts';
 import { OpenRollout } from './lib/open-rollout.ts';
 import { skerryBin, type RegionNode } from './lib/region-node.ts';
 import type { Region } from './lib/region.ts';
+import { restartOn } from './lib/rolling-upgrade.ts';
 import { report, type Report, type Scenario } from './lib/scenario.ts';
 import { until } from './lib/until.ts';
 
@@ -17,10 +18,11 @@ export const finalizedUpgrade: Scenario = {
   name: 'finalized-upgrade',
   summary: `three regions of ${previousRelease} with schemas, JWTs and an open rollout are upgraded under load, one node goes back and forward, and they are finalized: no call fails`,
   trials: 1,
-  run: async ({ say, link = 'direct' }) => {
+  run: async ({ say, link = 'direct', short = false }) => {
     const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    const options = { link, bin: await binOf(previousRelease), settings: { partitions: 2, bootstrapToken } };
+    const sizes = short ? [3, 3] : [3, 3, 3];
+    const options = { sizes, link, bin: await binOf(previousRelease), settings: { partitions: 2, bootstrapToken } };
     return withCluster(options, async (cluster) => {
       const author = await prepare(cluster, options.bin);
       const load = new FeatureLoad(cluster, author);
@@ -53,7 +55,8 @@ function skerry({ nodes }: Region, line: string): Promise<{ readonly code: numbe
 async function prepare(cluster: Cluster, bin: string): Promise<Author> {
   const first = cluster.region(0);
   const db = await first.client(first.nodes, { accessToken: bootstrapToken });
-  await until('three voters', async () => (await db.voters()).voters.filter(({ counts }) => counts).length === 3);
+  const voterCount = async (): Promise<number> => (await db.voters()).voters.filter(({ counts }) => counts).length;
+  await until('every region to vote', async () => (await voterCount()) === cluster.regions.length);
   const author = await setUpDelivery(first, { bin, accessToken: bootstrapToken });
   await cluster.level();
   return author;
@@ -67,17 +70,14 @@ interface Activity {
 
 async function upgrade(cluster: Cluster, { load, rollout, say }: Activity): Promise<Report> {
   const { problems } = load;
-  const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
+  const [first, second, last] = [cluster.region(0), cluster.region(1), cluster.region(cluster.regions.length - 1)];
   const expectCli = async (region: Region, line: string, [code, pattern]: [number, RegExp]): Promise<void> => {
     const found = await skerry(region, line);
     if (found.code !== code || !pattern.test(found.text))
       problems.push(`${line} exited with ${found.code}: ${found.text}`);
   };
-  const restart = async (region: Region, node: RegionNode, bin: string): Promise<void> => {
-    await node.stop();
-    if (bin !== skerryBin && (await node.downgrade()) !== 0) problems.push(`no downgrade: ${node.log.slice(-300)}`);
-    node.start({ bin });
-    await region.ready();
+  const restart = async (node: RegionNode, bin: string): Promise<void> => {
+    await restartOn(bin, node);
     await load.progress();
     problems.push(...rollout.problemsWhileOpen());
     say(
@@ -90,27 +90,22 @@ async function upgrade(cluster: Cluster, { load, rollout, say }: Activity): Prom
   // One node of each region in turn, so that all regions are mixed at the same time.
   for (const index of [2, 1, 0])
     for (const region of cluster.regions) {
-      await restart(region, region.nodes[index] as RegionNode, skerryBin);
+      await restart(region.nodes[index] as RegionNode, skerryBin);
       if (index < 2 || region !== first) continue;
-      // The command names the old nodes in a mixed region, and in one whose nodes all consider 0.4 finalized.
-      for (const asked of [first, second]) await expectCli(asked, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.4/]);
+      // The command names the old nodes in a mixed region, and in one whose nodes all consider 0.5 finalized.
+      for (const asked of [first, second]) await expectCli(asked, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.5/]);
     }
-  await expectCli(second, 'upgrade status', [0, /The cluster version is 0\.4, and all nodes run 0\.5\./]);
+  await expectCli(second, 'upgrade status', [0, /The cluster version is 0\.5, and all nodes run 0\.6\./]);
   await expectCli(first, 'status', [0, /waits to be finalized.*skerry upgrade finalize/]);
 
   const returning = await second.leader();
-  await restart(second, returning, await binOf(previousRelease));
-  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.4`)]);
-  await restart(second, returning, skerryBin);
+  await restart(returning, await binOf(previousRelease));
+  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.5`)]);
+  await restart(returning, skerryBin);
 
-  await expectCli(third, 'upgrade finalize', [0, /^The cluster version is 0\.5: the upgrade is finalized\.\n$/]);
+  await expectCli(last, 'upgrade finalize', [0, /^The cluster version is 0\.6: the upgrade is finalized\.\n$/]);
   await load.progress();
   for (const region of cluster.regions) await expectCli(region, 'upgrade status', [0, /the upgrade is finalized/]);
-  await returning.stop();
-  if ((await returning.downgrade()) !== 1) problems.push('--downgrade accepted a finalized directory');
-  returning.start({ bin: skerryBin });
-  await second.ready();
-  await load.progress();
   problems.push(...(await rollout.complete()));
   await load.finish();
   for (const region of cluster.regions) region.requireNoCrash();

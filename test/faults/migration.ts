@@ -1,12 +1,12 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeTestDirectory } from '../lib/directories.mjs';
-import { binOf, whyNoBuilds } from './lib/builds.ts';
+import { binOf, clientOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
 import { missingPrograms } from './lib/disks.ts';
 import { dyingAtSyncs } from './lib/dying-at-syncs.ts';
 import { inParallel } from './lib/in-parallel.ts';
 import { addLeaseAndConflict, leaseProblems, lostKey } from './lib/kept-extras.ts';
-import { fill, largeValue, missing, type Kept } from './lib/kept.ts';
+import { fill, missing, type Kept } from './lib/kept.ts';
 import { keyOf, valueOf } from './lib/many-keys.ts';
 import { skerryBin, type RegionNode } from './lib/region-node.ts';
 import { withRegion, type Region } from './lib/region.ts';
@@ -15,21 +15,19 @@ import { until } from './lib/until.ts';
 
 /** So many that it takes several transactions to put them in their places. */
 const keyCount = 5_000;
-/** Likewise, to inflate them. */
-const largeCount = 2_000;
-
-type DyingAt = ReturnType<typeof dyingAtSyncs>;
 
 /** Faults F1 and F13: data directories of 0.1 are converted to the current format, and a crash may come at any step. */
 export const migration: Scenario = {
   name: 'migration',
-  summary:
-    'data directories of 0.1 are converted, and downgraded to 0.1 and 0.2; the nodes are killed before and after each sync',
+  summary: 'data directories of 0.1 are converted, and the nodes are killed before and after each sync',
   trials: 100,
   run: async (context) => {
-    const skipped = missingPrograms(['cc']).length > 0 ? 'there is no C compiler' : whyNoBuilds('0.1', '0.2');
+    const skipped = missingPrograms(['cc']).length > 0 ? 'there is no C compiler' : whyNoBuilds('0.1', previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    return withRegion({ bin: await binOf('0.1'), settings: { partitions: 3 } }, (region) => run(region, context));
+    return withRegion(
+      { bin: await binOf('0.1'), connect: await clientOf(previousRelease), settings: { partitions: 3 } },
+      (region) => run(region, context),
+    );
   },
 };
 
@@ -54,7 +52,6 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
   // A run with few trials ends before the conversion does.
   if (left[7] === 0 || (left[9] === 0 && left[7] < trials))
     violations.push('no kill came before the new format, or none after it');
-  violations.push(...(await goBackToFirst(region, kept, dyingAt)), ...(await goBackToPrevious(region, kept)));
   return report(
     [
       { name: 'kills that left format 7', value: left[7], unit: 'count' },
@@ -83,59 +80,6 @@ async function isKilled(node: RegionNode, env: Readonly<Record<string, string>>)
   const code = await node.ended;
   if (code !== null) throw new Error(`${node.name} ended with ${code}: ${node.log.slice(-300)}`);
   return true;
-}
-
-/**
- * Version 0.1 refuses format 9 by name, and opens the directories again after a downgrade that was interrupted at every sync. The
- * region runs on 0.2 in between, and each node then runs alone on this version. With a quorum it would switch to causal-context merge,
- * which 0.1 cannot read.
- */
-async function goBackToFirst(region: Region, kept: Kept, dyingAt: DyingAt): Promise<string[]> {
-  const problems: string[] = [];
-  const bin = await binOf('0.2');
-  resetDirectories(region);
-  // Files so small that the large values get to the tree, where they are compressed.
-  for (const node of region.nodes) node.start({ bin, args: ['--journal-file-bytes', '262144'] });
-  await region.ready();
-  const db = await region.client();
-  await inParallel({ count: largeCount, open: 16 }, (index) => db.set(`large/${index}`, largeValue));
-  await region.settled();
-  await region.stop();
-  for (const node of region.nodes) {
-    node.start({ bin: skerryBin });
-    await region.listening([node]);
-    await node.kill();
-    node.start();
-    if ((await node.ended) !== 1 || !node.log.includes('the data folder has format 9'))
-      problems.push(`version 0.1 did not refuse format 9 by name: ${node.log.slice(-300)}`);
-    let code: number | null = null;
-    for (let step = 1; code === null; step++) code = await node.downgrade(dyingAt(step));
-    if (code !== 0) problems.push(`no downgrade: ${node.log.slice(-300)}`);
-  }
-  for (const node of region.nodes) node.start();
-  await region.ready();
-  await region.settled();
-  for (const node of region.nodes) {
-    let count = 0;
-    for await (const { value } of (await region.pinned(node)).entries('large/', { consistent: false }))
-      if (value === largeValue) count++;
-    if (count !== largeCount) problems.push(`after a downgrade: ${node.name} has ${count} large values`);
-  }
-  return [...problems, ...(await whatIsMissing(region, kept)).map((problem) => `after a downgrade: ${problem}`)];
-}
-
-/** Version 0.2 opens the directories after the whole region has run on this version. */
-async function goBackToPrevious(region: Region, kept: Kept): Promise<string[]> {
-  const bin = await binOf('0.2');
-  resetDirectories(region);
-  for (const node of region.nodes) node.start({ bin: skerryBin });
-  await region.ready();
-  await region.settled();
-  await region.stop();
-  for (const node of region.nodes)
-    if ((await node.downgrade()) !== 0 || formatOf(node) !== 9) return [`not ready for 0.2: ${node.log.slice(-300)}`];
-  for (const node of region.nodes) node.start({ bin });
-  return (await whatIsMissing(region, kept)).map((problem) => `on 0.2: ${problem}`);
 }
 
 function formatOf({ dataFolder }: RegionNode): 7 | 9 {

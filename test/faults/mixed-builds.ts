@@ -34,10 +34,10 @@ async function run(region: Region, previous: string, context: ScenarioContext): 
       await load.begin(`load-${rounds.length}/`);
       const leader = await region.leader();
       const nodes = select(leader, region.others(leader));
-      await rollTo(skerryBin, nodes, { region, load });
+      await rollTo(skerryBin, nodes, load);
       sometimes('both versions in one region');
       return async () => {
-        await rollTo(previous, nodes, { region, load });
+        await rollTo(previous, nodes, load);
         rounds.push(await load.end());
       };
     },

@@ -81,7 +81,7 @@ async function roll(region: Region, version: Release | 'this version', rounds: R
   for (const node of region.nodes) {
     const step = `${node.name} runs ${version}`;
     await load.begin(`load/${step}/`);
-    await rollTo(bin, [node], { region, load });
+    await rollTo(bin, [node], load);
     rounds.problems.push(...(await failuresOf(await load.end(), region)).map((failure) => `${step}: ${failure}`));
     await rounds.play(step);
   }

@@ -5,7 +5,7 @@ import { checkIdle } from './rollout-fleet/idle.ts';
 
 const ratioMax = 1.5;
 const rolloutsPerTurn = 2;
-/** Three nodes and the fleet can saturate a small machine. The reconnections of 0.4's clients would then outweigh its rollout, and flatter this build. */
+/** Three nodes and the fleet can saturate a small machine. The reconnections of clients would then outweigh the rollout. */
 const nodes = 1;
 
 type Build = 'released' | 'own';

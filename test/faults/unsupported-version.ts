@@ -1,4 +1,5 @@
-import { binOf, clientOf, whyNoBuilds } from './lib/builds.ts';
+import { connect as ownConnect } from '@skerry/client';
+import { binOf, clientOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
 import { withCluster, type Cluster } from './lib/cluster.ts';
 import { fill, missing } from './lib/kept.ts';
 import { hasNatsServer } from './lib/nats-broker.ts';
@@ -8,9 +9,10 @@ import { report, type LinkKind, type Report, type Scenario } from './lib/scenari
 import { pause, until } from './lib/until.ts';
 
 const remedies = {
-  '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.5',
-  '0.2': 'runs version 0.2: upgrade one release at a time, or stop all nodes and start them on 0.5',
-  '0.3': 'runs version 0.3: do a rolling upgrade to 0.4 first, or stop all nodes and start them on 0.5',
+  '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.6',
+  '0.2': 'runs version 0.2: upgrade one release at a time, or stop all nodes and start them on 0.6',
+  '0.3': 'runs version 0.3: upgrade one release at a time, or stop all nodes and start them on 0.6',
+  '0.4': 'runs version 0.4: do a rolling upgrade to 0.5 first, or stop all nodes and start them on 0.6',
 } as const;
 
 type Old = keyof typeof remedies;
@@ -27,31 +29,36 @@ const observeMs = 3_000;
 /** A node reports a rejection at most once for each direction and each of the three nodes that it can meet. */
 const linesMax = 6;
 
-/** Fault F13: the nodes and regions of 0.1 to 0.3 are rejected, and their clients and data keep working. */
+/** Fault F13: the nodes and regions of 0.1 to 0.4 are rejected, and their clients and data keep working. */
 export const unsupportedVersion: Scenario = {
   name: 'unsupported-version',
   summary:
-    'for 0.1 to 0.3: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
+    'for 0.1 to 0.4: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
   trials: 1,
-  run: async ({ link = 'direct', say }) => {
-    const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(...releases);
+  run: async ({ link = 'direct', only = '', say }) => {
+    const chosen = releases.filter((release) => release.includes(only));
+    const skipped =
+      link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(...chosen, previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const violations: string[] = [];
-    for (const release of releases) {
-      const options = { sizes: [3, 1], link, bin: await binOf(release), settings: { partitions: 2 } };
+    // This client works with the nodes of every release.
+    const connect = await clientOf(previousRelease);
+    for (const release of chosen) {
+      const options = { sizes: [3, 1], link, connect, bin: await binOf(release), settings: { partitions: 2 } };
       const found = await withCluster(options, (cluster) => run(cluster, { release, link }, say));
       violations.push(...found.violations.map((violation) => `${release}: ${violation}`));
     }
-    return report([{ name: 'releases tried', value: releases.length, unit: 'count' }], violations);
+    return report([{ name: 'releases tried', value: chosen.length, unit: 'count' }], violations);
   },
 };
 
 async function run(cluster: Cluster, trial: Trial, say: (line: string) => void): Promise<Report> {
   const { release } = trial;
   const [upgraded, old] = [cluster.region(0), cluster.region(1)];
+  const violations = await ownClientRefuses(old);
   const kept = await fill(upgraded);
   await Promise.all(cluster.nodes.map((node) => node.stop()));
-  const violations = await nodeIsRejected(upgraded, release);
+  violations.push(...(await nodeIsRejected(upgraded, release)));
   say(`a ${release} node was rejected`);
   violations.push(...(await missing(upgraded, kept)), ...(await oldClientWorks(upgraded, release, 'before/')));
   violations.push(...(await regionIsRejected({ upgraded, old }, trial)));
@@ -68,6 +75,14 @@ async function run(cluster: Cluster, trial: Trial, say: (line: string) => void):
   await upgraded.nodes[0]?.order('/admin/upgrade', { finalize: true });
   violations.push(...(await missing(upgraded, kept)), ...(await oldClientWorks(upgraded, release, 'finalized/')));
   return report([], violations);
+}
+
+async function ownClientRefuses({ nodes }: Region): Promise<string[]> {
+  const outcome = await ownConnect({ endpoints: nodes.map(({ clientUrl }) => clientUrl) }).then(
+    (db) => db.close().then(() => 'a connection'),
+    String,
+  );
+  return outcome.includes('the node runs Skerry 0.4 or earlier') ? [] : [`this version's client got ${outcome}`];
 }
 
 /** Starts the stopped region with its last node still on the old release, and upgrades that node afterwards. */
@@ -94,7 +109,9 @@ async function regionIsRejected(
   for (const node of old.nodes) node.start();
   await old.ready();
   const text =
-    release === '0.3' ? 'the region has a node of 0.3, which 0.5 does not support' : `the region ${remedies[release]}`;
+    release >= '0.3'
+      ? `the region has a node of ${release}, which 0.6 does not support`
+      : `the region ${remedies[release]}`;
   const logs = ({ nodes }: Region): boolean => nodes.some(({ log }) => log.includes(text));
   // Over NATS, there is no connection that could be closed with a reason.
   await until('the rejection to be logged', () => logs(upgraded) && (link === 'nats' || logs(old)), 60_000);

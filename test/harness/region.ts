@@ -27,6 +27,8 @@ export interface RegionOptions {
   readonly frontEnds?: readonly FrontEnd[];
   /** The `skerry` command of another build, which runs all nodes. Default: of this one. */
   readonly bin?: string;
+  /** The client library of {@link Region.client}. Default: this build's, which rejects nodes of 0.4 and earlier. */
+  readonly connect?: typeof connect;
   /** Environment of a node's process. */
   readonly env?: (node: string) => Readonly<Record<string, string>>;
   /** Runs a node's process: a program and its arguments, to which those of the node are added. Default: none. */
@@ -52,6 +54,7 @@ export class Region {
   readonly folder: string;
   readonly nodes: readonly RegionNode[];
   readonly #clients = new Set<Client>();
+  #connect: typeof connect = connect;
 
   private constructor(name: string, folder: string, nodes: readonly RegionNode[]) {
     this.name = name;
@@ -69,6 +72,7 @@ export class Region {
     settings = {},
     frontEnds = [],
     bin,
+    connect: open = connect,
     env,
     runner,
     host = () => '127.0.0.1',
@@ -121,7 +125,9 @@ export class Region {
         ...(onMessage === undefined ? {} : { onMessage: (message) => onMessage(name, message) }),
       });
     });
-    return new Region(regionName, home, nodes);
+    const region = new Region(regionName, home, nodes);
+    region.#connect = open;
+    return region;
   }
 
   /** Starts all nodes, and waits until each serves consistent calls. */
@@ -226,7 +232,7 @@ export class Region {
 
   /** A client of the region, closed by {@link stop}. `nodes`: whom it may know at first, in order of preference. */
   async client(nodes: readonly RegionNode[] = this.nodes, options: Partial<ConnectOptions> = {}): Promise<Client> {
-    const client = await connect({ endpoints: nodes.map(({ clientUrl }) => clientUrl), ...options });
+    const client = await this.#connect({ endpoints: nodes.map(({ clientUrl }) => clientUrl), ...options });
     this.#clients.add(client);
     return client;
   }

@@ -1,6 +1,7 @@
+import { untilReady } from '../../harness/readiness.ts';
 import { dumpsOf, judgeRound } from './judge.ts';
 import { Load, type Round } from './load.ts';
-import type { RegionNode } from './region-node.ts';
+import { skerryBin, type RegionNode } from './region-node.ts';
 import type { Region } from './region.ts';
 
 /** Connects the clients that must not notice an upgrade. Half of them block, and half have a deadline of one second. */
@@ -8,17 +9,20 @@ export function connectLoad(region: Region): Promise<Load> {
   return Load.connect(region, { clients: 6, isHasty: (client) => client % 2 === 1 });
 }
 
-/** Restarts these nodes on the `skerry` command `bin`, one at a time, as docs/upgrading.md describes. The load must be running. */
-export async function rollTo(
-  bin: string,
-  nodes: readonly RegionNode[],
-  { region, load }: { readonly region: Region; readonly load: Load },
-): Promise<void> {
+/** Restarts a node on the `skerry` command `bin`, as docs/upgrading.md describes for an upgrade and for a downgrade. */
+export async function restartOn(bin: string, node: RegionNode): Promise<void> {
+  const code = await node.stop();
+  if (code !== 0) throw new Error(`${node.name} exited with code ${code}: ${node.log.slice(-300)}`);
+  if (bin !== skerryBin && (await node.downgrade()) !== 0)
+    throw new Error(`${node.name} cannot be downgraded: ${node.log.slice(-300)}`);
+  node.start({ bin });
+  await untilReady(node.name, () => node.readiness('rolling'));
+}
+
+/** Restarts these nodes on `bin`, one at a time. The load must be running. */
+export async function rollTo(bin: string, nodes: readonly RegionNode[], load: Load): Promise<void> {
   for (const node of nodes) {
-    const code = await node.stop();
-    if (code !== 0) throw new Error(`${node.name} exited with code ${code}: ${node.log.slice(-300)}`);
-    node.start({ bin });
-    await region.ready();
+    await restartOn(bin, node);
     await load.everyone(performance.now());
   }
 }

@@ -1,9 +1,8 @@
-// The fixture `agent-VERSION`: the directory of an agent in each layout, which was killed on a candidate, and one with a secret.
+// The fixtures `release-VERSION-agent-*`: the directory of an agent in each layout, which was killed on a candidate, and one with a secret.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { commandOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
 import { withRegion } from '../../faults/lib/region.ts';
 import { ageEncrypt, createIdentity } from '../../lib/encryption.ts';
 import { deliveryRegion, packAgent } from './delivery.ts';
@@ -13,10 +12,10 @@ import { bootstrapToken } from './linked-regions.ts';
 export const layouts = ['link', 'volume'] as const;
 
 /** Each directory holds release 1 of `shop/app.json` as its stored version, and shows release 2. */
-export async function recordAgentDirectories(fixture: string): Promise<void> {
+export async function recordAgentDirectories(fixture: string, bin: string): Promise<void> {
   for (const layout of layouts) {
-    await withRegion(deliveryRegion, async (region) => {
-      const operator = { bin: skerryBin, accessToken: bootstrapToken };
+    await withRegion({ ...deliveryRegion, bin }, async (region) => {
+      const operator = { bin, accessToken: bootstrapToken };
       const start = (line: string): Program =>
         new Program([process.execPath, ...commandOf(region, operator, line)], { cwd: region.folder });
       writeRelease(region, 1);
@@ -36,13 +35,13 @@ export async function recordAgentDirectories(fixture: string): Promise<void> {
       packAgent(`${fixture}-${layout}`, root, readdirSync(root).toSorted().toReversed());
     });
   }
-  await recordSecretDirectory(`${fixture}-secrets`);
+  await recordSecretDirectory(`${fixture}-secrets`, bin);
 }
 
 /** The directory holds `token`, decrypted from `shop/token.age`. The identity is not kept. */
-async function recordSecretDirectory(fixture: string): Promise<void> {
-  await withRegion(deliveryRegion, async (region) => {
-    const operator = { bin: skerryBin, accessToken: bootstrapToken };
+async function recordSecretDirectory(fixture: string, bin: string): Promise<void> {
+  await withRegion({ ...deliveryRegion, bin }, async (region) => {
+    const operator = { bin, accessToken: bootstrapToken };
     const identity = createIdentity(region.folder);
     writeRelease(region, 1);
     writeFileSync(join(region.folder, 'config/token.age'), ageEncrypt('example', [identity], { armor: true }));

@@ -6,12 +6,13 @@ import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { startRegion } from './regions.ts';
+import { earlierVersions } from './service.ts';
 
 // Skipped where the release cannot be built, as in a shallow clone.
-test.skipIf(whyNoBuilds('0.4') !== null)(
-  'agents of 0.4 and of this version can alternate on one directory without switching files or reloading (skipped without the git history)',
-  async () => {
-    const earlier = await binOf('0.4');
+test.skipIf(whyNoBuilds(...earlierVersions) !== null).each(earlierVersions)(
+  'agents of %s and of this version can alternate on one directory without switching files or reloading (skipped without the git history)',
+  async (release) => {
+    const earlier = await binOf(release);
     const region = await startRegion({ nodes: 1, settings: { partitions: 1 } });
     const db = await region.client();
     const online = ['--endpoint', region.nodes[0]?.clientUrl ?? ''];

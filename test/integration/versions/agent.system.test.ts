@@ -29,11 +29,14 @@ test('an agent takes over a directory of version 0.4 without switching files or 
   expect(readlinkSync(join(root, dir))).toBe(target);
 });
 
-test.each(layouts)(
-  'an offline agent reverts an unfinished rollout to the stored configuration in a directory of version 0.5 with the layout %s',
-  async (layout) => {
+/** A commit before the release wrote `agent-0.5-*`. */
+const fixtures = ['agent-0.5', 'release-0.5-agent'];
+
+test.each(fixtures.flatMap((fixture) => layouts.map((layout) => `${fixture}-${layout}`)))(
+  'an offline agent reverts an unfinished rollout to the stored configuration in the directory %s',
+  async (fixture) => {
     const root = temporaryDirectory();
-    const dir = unpackAgent(`agent-0.5-${layout}`, root);
+    const dir = unpackAgent(fixture, root);
     const file = (): string => readFileSync(join(root, dir, 'app.json'), 'utf8');
     expect(file()).toBe('{"release":2}');
     expect(await runOffline(root, dir)).toContain('reloaded');
@@ -41,11 +44,14 @@ test.each(layouts)(
   },
 );
 
-test('an agent without a key takes over a directory of version 0.5 with a decrypted file, without switching files or reloading', async () => {
-  const root = temporaryDirectory();
-  const dir = unpackAgent('agent-0.5-secrets', root);
-  const log = await runOffline(root, dir, '--age-identity missing.key');
-  expect(log).toContain('keeping the version on disk');
-  expect(log).not.toMatch(/switched|reloaded/);
-  expect(readFileSync(join(root, dir, 'token'), 'utf8')).toBe('example');
-});
+test.each(fixtures)(
+  'an agent without a key takes over the directory %s-secrets with a decrypted file, without switching files or reloading',
+  async (fixture) => {
+    const root = temporaryDirectory();
+    const dir = unpackAgent(`${fixture}-secrets`, root);
+    const log = await runOffline(root, dir, '--age-identity missing.key');
+    expect(log).toContain('keeping the version on disk');
+    expect(log).not.toMatch(/switched|reloaded/);
+    expect(readFileSync(join(root, dir, 'token'), 'utf8')).toBe('example');
+  },
+);

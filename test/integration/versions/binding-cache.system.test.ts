@@ -9,13 +9,13 @@ import { fixturePath } from './folders.ts';
 
 const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 
-/* A binding of each release wrote its fixture in the region `north`, from `port` and `mode` under `default/`, and `mode` under `north/`. */
-test.each(['0.4', '0.5'])(
-  'a configuration cache of version %s survives an empty cluster, and is loaded without an update',
+/* A binding wrote each fixture in the region `north`, from `port` and `mode` under `default/`, and `mode` under `north/`. */
+test.each(['binding-caches/0.4.cache', 'binding-caches/0.5.cache', 'release-0.5-binding/cache'])(
+  'the configuration cache %s survives an empty cluster, and is loaded without an update',
   { timeout: 60_000 },
-  async (release) => {
+  async (fixture) => {
     const cache = join(temporaryDirectory(), 'cache');
-    copyFileSync(join(fixturePath('binding-caches'), `${release}.cache`), cache);
+    copyFileSync(fixturePath(fixture), cache);
     const region = await startRegion(['a'], { region: 'north' });
     const db = await connect({ endpoints: [endpointOf(region, 'a')] });
     onTestFinished(() => db.close());

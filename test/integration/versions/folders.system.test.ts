@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { releases } from '../../faults/lib/builds.ts';
 import { leaseProblems } from '../../faults/lib/kept-extras.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import type { Region, RegionOptions } from '../../faults/lib/region.ts';
-import { casesInCi } from '../../lib/short-run.ts';
 import { fixturePath, readJson, runCli, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 import { accessRegion, contentsOf, type Contents, type Tokens } from './releases.ts';
@@ -14,20 +14,10 @@ const open = (fixture: string, options: RegionOptions): Promise<Region> =>
 
 /** Compatibility: the stored data of every release keeps working. `formats.system.test.ts` explains how to add a release. */
 describe('stored data', { timeout: 120_000 }, () => {
-  // In CI, `formats.system.test.ts` opens the formats of 0.1 and 0.2.
-  test.each(
-    casesInCi<[string, number]>(
-      [2, 3],
-      [
-        ['0.1', 2],
-        ['0.2', 4],
-        ['0.3', 4],
-        ['0.4', 4],
-      ],
-    ),
-  )(
+  test.each(releases)(
     'of version %s opens with all its content on every node, before and after finalizing, and takes new writes',
-    async (release, partitions) => {
+    async (release) => {
+      const partitions = release === '0.1' ? 2 : 4;
       const fixture = `release-${release}`;
       const kept = readJson<Kept>(fixture, 'kept.json');
       const region = await open(fixture, { settings });
@@ -54,7 +44,7 @@ describe('stored data', { timeout: 120_000 }, () => {
     },
   );
 
-  test.each(casesInCi([0], ['0.2', '0.3', '0.4']))(
+  test.each(releases.filter((release) => release !== '0.1'))(
     'of version %s keeps its roles and tokens in force, and its backup restores every value',
     async (release) => {
       const fixture = `release-${release}-access`;

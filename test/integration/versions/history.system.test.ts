@@ -1,8 +1,7 @@
 import type { Client, HistoryPage } from '@skerry/client';
 import { describe, expect, test } from 'vitest';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
-import { Region } from '../../faults/lib/region.ts';
-import { pack, readJson, settings, unpack } from './folders.ts';
+import { readJson, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 
 async function valuesOf(db: Client, key: string): Promise<(string | null)[]> {
@@ -16,64 +15,44 @@ async function valuesOf(db: Client, key: string): Promise<(string | null)[]> {
 }
 
 describe('history', { timeout: 120_000 }, () => {
-  test.each(['0.1', '0.2'])(
-    'can be enabled under load on the data of version %s',
-    { tags: 'slow' },
-    async (release) => {
-      const fixture = `release-${release}`;
-      const region = await startRegion({ folder: unpack(fixture), settings });
-      const db = await region.client();
-      expect((await db.historyStatus()).enabled).toBe(false);
-      const written: string[] = [];
-      let left = Number.POSITIVE_INFINITY;
-      const write = async (): Promise<void> => {
-        const value = `${written.length}`;
-        await db.set('load', value);
-        written.unshift(value);
-      };
-      await write();
-      const load = (async () => {
-        while (left-- > 0) await write();
-      })();
-      expect((await db.setHistory(true)).enabled).toBe(true);
-      left = 20;
-      await load;
-      const listed = await valuesOf(db, 'load');
-      expect(listed.length).toBeGreaterThan(20);
-      expect(listed).toEqual(written.slice(0, listed.length));
+  test.each(['0.1', '0.2'])('can be enabled under load on the data of version %s', async (release) => {
+    const fixture = `release-${release}`;
+    const region = await startRegion({ folder: unpack(fixture), settings });
+    const db = await region.client();
+    expect((await db.historyStatus()).enabled).toBe(false);
+    const written: string[] = [];
+    let left = Number.POSITIVE_INFINITY;
+    const write = async (): Promise<void> => {
+      const value = `${written.length}`;
+      await db.set('load', value);
+      written.unshift(value);
+    };
+    await write();
+    const load = (async () => {
+      while (left-- > 0) await write();
+    })();
+    expect((await db.setHistory(true)).enabled).toBe(true);
+    left = 20;
+    await load;
+    const listed = await valuesOf(db, 'load');
+    expect(listed.length).toBeGreaterThan(20);
+    expect(listed).toEqual(written.slice(0, listed.length));
 
-      await db.set('kept/register-4', 'mistake');
-      expect((await db.rollback('kept/register-4')).changes).toMatchObject([{ to: 'swapped' }]);
-      expect(await missing(region, readJson<Kept>(fixture, 'kept.json'))).toEqual([]);
-      region.requireNoCrash();
-    },
-  );
+    await db.set('kept/register-4', 'mistake');
+    expect((await db.rollback('kept/register-4')).changes).toMatchObject([{ to: 'swapped' }]);
+    expect(await missing(region, readJson<Kept>(fixture, 'kept.json'))).toEqual([]);
+    region.requireNoCrash();
+  });
 
-  const recorded = { nodes: 1, settings: { partitions: 1, journalFileBytes: 65_536 } };
-  const counted = Array.from({ length: 200 }, (_, i) => `${i}`);
-
-  // The fixture is committed, so this runs only on request.
-  test.runIf(process.env['SKERRY_RECORD_HISTORY'] !== undefined)(
-    'is recorded as a test fixture (skipped without SKERRY_RECORD_HISTORY)',
-    async () => {
-      const region = await startRegion(recorded);
-      const db = await region.client();
-      for (const value of counted) await db.set('counted', value, { message: `step ${value}` });
-      for (const value of ['secret', 'public'])
-        await db.set('purged', value, { consistent: false, message: value.toUpperCase() });
-      await db.purge('purged');
-      await db.delete('purged');
-      await region.stop();
-      pack(region, 'format-9-history');
-    },
-  );
-
-  test('in its first stored format prevents a downgrade to 0.2, and stays readable', async () => {
-    const folder = unpack('format-9-history');
-    const [node] = (await Region.plan({ ...recorded, folder })).nodes;
-    expect(await node?.downgrade()).toBe(0);
-    expect(node?.log).toContain('revisions: the region has recorded history');
-    const db = await (await startRegion({ ...recorded, folder })).client();
+  // `counted` was set to 0 to 199. `purged` was set twice, purged and deleted.
+  test('in its first stored format stays readable', async () => {
+    const region = await startRegion({
+      nodes: 1,
+      settings: { partitions: 1, journalFileBytes: 65_536 },
+      folder: unpack('format-9-history'),
+    });
+    const db = await region.client();
+    const counted = Array.from({ length: 200 }, (_, i) => `${i}`);
     expect(await valuesOf(db, 'counted')).toEqual(counted.toReversed());
     expect((await db.get('counted', { revision: 5 })).value).toBe('3');
     expect((await db.history('purged')).entries).toMatchObject([

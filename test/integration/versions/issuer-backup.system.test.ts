@@ -1,11 +1,10 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { TestKey } from '../../../packages/server/src/testing/test-issuers.ts';
 import { skerry } from '../cli/in-process.ts';
-import { fixturePath, readJson, writeJson } from './folders.ts';
+import { fixturePath, readJson } from './folders.ts';
 
+/** The role `shop`, the issuer `corp` with its binding, and the binding of a deleted issuer. The JWT is valid nowhere else. */
 const fixture = 'format-9-issuers';
 const backup = join(fixturePath(fixture), 'backup.jsonl');
 
@@ -15,38 +14,8 @@ async function start() {
   const run = (line: string, token = bootstrapToken) =>
     skerry(secure.server.clientUrl, line.split(' '), { env: { SKERRY_ACCESS_TOKEN: token } });
   await run('upgrade finalize');
-  return { run, scratch: secure.region.node('a').dataFolder };
+  return { run };
 }
-
-// The fixture is committed, so this runs only on request. Its key is discarded, and its token is valid nowhere else.
-test.runIf(process.env['SKERRY_RECORD_ISSUERS'] !== undefined)(
-  'a backup with issuers is recorded as a test fixture (skipped without SKERRY_RECORD_ISSUERS)',
-  async () => {
-    const [{ run, scratch }, key] = await Promise.all([start(), TestKey.create('fixture')]);
-    const [url, keys] = ['https://login.example.com', `${scratch}.jwks`];
-    writeFileSync(keys, JSON.stringify({ keys: [key.jwk] }));
-    await run('access role set shop --allow read:shop/');
-    for (const name of ['deleted', 'corp']) {
-      await run(`access issuer set ${name} --url ${url} --audience ${name} --name-claim email --jwks-file ${keys}`);
-      await run(`access binding set of-${name} --issuer ${name} --claim org.teams=shop --role shop`);
-    }
-    await run('access issuer del deleted');
-    const token = await key.sign({
-      iss: url,
-      aud: 'corp',
-      sub: 'u1',
-      email: 'a@x',
-      org: { teams: ['shop'] },
-      exp: 8e9,
-    });
-    mkdirSync(fixturePath(fixture));
-    writeJson(fixture, 'recorded.json', {
-      token,
-      self: JSON.parse((await run('access self -o json', token)).out) as object,
-    });
-    expect(await run(`backup save ${backup} --with-access`)).toMatchObject({ code: 0 });
-  },
-);
 
 test('a backup restores issuers and role bindings, and a JWT maps to the same identity as before the backup', async () => {
   const { run } = await start();

@@ -1,22 +1,25 @@
-// The fixtures `release-VERSION-regions`, `format-9-finalized` and `format-9-directory`: three regions of one node, with every feature in use that stores state of its own.
+// The fixtures `release-VERSION-regions`, `format-9-finalized` and `format-9-directory`: regions of one node, with every feature in use that stores state of its own.
 import { join } from 'node:path';
+import { connect as ownConnect } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { binOf, clientOf, type Release } from '../../faults/lib/builds.ts';
 import { withCluster, type Cluster, type ClusterOptions } from '../../faults/lib/cluster.ts';
 import { askOnce } from '../../faults/lib/kept-extras.ts';
-import type { Region } from '../../faults/lib/region.ts';
+import { skerryBin } from '../../faults/lib/region-node.ts';
 import { until } from '../../faults/lib/until.ts';
 import { fixturePath, pack, runCli, writeJson } from './folders.ts';
-import { connect as ownConnect } from '@skerry/client';
-import { skerryBin } from '../../faults/lib/region-node.ts';
 
 /** This token, like those in a fixture, is valid nowhere else. */
 export const bootstrapToken = 'only-for-the-fixture';
 
-export const linkedRegions: ClusterOptions = {
-  sizes: [1, 1, 1],
-  settings: { partitions: 1, journalFileBytes: 65_536, bootstrapToken },
-};
+/** Three voting regions. With `hasRoles`, which needs 0.5, region-4 is a non-voter, and region-5 was removed and has no data. */
+export function linkedRegions(hasRoles: boolean): ClusterOptions {
+  return {
+    sizes: hasRoles ? [1, 1, 1, 1, 1] : [1, 1, 1],
+    settings: { partitions: 1, journalFileBytes: 65_536, bootstrapToken },
+    ofRegion: (name) => (name >= 'region-4' ? { settings: { voting: false } } : {}),
+  };
+}
 
 /** Two leases, with one key each: the first was granted in region-1, the second in region-2. */
 export const leases = [1, 2].map((region) => ({ lease: `lease-${region}`, key: `shop/leased-${region}` }));
@@ -30,9 +33,9 @@ export interface Recorded {
 }
 
 /** The output of the commands that list a region's history, access rules, lock regions and voters. */
-export async function listingsOf(bin: string, region: Region): Promise<object> {
+export async function listingsOf(run: (args: readonly string[]) => Promise<string>): Promise<object> {
   const list = async (line: string): Promise<unknown> =>
-    JSON.parse(await runCli(bin, region, [...line.split(' '), '--access-token', bootstrapToken, '--output', 'json']));
+    JSON.parse(await run([...line.split(' '), '--access-token', bootstrapToken, '--output', 'json']));
   const regions = (await list('region ls')) as Record<string, unknown>[];
   return {
     history: await list('kv history shop/ --prefix'),
@@ -46,8 +49,9 @@ export async function listingsOf(bin: string, region: Region): Promise<object> {
 export async function recordLinkedRegions(fixture: string, release: Release | null): Promise<void> {
   const bin = release === null ? skerryBin : await binOf(release);
   // The data keeps these addresses, so they are outside the range from which other tests take their ports.
-  const ports = [1, 2, 3].map((region) => [0, 1, 2].map((use) => 10_700 + 10 * region + use));
-  await withCluster({ ...linkedRegions, bin, ports }, async (cluster) => {
+  const ports = [1, 2, 3, 4, 5].map((region) => [0, 1, 2].map((use) => 10_700 + 10 * region + use));
+  const hasRoles = release === null || release >= '0.5';
+  await withCluster({ ...linkedRegions(hasRoles), bin, ports }, async (cluster) => {
     const first = cluster.region(0);
     const skerry = (line: string, ...rest: string[]): Promise<string> =>
       runCli(bin, first, [...line.split(' '), ...rest, '--access-token', bootstrapToken]);
@@ -58,16 +62,17 @@ export async function recordLinkedRegions(fixture: string, release: Release | nu
     await skerry('lock-region set shop/ region-1');
     await skerry('lock-region set shop/jobs/ region-2');
     await cluster.level();
-    if (release === null) {
-      await skerry('region add gone --peer ws://127.0.0.1:1 --non-voting');
-      await skerry('region evict gone --yes');
-      await skerry('region remove gone');
+    if (hasRoles) {
+      await cluster.region(4).stop();
+      await skerry('region evict region-5 --yes');
+      await skerry('region remove region-5');
     }
+    const regions = cluster.regions.slice(0, 4);
     const fencingToken = await fill(cluster, release, tokens);
     await cluster.level();
-    const listings = await Promise.all(cluster.regions.map((region) => listingsOf(bin, region)));
+    const listings = await Promise.all(regions.map((region) => listingsOf((args) => runCli(bin, region, args))));
     await Promise.all(cluster.nodes.slice(1).map((node) => node.stop()));
-    for (const region of cluster.others(first)) pack(region, join(fixture, region.name));
+    for (const region of regions.slice(1)) pack(region, join(fixture, region.name));
     await skerry('backup save --with-access', join(fixturePath(fixture), 'backup.jsonl'));
     await first.nodes[0]?.stop();
     pack(first, join(fixture, first.name));

@@ -3,7 +3,7 @@ import { outputOf } from '../../compat/lib/programs.ts';
 import { whyNoBuilds } from '../../faults/lib/builds.ts';
 import { Cluster } from '../../faults/lib/cluster.ts';
 import { cleanedUp } from './regions.ts';
-import { expectLoads, jsonOf, patience, Service } from './service.ts';
+import { earlierVersions, expectLoads, jsonOf, patience, Service } from './service.ts';
 
 /** Five regions of one node. The last two are non-voters. */
 async function startCluster(): Promise<Cluster> {
@@ -14,8 +14,8 @@ async function startCluster(): Promise<Cluster> {
   return cleanedUp(cluster);
 }
 
-// Skipped where 0.4 cannot be built, as in a shallow clone.
-test.skipIf(whyNoBuilds('0.4') !== null)(
+// Skipped where the releases cannot be built, as in a shallow clone.
+test.skipIf(whyNoBuilds(...earlierVersions) !== null)(
   'rollouts reach a non-voter while other regions are down (skipped without the git history)',
   async () => {
     const cluster = await startCluster();
@@ -44,15 +44,15 @@ test.skipIf(whyNoBuilds('0.4') !== null)(
 
     // As many regions are up as vote, so a number would count only the voters.
     await stop(2);
-    expect(await jsonOf(service.apply('0.5', '3', '1,100%'))).toMatchObject(promoted);
+    expect(await jsonOf(service.apply('0.6', '3', '1,100%'))).toMatchObject(promoted);
     await expectLoads(fleet, ['1', '2', '3']);
 
     const inNonVoter = ['--endpoint', home.nodes[0]?.clientUrl ?? ''];
-    for (const version of ['0.4', '0.5'] as const)
+    for (const version of ['0.4', '0.6'] as const)
       expect(await outputOf(service.run(version, 'lock --global job', [...inNonVoter, '--', 'echo', 'held']))).toBe(
         'held\n',
       );
-    expect(await outputOf(service.run('0.5', 'region set-voting region-4 true --timeout 1m'))).toBe('done\n');
+    expect(await outputOf(service.run('0.6', 'region set-voting region-4 true --timeout 1m'))).toBe('done\n');
     expect(await db.set('k', 'v', { regions: 'majority' })).toMatchObject({
       replicatedTo: ['region-1', 'region-2', 'region-4'],
     });

@@ -5,9 +5,12 @@ import { binOf, type Release } from '../../faults/lib/builds.ts';
 import { addLeaseAndConflict } from '../../faults/lib/kept-extras.ts';
 import { fill, largeValue } from '../../faults/lib/kept.ts';
 import { withRegion, type RegionOptions } from '../../faults/lib/region.ts';
+import { recordAgentDirectories } from './agent-directories.ts';
 import { recordDelivery } from './delivery.ts';
 import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
+import { recordManifest } from './repository.ts';
+import { librariesOf, schema } from './service.ts';
 
 /** Every key and ledger entry of a region, in a form that can be stored as JSON. */
 export interface Contents {
@@ -62,9 +65,29 @@ export async function recordRelease(release: Release): Promise<void> {
     pack(region, fixture);
     writeJson(fixture, 'kept.json', kept);
   });
-  if (release !== '0.1') await recordAccess(bin, `${fixture}-access`);
-  if (release !== '0.1' && release !== '0.2') await recordLinkedRegions(`${fixture}-regions`, release);
-  if (!['0.1', '0.2', '0.3'].includes(release)) await recordDelivery(`${fixture}-delivery`, bin);
+  if (release >= '0.2') await recordAccess(bin, `${fixture}-access`);
+  if (release >= '0.3') await recordLinkedRegions(`${fixture}-regions`, release);
+  if (release >= '0.4') await recordDelivery(`${fixture}-delivery`, bin);
+  if (release >= '0.5') {
+    await recordManifest(`${fixture}-manifest`, release);
+    await recordAgentDirectories(`${fixture}-agent`, bin);
+    await recordBindingCache(`${fixture}-binding`, release);
+  }
+}
+
+/** `binding-cache.system.test.ts` describes the content. */
+async function recordBindingCache(fixture: string, release: Release): Promise<void> {
+  const { connect, bindConfig } = await librariesOf(release);
+  mkdirSync(fixturePath(fixture));
+  await withRegion({ name: 'north', nodes: 1, bin: await binOf(release) }, async (region) => {
+    const db = await connect({ endpoints: region.nodes.map(({ clientUrl }) => clientUrl) });
+    await db.set('shop/default/port', '80');
+    await db.set('shop/default/mode', '"slow"');
+    await db.set('shop/north/mode', '"fast"');
+    const cache = join(fixturePath(fixture), 'cache');
+    await (await bindConfig(db, { prefix: ['shop/default/', 'shop/{region}/'], schema, cache })).close();
+    await db.close();
+  });
 }
 
 async function addValues(db: Client, release: Release): Promise<void> {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Program } from '../../compat/lib/programs.ts';
 import { whyNoBuilds } from '../../faults/lib/builds.ts';
-import { Service, startNode, type Version } from './service.ts';
+import { earlierVersions, Service, startNode, type Version } from './service.ts';
 
 /** One line for each path in a JSON value, with its type. The elements of an array share a path. */
 function fieldsOf(value: unknown, path: string): string[] {
@@ -63,18 +63,20 @@ async function outputFields(version: Version): Promise<Set<string>> {
   return fields;
 }
 
-// Skipped where 0.4 cannot be built, as in a shallow clone.
-test.skipIf(whyNoBuilds('0.4') !== null)(
-  'the JSON output of rollouts keeps every field, type and exit code of 0.4 (skipped without the git history)',
+// Skipped where the releases cannot be built, as in a shallow clone.
+test.skipIf(whyNoBuilds(...earlierVersions) !== null)(
+  'the JSON output of rollouts keeps every field, type and exit code of the earlier releases (skipped without the git history)',
   async () => {
-    const [previous, current] = [await outputFields('0.4'), await outputFields('0.5')];
-    expect([...previous]).toEqual(
+    const previous: string[] = [];
+    for (const version of earlierVersions) previous.push(...(await outputFields(version)));
+    const current = await outputFields('0.6');
+    expect(previous).toEqual(
       expect.arrayContaining([
         'apply that is promoted.rollout.untested[]: string',
         'apply that fails.rollout.failure.name: string',
         'status while held.open.changes[].key: string',
       ]),
     );
-    expect([...previous].filter((field) => !current.has(field))).toEqual([]);
+    expect(previous.filter((field) => !current.has(field))).toEqual([]);
   },
 );

@@ -1,11 +1,9 @@
-import { mkdirSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { outputOf } from '../../compat/lib/programs.ts';
 import { whyNoBuilds } from '../../faults/lib/builds.ts';
 import { Cluster } from '../../faults/lib/cluster.ts';
-import { fixturePath, writeJson } from './folders.ts';
 import { cleanedUp } from './regions.ts';
-import { expectLoads, jsonOf, patience, Service, startNode } from './service.ts';
+import { earlierVersions, expectLoads, jsonOf, patience, Service, startNode } from './service.ts';
 
 /** Both forms of `rollout status` and `rollout ls` of 0.4 work, and show this state of the latest rollout. */
 async function expectShown(service: Service, state: string): Promise<void> {
@@ -13,7 +11,7 @@ async function expectShown(service: Service, state: string): Promise<void> {
   const [latest] = summaries;
   expect(latest?.state).toBe(state);
   // The releases agree on every field that 0.4 knows.
-  expect((await service.status('0.5')).summaries).toMatchObject(summaries);
+  expect((await service.status('0.6')).summaries).toMatchObject(summaries);
   expect(await jsonOf(service.run('0.4', 'rollout ls -o json'))).toEqual({
     rollouts: [{ prefix: 'shop/', summary: latest }],
   });
@@ -21,18 +19,18 @@ async function expectShown(service: Service, state: string): Promise<void> {
     expect(await outputOf(service.run('0.4', line))).toMatch(new RegExp(`${latest?.id}.* ${state}`));
 }
 
-// Skipped where 0.4 cannot be built, as in a shallow clone.
-describe.skipIf(whyNoBuilds('0.4') !== null)('the CLI of 0.4 (skipped without the git history)', () => {
+// Skipped where the releases cannot be built, as in a shallow clone.
+describe.skipIf(whyNoBuilds(...earlierVersions) !== null)('the CLI of 0.4 (skipped without the git history)', () => {
   test('can show and abort a rollout that has the record types of 0.5, such as heartbeats, stop notices and reports after a failover', async () => {
     const cluster = cleanedUp(await Cluster.start({ sizes: [1, 1] }));
     const service = await Service.in(cluster.region(0));
     await cluster.level();
     const [stopping, staying] = await Promise.all([
-      service.binding('0.5', { name: 'stopping' }),
+      service.binding('0.6', { name: 'stopping' }),
       service.binding('0.4', { name: 'staying' }),
-      service.binding('0.5', { name: 'moving', home: cluster.region(1) }),
+      service.binding('0.6', { name: 'moving', home: cluster.region(1) }),
     ]);
-    await outputOf(service.apply('0.5', '2', '100%'));
+    await outputOf(service.apply('0.6', '2', '100%'));
     await service.settled();
     await expectShown(service, 'promoted');
 
@@ -42,9 +40,9 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('the CLI of 0.4 (skipped without th
       return Object.entries({ ...rollout, ...report }).join('\n');
     };
     await expect.poll(allRecords, patience).toContain('"via":"region-1"');
-    const controller = service.apply('0.5', '3', '3,100% --gate --hold');
+    const controller = service.apply('0.6', '3', '3,100% --gate --hold');
     await service.atGate(controller);
-    const successor = await service.binding('0.5', { name: 'successor' });
+    const successor = await service.binding('0.6', { name: 'successor' });
     await stopping.stop();
     await expectLoads([successor], ['2', '3']);
     service.openGate(1);
@@ -62,11 +60,6 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('the CLI of 0.4 (skipped without th
       /^selection\/.*"replaces":/m,
     ])
       expect(records).toMatch(record);
-    // The fixture of `rollout-records.system.test.ts` is committed, so this runs only on request.
-    if (process.env['SKERRY_RECORD_ROLLOUTS'] !== undefined) {
-      mkdirSync(fixturePath('format-9-rollouts'));
-      writeJson('format-9-rollouts', 'records.json', await service.records());
-    }
     await expectShown(service, 'running');
     const { open, regions } = await service.status('0.4');
     // It knows neither notices nor earlier processes, so the stopped instance is gone, and the one that moved appears twice.
@@ -94,11 +87,11 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('the CLI of 0.4 (skipped without th
   });
 
   test('reads a rollout whose stage selected no instance, and promotes that rollout only with --force', async () => {
-    const service = await Service.in(await startNode('0.5'));
+    const service = await Service.in(await startNode('0.6'));
     service.write('override/app', 'overridden');
-    await outputOf(service.apply('0.5', '1'));
+    await outputOf(service.apply('0.6', '1'));
     const instance = await service.binding('0.4', { layers: ['default', 'override'] });
-    expect(await jsonOf(service.apply('0.5', '2', '1 --hold'))).toMatchObject({ rollout: { selected: 0 } });
+    expect(await jsonOf(service.apply('0.6', '2', '1 --hold'))).toMatchObject({ rollout: { selected: 0 } });
     await expectShown(service, 'held');
     expect((await service.status('0.4')).open).toMatchObject({ stages: [{ state: 'passed', selected: 0 }] });
     expect(await service.rollout('0.4', 'promote').ended).toMatchObject({

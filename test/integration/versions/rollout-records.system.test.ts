@@ -6,7 +6,7 @@ import { endpointOf, startRegion } from '../cli/in-process.ts';
 import { readJson } from './folders.ts';
 
 /*
- * `rollout-records.release.test.ts` recorded the fixture with `SKERRY_RECORD_ROLLOUTS`. One rollout is archived. In the open one, `stopping`
+ * The fixture has the records of the first test in `rollout-records.release.test.ts`. One rollout is archived. In the open one, `stopping`
  * has stopped and is replaced by `successor`, `moving` has failed over from region-2, and `staying` runs 0.4.
  */
 test('the rollout records of version 0.5 keep their meaning', async () => {

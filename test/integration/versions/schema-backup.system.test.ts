@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { deliveryPrefix, encodeSchemaRecord, recordKey, schemaKeys } from '@skerry/protocol';
@@ -8,7 +8,9 @@ import { skerry } from '../cli/in-process.ts';
 import { fixturePath } from './folders.ts';
 
 const directory = fixturePath('format-9-schemas');
+/** `shop/valid` and `shop/invalid`, an apply record, and the schemas `app` (integers in `shop/*`) and `passwords`. */
 const backup = join(directory, 'backup.jsonl');
+/** `shop/invalid`, a manifest's secret schema of integers for `shop/*`, and the roles `deploy` and `schemas`. */
 const manifestBackup = join(directory, 'manifest-backup.jsonl');
 const record = recordKey('apply', 'shop/');
 const recordValue = Uint8Array.of(0xff, 0, 1);
@@ -36,22 +38,6 @@ function contentsOf(text: string): string[] {
   return lines.map((line) => line.replace(/,"version":"[^"]*"/, '')).toSorted();
 }
 
-// The fixture is committed, so this runs only on request.
-test.runIf(process.env['SKERRY_RECORD_SCHEMAS'] !== undefined)(
-  'a backup with schemas is recorded as a test fixture (skipped without SKERRY_RECORD_SCHEMAS)',
-  async () => {
-    const { db, run } = await start();
-    await run('upgrade finalize');
-    await db.set('shop/valid', '1');
-    await db.set('shop/invalid', '"text"');
-    await db.set(record, recordValue);
-    await run('schema set app - --keys shop/* --allow-existing', { input: 'type: integer\n' });
-    await run('schema set passwords --keys shop/secrets/** --keys vault/** --format text --secret');
-    mkdirSync(directory);
-    expect(await run(`backup save ${backup}`)).toMatchObject({ code: 0 });
-  },
-);
-
 test('a restore writes values before apply records and schemas, and a new backup has the same contents', async () => {
   const { db, run, restore } = await start();
   expect((await run(`backup verify ${backup}`)).out).toMatch(/^whole: 2 keys, 2 schemas, 1 apply record of/);
@@ -73,7 +59,6 @@ test('a restore writes values before apply records and schemas, and a new backup
 
 test.each(['--mode merge', '--mode rewind --yes', '--as new'])(
   'a restore with %s changes nothing if values violate an existing schema, unless --skip-schema is given',
-  { tags: 'slow' },
   async (mode) => {
     const { db, run, restore } = await start();
     await run('upgrade finalize');
@@ -112,23 +97,6 @@ test('a restore that may not write schemas, for lack of finalization or permissi
   expect(await restore(merge, token)).toMatchObject({ code: 0, err: '' });
 });
 
-// This fixture is committed too.
-test.runIf(process.env['SKERRY_RECORD_MANIFEST_SCHEMAS'] !== undefined)(
-  'a backup with the schemas of a manifest is recorded as a test fixture (skipped without SKERRY_RECORD_MANIFEST_SCHEMAS)',
-  async () => {
-    const { db, run } = await start();
-    await run('upgrade finalize');
-    await db.set('shop/invalid', '"text"');
-    const value = encodeSchemaRecord({
-      schemas: [{ pattern: '*', format: null, schema: 'type: integer', secret: true }],
-    });
-    for (const key of Object.values(schemaKeys('shop/')) as string[]) await db.set(key, value);
-    await run('access role set deploy --allow read,write,schema:shop/');
-    await run('access role set schemas --allow schema:shop/');
-    expect(await run(`backup save ${manifestBackup} --with-access`)).toMatchObject({ code: 0 });
-  },
-);
-
 test("a backup restores a manifest's schemas after the values, and the commands for schemas show them", async () => {
   const { db, run, restore } = await start();
   expect(await restore('--as new --with-access', bootstrapToken, manifestBackup)).toEqual({
@@ -151,36 +119,32 @@ test("a backup restores a manifest's schemas after the values, and the commands 
   expect((await run('kv history shop/invalid')).out).toContain('(secret; use --show-secrets)');
 });
 
-test(
-  'schema records and the action "schema" need cluster version 0.5, and a restore reports that',
-  { tags: 'slow' },
-  async () => {
-    const { secure, db, run, restore } = await start({ clusterVersion: '0.4' });
-    const finalize = /cluster version 0\.5.+skerry upgrade finalize/;
-    const token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write'] }]);
-    const merge = '--mode merge --prefix shop/';
-    expect(await restore(merge, token, manifestBackup)).toMatchObject({
-      code: 4,
-      err: expect.stringMatching(finalize),
-    });
-    expect((await db.list(recordKey('schema', 'shop/'))).entries).toEqual([]);
-    expect(await run('access role set a --allow schema:')).toMatchObject({
-      code: 2,
-      err: expect.stringMatching(finalize),
-    });
-    expect(await restore(`${merge} --with-access`, bootstrapToken, manifestBackup)).toMatchObject({
-      code: 4,
-      err: expect.stringContaining('role deploy was restored without the action "schema"'),
-    });
-    expect((await run('access ls')).out).toMatch(/deploy +shop\/ +read write +-/);
-    await run('upgrade finalize');
-    expect(await restore(merge, token, manifestBackup)).toMatchObject({
-      code: 4,
-      err: expect.stringMatching(/schema record of "shop\/" was not restored: FORBIDDEN.*"schema"/),
-    });
-    expect(await restore(merge, bootstrapToken, manifestBackup)).toMatchObject({
-      code: 0,
-      out: expect.stringContaining('restored 1 schema record'),
-    });
-  },
-);
+test('schema records and the action "schema" need cluster version 0.5, and a restore reports that', async () => {
+  const { secure, db, run, restore } = await start({ clusterVersion: '0.4' });
+  const finalize = /cluster version 0\.5.+skerry upgrade finalize/;
+  const token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write'] }]);
+  const merge = '--mode merge --prefix shop/';
+  expect(await restore(merge, token, manifestBackup)).toMatchObject({
+    code: 4,
+    err: expect.stringMatching(finalize),
+  });
+  expect((await db.list(recordKey('schema', 'shop/'))).entries).toEqual([]);
+  expect(await run('access role set a --allow schema:')).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(finalize),
+  });
+  expect(await restore(`${merge} --with-access`, bootstrapToken, manifestBackup)).toMatchObject({
+    code: 4,
+    err: expect.stringContaining('role deploy was restored without the action "schema"'),
+  });
+  expect((await run('access ls')).out).toMatch(/deploy +shop\/ +read write +-/);
+  await run('upgrade finalize');
+  expect(await restore(merge, token, manifestBackup)).toMatchObject({
+    code: 4,
+    err: expect.stringMatching(/schema record of "shop\/" was not restored: FORBIDDEN.*"schema"/),
+  });
+  expect(await restore(merge, bootstrapToken, manifestBackup)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('restored 1 schema record'),
+  });
+});

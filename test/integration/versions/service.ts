@@ -1,4 +1,4 @@
-// A service whose instances, operators and nodes can each be of the previous release or of this one.
+// A service whose instances, operators and nodes can each be of another release.
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -8,35 +8,50 @@ import type { RolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/protocol';
 import { expect, onTestFinished } from 'vitest';
 import { outputOf, Program } from '../../compat/lib/programs.ts';
-import { checkoutOf, clientOf, previousRelease } from '../../faults/lib/builds.ts';
+import { binOf, checkoutOf, clientOf, thisVersion, type Release } from '../../faults/lib/builds.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import type { Region } from '../../faults/lib/region.ts';
 import { startRegion } from './regions.ts';
 
-export type Version = '0.4' | '0.5';
+export type Version = Release | typeof thisVersion;
 
-export const versions: readonly Version[] = ['0.4', '0.5'];
+/** The releases that have agents, bindings and rollouts. */
+export const earlierVersions = ['0.4', '0.5'] as const;
+export const versions: readonly Version[] = [...earlierVersions, thisVersion];
 export const patience = { timeout: 60_000, interval: 200 };
 export const schema = {
   '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
 } as const;
 
-export function otherThan(version: Version): Version {
-  return version === '0.4' ? '0.5' : '0.4';
+interface Libraries {
+  readonly connect: typeof connect;
+  readonly bindConfig: typeof bindConfig;
 }
 
-export async function previousBindConfig(): Promise<typeof bindConfig> {
-  await clientOf(previousRelease);
-  const library = pathToFileURL(join(await checkoutOf(previousRelease), 'packages', 'config', 'dist', 'index.js'));
-  return ((await import(library.href)) as { bindConfig: typeof bindConfig }).bindConfig;
+export async function librariesOf(version: Version): Promise<Libraries> {
+  if (version === thisVersion) return { connect, bindConfig };
+  const open = await clientOf(version);
+  const library = pathToFileURL(join(await checkoutOf(version), 'packages', 'config', 'dist', 'index.js'));
+  return { connect: open, bindConfig: ((await import(library.href)) as Libraries).bindConfig };
 }
 
-export async function binsByVersion(): Promise<Record<Version, string>> {
-  return { '0.4': join(await checkoutOf('0.4'), 'dist', 'skerry', 'skerry.cjs'), '0.5': skerryBin };
+export async function binOfVersion(version: Version): Promise<string> {
+  return version === thisVersion ? skerryBin : binOf(version);
+}
+
+/** Resolves to a function that returns the `skerry` command of each of these versions. */
+export async function binsOf(needed: readonly Version[]): Promise<(version: Version) => string> {
+  const bins = new Map<Version, string>();
+  for (const version of needed) bins.set(version, await binOfVersion(version));
+  return (version) => {
+    const bin = bins.get(version);
+    if (bin === undefined) throw new Error(`version ${version} is not one of ${needed.join(', ')}`);
+    return bin;
+  };
 }
 
 export async function startNode(version: Version): Promise<Region> {
-  return startRegion({ nodes: 1, bin: (await binsByVersion())[version] });
+  return startRegion({ nodes: 1, bin: await binOfVersion(version) });
 }
 
 export interface Instance {
@@ -58,26 +73,26 @@ export interface BindingOptions {
 export class Service {
   readonly prefix: string;
   readonly #region: Region;
-  readonly #bins: Record<Version, string>;
+  readonly #binOf: (version: Version) => string;
   readonly #directory: string;
   #db: Promise<Client> | null = null;
 
-  private constructor(region: Region, name: string, bins: Record<Version, string>) {
+  private constructor(region: Region, name: string, bins: (version: Version) => string) {
     this.prefix = `${name}/`;
     this.#region = region;
-    this.#bins = bins;
+    this.#binOf = bins;
     this.#directory = join(region.folder, `service-${name}`);
   }
 
   static async in(region: Region, name = 'shop'): Promise<Service> {
-    const service = new Service(region, name, await binsByVersion());
+    const service = new Service(region, name, await binsOf(versions));
     await outputOf(service.apply('0.4', '1'));
     return service;
   }
 
   run(version: Version, line: string, rest: readonly string[] = []): Program {
     const env = { SKERRY_ENDPOINTS: endpointsOf(this.#region).join() };
-    const command = [process.execPath, this.#bins[version], ...line.split(' '), ...rest];
+    const command = [process.execPath, this.#binOf(version), ...line.split(' '), ...rest];
     const program = new Program(command, { cwd: this.#directory, env });
     onTestFinished(() => program.kill());
     return program;
@@ -149,8 +164,7 @@ export class Service {
   /** Starts a binding with a health check and a client of its own release, and waits for its report. */
   async binding(version: Version, options: BindingOptions = {}): Promise<Instance> {
     const { name = `binding-${version}`, layers = ['default'], home = this.#region, isHealthy = () => true } = options;
-    const [bind, open] =
-      version === '0.4' ? [await previousBindConfig(), await clientOf('0.4')] : [bindConfig, connect];
+    const { bindConfig: bind, connect: open } = await librariesOf(version);
     const loads: string[] = [];
     const config = await bind(() => open({ endpoints: endpointsOf(home) }), {
       prefix: layers.map((layer) => `${this.prefix}${layer}/`),

@@ -1,19 +1,27 @@
 import { describe, test } from 'vitest';
 import { besideReleased } from '../../faults/beside-released.ts';
+import { finalizedUpgrade } from '../../faults/finalized-upgrade.ts';
 import { migration } from '../../faults/migration.ts';
 import { mixedBuilds } from '../../faults/mixed-builds.ts';
 import { mixedRegions } from '../../faults/mixed-regions.ts';
 import { unsupportedVersion } from '../../faults/unsupported-version.ts';
 import { upgradeHandles } from '../../faults/upgrade-handles.ts';
-import { runCheck } from '../faults/run-check.ts';
+import { runCheck, runShort } from '../faults/run-check.ts';
 
 describe('an upgrade', () => {
-  test('from the previous release, followed by a downgrade, causes no failed call', (context) =>
-    runCheck(context, mixedBuilds, 2));
-  test('of two regions, one after the other, causes no failed call', (context) => runCheck(context, mixedRegions, 1));
+  test('of a region, followed by a downgrade, causes no failed call, also with a timeout of one second', (context) =>
+    runCheck(context, mixedBuilds, 1));
+  test('of two regions over direct links, one after the other, causes no failed call', (context) =>
+    runCheck(context, mixedRegions, 1));
+  test('of two regions over NATS, both at the same time, keeps a rollout open and causes no failed call', async (context) => {
+    await runShort(context, finalizedUpgrade, { trials: 1, link: 'nats' });
+  });
   test('keeps tickets, receipts and leases valid', (context) => runCheck(context, upgradeHandles, 1));
-  test('is required of nodes and regions of 0.1 to 0.3, which are rejected with that reason', (context) =>
+  test('is required of nodes and regions of 0.1 to 0.4, which are rejected with that reason', (context) =>
     runCheck(context, unsupportedVersion, 1));
+  test('is required of a region of 0.4 over NATS too', async (context) => {
+    await runShort(context, unsupportedVersion, { trials: 1, link: 'nats', only: '0.4' });
+  });
   test('of the data format loses nothing when it is interrupted', (context) => runCheck(context, migration, 10));
   test('can be benchmarked against the previous release', (context) => runCheck(context, besideReleased, 1));
 });
