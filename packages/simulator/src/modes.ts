@@ -42,6 +42,14 @@ export function adjustOf(modes: Modes): (plan: Plan) => Plan {
   return modes.upgrade ? (drawn) => ({ ...shape(drawn), ...drawFinalization(drawn.seed, true) }) : shape;
 }
 
+/** Like `adjustOf`, for flags such as `--bank --splits`. Throws if one of them names no mode. */
+export function adjustOfFlags(flags: string): (plan: Plan) => Plan {
+  const given = flags.split(' ').filter((flag) => flag !== '');
+  const unknown = given.find((flag) => !modeNames.some((name) => flag === `--${name}`));
+  if (unknown !== undefined) throw new Error(`${unknown} is not a mode of the simulator`);
+  return adjustOf(Object.fromEntries(given.map((flag) => [flag.slice('--'.length), true])));
+}
+
 function shapeOf({
   evictions,
   returns,

@@ -4,8 +4,6 @@ import { parseRegression, replay } from './shrink.ts';
 
 const folder = new URL('../../../regressions/', import.meta.url);
 const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
-/** These plans take seconds each. */
-const long = /^seed-(911041|920649|930678|85400608|1399100061)\./;
 
 describe('the plans in regressions/', () => {
   it('include at least one file', () => {
@@ -13,7 +11,7 @@ describe('the plans in regressions/', () => {
   });
 
   for (const file of files)
-    it(`${file} no longer violates an invariant`, { tags: long.test(file) ? 'slow' : [] }, async () => {
+    it(`${file} no longer violates an invariant`, async () => {
       const { violations, unknown } = await replay(parseRegression(readFileSync(new URL(file, folder), 'utf8')));
       expect({ violations, unknown }).toEqual({ violations: [], unknown: [] });
     });

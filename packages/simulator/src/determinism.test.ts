@@ -1,0 +1,29 @@
+import { describe, expect, it } from 'vitest';
+import { withUsers } from './draw-users.ts';
+import { runSeed } from './run-seed.ts';
+
+describe('running a seed twice gives the same trace', () => {
+  it('with several regions', async () => {
+    const trace = async (): Promise<{ traceHash: string; lines: string[] }> => {
+      const lines: string[] = [];
+      const { traceHash, plan } = await runSeed(4_177, { sink: (line) => lines.push(line) });
+      expect(plan.others.length).toBeGreaterThan(0);
+      return { traceHash, lines };
+    };
+    const first = await trace();
+    expect(first.lines.length).toBeGreaterThan(1_000);
+    expect(await trace()).toEqual(first);
+    expect((await runSeed(1_135)).traceHash).not.toBe(first.traceHash);
+  });
+
+  it('with real clients', async () => {
+    const trace = async (): Promise<string> => {
+      const { traceHash, operations } = await runSeed(9, {
+        adjust: (plan) => ({ ...withUsers(plan), safetyMs: 3_000 }),
+      });
+      expect(operations).toBeGreaterThan(20);
+      return traceHash;
+    };
+    expect(await trace()).toBe(await trace());
+  });
+});

@@ -1,0 +1,84 @@
+/** The run `npm run sim -- --seed SEED FLAGS`. */
+export interface SimulatorSeed {
+  readonly seed: number;
+  readonly flags: string;
+  /** Events from the simulator's `sometimes.ts` that the run must reach, so that it keeps testing them. */
+  readonly reaches?: readonly string[];
+}
+
+export type SeedGroup = 'core' | 'store' | 'regions' | 'delivery';
+
+/**
+ * The fixed seeds that CI runs, at least one per mode. Each group is a test file in `packages/simulator/src`. The mutations
+ * in `test/planted` name these seeds, so run `npm run planted` after you replace one.
+ */
+export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
+  core: [
+    { seed: 3_270, flags: '--users' },
+    {
+      seed: 29,
+      flags: '--instances',
+      reaches: [
+        'transaction across partitions',
+        'instance restarted without its home region',
+        'instance crashed on a candidate with a hotfix',
+        'delivery checked while another partition has no quorum',
+        'cluster restored in place',
+        'instance took the state after a loss',
+      ],
+    },
+    {
+      seed: 24,
+      flags: '--rollouts',
+      reaches: ['rollout promoted', 'promotion undone', 'controller crashed', 'instance crashed'],
+    },
+  ],
+  store: [
+    { seed: 3_344, flags: '' },
+    { seed: 11_674, flags: '' },
+    { seed: 1_003, flags: '', reaches: ['read failed'] },
+    { seed: 1, flags: '--lasting' },
+    { seed: 1_009, flags: '--bank', reaches: ['money moved between partitions'] },
+    { seed: 5_695, flags: '--placement' },
+    { seed: 2_055, flags: '--splits' },
+    { seed: 8_306, flags: '--history' },
+    {
+      seed: 33,
+      flags: '--age',
+      reaches: [
+        'restarted while idle',
+        'lock lost while idle',
+        'long lease expired',
+        'large lease ended',
+        'idle period without any record to expire',
+      ],
+    },
+  ],
+  regions: [
+    { seed: 1_135, flags: '' },
+    { seed: 42, flags: '--evictions --upgrade', reaches: ['finalized under faults'] },
+    { seed: 4_545, flags: '--returns' },
+    { seed: 2_134, flags: '--survivors', reaches: ['sole survivor'] },
+    { seed: 2_130, flags: '--voters' },
+    { seed: 1_021_156_981, flags: '--front-ends' },
+    {
+      seed: 157,
+      flags: '--topologies',
+      reaches: [
+        'indirect region checked',
+        'path of several relays checked',
+        'dead region checked',
+        'stable position checked',
+        'deleted key checked',
+        'region rebuilt',
+      ],
+    },
+  ],
+  delivery: [{ seed: 17, flags: '--rollouts' }],
+};
+
+export const allCiSeeds: readonly SimulatorSeed[] = Object.values(ciSeeds).flat();
+
+export function isCiSeed({ seed, flags }: SimulatorSeed): boolean {
+  return allCiSeeds.some((one) => one.seed === seed && one.flags === flags);
+}
