@@ -36,30 +36,26 @@ describe('a direct link', () => {
     expect(b.link.metrics()['link_connections']).toBe(1);
   });
 
-  test(
-    'closes the duplicate connection when two nodes dial each other simultaneously, and loses no frame',
-    { tags: 'slow' },
-    async () => {
-      const [a, b] = [await start(1), await start(2)];
-      const connections = (): string => [a, b].map(({ link }) => link.metrics()['link_connections']).join();
-      a.know(b);
-      b.know(a);
-      await until('two connections', () => connections() === '2,2');
-      let sent = 0;
-      await until(
-        'one connection',
-        () => {
-          sent++;
-          for (const node of [a, b]) node.send('frame');
-          return connections() === '1,1';
-        },
-        10_000,
-      );
-      await until('all frames', () => a.events.frames.length === sent && b.events.frames.length === sent);
-      expect([a.events.changes, b.events.changes]).toEqual([['up region-2'], ['up region-1']]);
-      expect([a, b].map(({ link }) => link.metrics()['link_connections_lost_total'])).toEqual([0, 0]);
-    },
-  );
+  test('closes the duplicate connection when two nodes dial each other simultaneously, and loses no frame', async () => {
+    const [a, b] = [await start(1), await start(2)];
+    const connections = (): string => [a, b].map(({ link }) => link.metrics()['link_connections']).join();
+    a.know(b);
+    b.know(a);
+    await until('two connections', () => connections() === '2,2');
+    let sent = 0;
+    await until(
+      'one connection',
+      () => {
+        sent++;
+        for (const node of [a, b]) node.send('frame');
+        return connections() === '1,1';
+      },
+      10_000,
+    );
+    await until('all frames', () => a.events.frames.length === sent && b.events.frames.length === sent);
+    expect([a.events.changes, b.events.changes]).toEqual([['up region-2'], ['up region-1']]);
+    expect([a, b].map(({ link }) => link.metrics()['link_connections_lost_total'])).toEqual([0, 0]);
+  });
 
   test('batches frames that are sent synchronously into one message', async () => {
     const [a, b] = [await start(1), await start(2)];

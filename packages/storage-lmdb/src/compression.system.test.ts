@@ -95,24 +95,20 @@ describe('storage with compressed values', () => {
     return folder;
   }
 
-  it(
-    'compresses at the checkpoint, and get, scan and view return the original values after a restart',
-    { tags: 'slow' },
-    async () => {
-      const folder = await folderWithRecords();
-      const file = readFileSync(join(folder, dataFileName));
-      for (const { value } of records) expect(file.includes(Buffer.from(value))).toBe(false);
-      const storage = await openStorage({ folder, events: new RecordedEvents(), verify: { budgetMs: 60_000 } });
-      const view = storage.view();
-      for (const reader of [storage, view]) {
-        expect([...reader.scan(range)]).toEqual(records);
-        for (const record of records) expect(reader.get(record.key)).toEqual(record.value);
-      }
-      expect(storage.scrub({ budgetMs: 60_000 }).wrapped).toBe(true);
-      view.close();
-      await storage.close();
-    },
-  );
+  it('compresses at the checkpoint, and get, scan and view return the original values after a restart', async () => {
+    const folder = await folderWithRecords();
+    const file = readFileSync(join(folder, dataFileName));
+    for (const { value } of records) expect(file.includes(Buffer.from(value))).toBe(false);
+    const storage = await openStorage({ folder, events: new RecordedEvents(), verify: { budgetMs: 60_000 } });
+    const view = storage.view();
+    for (const reader of [storage, view]) {
+      expect([...reader.scan(range)]).toEqual(records);
+      for (const record of records) expect(reader.get(record.key)).toEqual(record.value);
+    }
+    expect(storage.scrub({ budgetMs: 60_000 }).wrapped).toBe(true);
+    view.close();
+    await storage.close();
+  });
 
   it.each(records)('reports a flipped bit in $key during the startup check, a read and a scrub', async (record) => {
     const folder = await folderWithRecords();

@@ -37,9 +37,8 @@ describe('the table of errors', () => {
 
 for (const [code, list] of Object.entries(provocations) as [ErrorCode, readonly Provocation[]][]) {
   describe(code, () => {
-    // CI provokes each code in one way, and the release tier in all.
-    for (const [at, { what, on, provoke, counted, after }] of list.entries())
-      test(`is returned for ${what}, and the node keeps serving`, { tags: at === 0 ? [] : 'slow' }, async () => {
+    for (const { what, on, provoke, counted, after } of list)
+      test(`is returned for ${what}, and the node keeps serving`, async () => {
         const node = await nodeOf(on);
         const before = counted === null ? 0 : await node.count(counted, code);
         expect(await provoke(node)).toBe(code);

@@ -104,5 +104,5 @@ function streamOf(region: RegionId): string {
 describe.skipIf(!hasNatsServer)('on a real nats-server (skipped without nats-server)', () => {
   afterAll(removeServers);
   describeLink('NatsLink', { create: () => NatsHarness.start(), hasLog: true });
-  describeRegionsOverLink('NatsLink', { create: () => NatsHarness.start(wideLimits), hasLog: true }, { tags: 'slow' });
+  describeRegionsOverLink('NatsLink', { create: () => NatsHarness.start(wideLimits), hasLog: true });
 });

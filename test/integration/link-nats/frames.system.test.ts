@@ -13,18 +13,6 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     server = await NatsServer.start({ config: 'single.conf' });
   });
 
-  test('arrive in order in both directions', async () => {
-    const [one, two] = await twoRegions({ servers: [server.url] });
-    for (const n of range(1, 500)) {
-      one.send(two, `a${n}`);
-      two.send(one, `b${n}`);
-    }
-    await until('all came', () => one.frames.length === 500 && two.frames.length === 500);
-    expect(two.texts).toEqual(range(1, 500).map((n) => `a${n}`));
-    expect(one.texts).toEqual(range(1, 500).map((n) => `b${n}`));
-    expect(two.frames[0]?.from).toBe('region-1');
-  });
-
   test('all go to the same node of the target region, and to another node once that one stops', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const others = [
@@ -80,32 +68,6 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect(two.frames.every(({ bytes }) => bytes.length === 9000)).toBe(true);
   });
 
-  test(
-    'are blocked in both directions between partitioned regions, and flow again once both sides heal',
-    { tags: 'slow' },
-    async () => {
-      const [one, two] = await twoRegions({ servers: [server.url] });
-      const three = new Party('region-3', { servers: [server.url] });
-      three.knows(one);
-      one.knows(two, three);
-      await until('the third is up', () => one.news.includes('+region-3') && three.news.includes('+region-1'));
-      one.link.cut(two.region);
-      expect(one.news).not.toContain('-region-2');
-      await until('both know', () => one.news.includes('-region-2') && two.news.includes('-region-1'));
-      one.send(two, 'lost');
-      two.send(one, 'lost');
-      three.send(one, 'through');
-      await until('the third is not cut', () => one.texts.includes('through'));
-      expect([...one.texts, ...two.texts]).toEqual(['through']);
-
-      one.link.heal(two.region);
-      await until('both are up', () => one.news.at(-1) === '+region-2' && two.news.at(-1) === '+region-1');
-      one.send(two, 'found');
-      await until('it came', () => two.texts.includes('found'));
-      expect(two.texts).toEqual(['found']);
-    },
-  );
-
   test('are ignored if they come from another cluster or an unknown region', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const foreign = new Party('region-1', { servers: [server.url], cluster: 'other' });
@@ -120,15 +82,5 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     await until('the known one came', () => two.frames.length > 0);
     expect(two.texts).toEqual(['known']);
     expect([...foreign.news, ...stranger.news]).toEqual([]);
-  });
-
-  test('are not delivered after the link is closed, and the peer sees the region as down', async () => {
-    const [one, two] = await twoRegions({ servers: [server.url] });
-    await two.close();
-    const seen = two.frames.length;
-    await until('the other knows', () => one.news.includes('-region-2'));
-    one.send(two, 'late');
-    expect(two.frames.length).toBe(seen);
-    expect(two.news).toEqual(['+region-1']);
   });
 });

@@ -1,5 +1,4 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { startLeafNodes } from './leaf-nodes.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, range, twoRegions, until } from './party.ts';
 import { Relay } from './relay.ts';
@@ -63,28 +62,4 @@ describe.skipIf(!hasNatsServer)('known problems of NATS (skipped without nats-se
     expect(two.entries).toEqual(range(1, 20));
     expect(two.metric('connects_total')).toBe(1);
   });
-
-  test(
-    'entries written while the hub was down reach the leaf nodes afterwards (nats-server #7530)',
-    { tags: 'slow' },
-    async () => {
-      const { hub, options } = await startLeafNodes(['region-1', 'region-2']);
-      const [one, two] = options.map((each, i) => new Party(`region-${i + 1}`, each)) as [Party, Party];
-      one.knows(two);
-      two.knows(one);
-      one.read(two, 1);
-      two.read(one, 1);
-      one.publishEach(1, 10);
-      two.publishEach(1, 10);
-      await until('both read', () => one.lastEntry === 10 && two.lastEntry === 10);
-      await hub.kill();
-      two.publishEach(11, 500);
-      one.publishEach(11, 500);
-      await until('one goes on alone', () => two.published === 500 && two.news.at(-1) === '-region-1');
-      await hub.start();
-      await until('both read on', () => one.lastEntry === 500 && two.lastEntry === 500, 30_000);
-      expect(one.entries).toEqual(range(1, 500));
-      expect(two.entries).toEqual(range(1, 500));
-    },
-  );
 });

@@ -140,3 +140,13 @@ export function block(ms: number): void {
   const end = performance.now() + ms;
   while (performance.now() < end);
 }
+
+/** Blocks the event loop without using the CPU. */
+export function freeze(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+/** How often the party has connected to NATS, and its reports of regions. */
+export function historyOf(party: Party): object {
+  return { connects: party.metric('connects_total'), news: party.news };
+}

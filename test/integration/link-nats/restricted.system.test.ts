@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { afterEach, describe, expect, test } from 'vitest';
-import { casesInCi } from '../../lib/short-run.ts';
 import { Admin, streamName } from './admin.ts';
 import { hasNatsServer, NatsServer, removeServers, samples } from './nats-server.ts';
 import { createOperator, seedOf } from './operator.ts';
@@ -26,7 +25,7 @@ async function expectReplication(one: Party, two: Party): Promise<void> {
 }
 
 describe.skipIf(!hasNatsServer)('a credentials file (skipped without nats-server)', () => {
-  test.each(casesInCi([0], ['\n', '\r\n']))('authenticates with a JWT, in lines that end with %j', async (newline) => {
+  test.each(['\n', '\r\n'])('authenticates with a JWT, in lines that end with %j', async (newline) => {
     const { config, credentials } = createOperator();
     const server = await NatsServer.start({ config: base + config });
     server.write('user.creds', credentials.replaceAll('\n', newline));
@@ -71,24 +70,20 @@ describe.skipIf(!hasNatsServer)('a NATS user (skipped without nats-server)', () 
     expect(server.log).not.toContain('Violation');
   });
 
-  test(
-    'that is limited to skerry.> can send large frames, and the link reports JetStream as denied until it is allowed',
-    { tags: 'slow' },
-    async () => {
-      const [server, options] = await restrictedTo('publish: "skerry.>", subscribe: "skerry.>"');
-      const warnings: string[] = [];
-      const log = { info: () => {}, warn: (fields: object) => void warnings.push(JSON.stringify(fields)) };
-      const [one, two] = await twoRegions({ ...options, log });
-      one.link.send(two.region, large);
-      await until('the frame arrives', () => two.frames[0]?.bytes.length === large.length);
-      await until('it was denied repeatedly', () => one.metric('permission_errors_total') > 3);
-      expect(one.link.error()).toContain('Permissions Violation for Publish to "$JS.API.INFO"');
-      expect(warnings.filter((line) => line.includes('$JS.API.INFO'))).toHaveLength([one, two].length);
-      server.write('user.inc', minimal);
-      server.reload();
-      await until('the error ends', () => one.link.error() === null);
-    },
-  );
+  test('that is limited to skerry.> can send large frames, and the link reports JetStream as denied until it is allowed', async () => {
+    const [server, options] = await restrictedTo('publish: "skerry.>", subscribe: "skerry.>"');
+    const warnings: string[] = [];
+    const log = { info: () => {}, warn: (fields: object) => void warnings.push(JSON.stringify(fields)) };
+    const [one, two] = await twoRegions({ ...options, log });
+    one.link.send(two.region, large);
+    await until('the frame arrives', () => two.frames[0]?.bytes.length === large.length);
+    await until('it was denied repeatedly', () => one.metric('permission_errors_total') > 3);
+    expect(one.link.error()).toContain('Permissions Violation for Publish to "$JS.API.INFO"');
+    expect(warnings.filter((line) => line.includes('$JS.API.INFO'))).toHaveLength([one, two].length);
+    server.write('user.inc', minimal);
+    server.reload();
+    await until('the error ends', () => one.link.error() === null);
+  });
 
   test('that may not publish to one region sees that region as down, and the others as up', async () => {
     const [server, options] = await restrictedTo('publish: { deny: "skerry.test.node.region-2.*.frame" }');

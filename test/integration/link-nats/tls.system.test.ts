@@ -6,6 +6,7 @@ import { filesOf } from '../../../packages/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/cli/src/certs/folder.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
+import { startLeafNodes } from './leaf-nodes.ts';
 import { hasHandshakeFirst, hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, twoRegions, until } from './party.ts';
 
@@ -82,6 +83,17 @@ describe.skipIf(!hasNatsServer)('a link to NATS with TLS (skipped without nats-s
     expect(await refusalOf(await server('ours', 'here'), () => tls)).toContain(
       'trust the certificate of this node: check tlsCert',
     );
+  });
+
+  test('is rejected by the sample hub and leaf configurations if it lacks the password or a certificate', async () => {
+    for (const { servers, tls } of (await startLeafNodes(['region-1', 'region-2'])).options) {
+      const anonymous = new Party('region-1', { servers: servers.map((url) => url.replace(/\/\/.*@/, '//')), tls });
+      const uncertified = new Party('region-1', { servers, tls: () => ({ ...tls(), cert: '', key: '' }) });
+      const fails = ({ link }: Party, reason: string): boolean => link.error()?.includes(reason) === true;
+      await until('the password is required', () => fails(anonymous, 'Authorization Violation'));
+      await until('the certificate is required', () => fails(uncertified, 'certificate of this node'));
+      expect([anonymous.metric('connects_total'), uncertified.metric('connects_total')]).toEqual([0, 0]);
+    }
   });
 
   test('presents a renewed certificate on its next connection attempt', async () => {

@@ -15,11 +15,6 @@ const regions = ['region-1', 'region-2', 'region-3'];
 
 /** The files of `infra/nats`, as real servers. */
 describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', () => {
-  test('on one shared server exchange frames and logs', async () => {
-    const server = await NatsServer.start({ config: 'single.conf' });
-    await exchange(regions.map(() => ({ servers: [server.url] })));
-  });
-
   test('on a shared cluster of three servers exchange frames and logs, and continue when one server dies', async () => {
     const servers = await startCluster();
     const limits = { streamReplicas: 3 };
@@ -33,25 +28,21 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
     );
   });
 
-  test('with their own NATS servers, joined as leaf nodes, exchange frames and logs, and an isolated leaf accepts writes', async () => {
+  test('with their own NATS servers, joined as leaf nodes, exchange frames and logs, and deliver the entries written while the hub was down (nats-server #7530)', async () => {
     const { hub, options } = await startLeafNodes(regions);
     const parties = await exchange(options);
     await hub.kill();
-    parties[1]?.publishEach(101, 110);
-    await until('taken by the leaf', () => parties[1]?.published === 110);
+    for (const party of parties) party.publishEach(101, 500);
+    const leaf = parties[1] as Party;
+    await until('a leaf continues alone', () => leaf.published === 500 && leaf.news.includes('-region-1'));
     await hub.start();
-    await until('read by the others', () => others(parties[1], parties).every((party) => has(party, parties[1], 110)));
-  });
-
-  test('are rejected by the sample hub and leaf configurations if they lack the password or a certificate', async () => {
-    for (const { servers, tls } of (await startLeafNodes(regions.slice(0, 2))).options) {
-      const anonymous = new Party('region-1', { servers: servers.map((url) => url.replace(/\/\/.*@/, '//')), tls });
-      const uncertified = new Party('region-1', { servers, tls: () => ({ ...tls(), cert: '', key: '' }) });
-      const fails = ({ link }: Party, reason: string): boolean => link.error()?.includes(reason) === true;
-      await until('the password is required', () => fails(anonymous, 'Authorization Violation'));
-      await until('the certificate is required', () => fails(uncertified, 'certificate of this node'));
-      expect([anonymous.metric('connects_total'), uncertified.metric('connects_total')]).toEqual([0, 0]);
-    }
+    const entriesOf = (other: Party, { batches }: Party): number[] =>
+      batches.filter(({ region }) => region === other.region).map(({ first }) => first);
+    for (const party of parties)
+      for (const other of others(party, parties)) {
+        await until('the entries arrive', () => has(party, other, 500), 30_000);
+        expect(entriesOf(other, party)).toEqual(range(1, 500));
+      }
   });
 
   test('with their own NATS servers, joined by gateways, exchange frames and logs with minimal permissions', async () => {
@@ -76,6 +67,27 @@ describe.skipIf(!hasNatsServer)('three regions (skipped without nats-server)', (
     await exchange(servers.map(({ port }) => ({ servers: [`nats://me:a@127.0.0.1:${port}`] })));
   });
 });
+
+// Needs a real nats-server.
+test.skipIf(!hasNatsServer)(
+  'a link creates its stream in a cluster of three servers that has less storage than requested (skipped without nats-server)',
+  async () => {
+    const ports = await freePorts(3);
+    const routes = ports.map((port) => `"nats-route://127.0.0.1:${port}"`).join(', ');
+    const servers = await Promise.all(
+      ports.map((port, i) =>
+        NatsServer.start({
+          config: `port: $NATS_PORT, host: 127.0.0.1, server_name: n${i}
+            jetstream { store_dir: $NATS_STORE, max_file_store: 100MB }
+            cluster { name: c, host: 127.0.0.1, port: ${port}, routes: [${routes}] }`,
+        }),
+      ),
+    );
+    const one = new Party('region-1', { servers: servers.map(({ url }) => url) });
+    one.publish(1);
+    await until('the log takes it', () => one.published === 1, 40_000);
+  },
+);
 
 /** Every region sends every other a frame, and reads 100 entries of its log. */
 async function exchange(options: readonly PartyOptions[]): Promise<Party[]> {

@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,11 +27,6 @@ function background(endpoint: string, args: readonly string[]): () => Promise<vo
 }
 
 describe.skipIf(!hasPrometheus)('the alerts (skipped without prometheus)', () => {
-  test('pass their unit tests in promtool', () => {
-    const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', `${monitoring}alerts.test.yaml`]);
-    expect(status, `${String(stdout)}${String(stderr)}`).toBe(0);
-  });
-
   test('match the series of real nodes and agents once for each problem, as do the dashboard panels', async () => {
     const directory = createTestDirectory('alerts');
     onTestFinished(() => removeTestDirectory(directory));

@@ -152,7 +152,7 @@ async function untilArrived(regions: TwoRegions, sessions: readonly Session[]): 
 }
 
 for (const layout of ['local', 'remote', 'split'] as const)
-  describe(`on ${layout} partitions`, { tags: layout === 'local' ? [] : 'slow' }, () => {
+  describe(`on ${layout} partitions`, () => {
     let regions: TwoRegions;
     let whileCut: Map<string, Result>;
     let whileHealing: Map<string, Result>;

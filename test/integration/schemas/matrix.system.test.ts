@@ -1,8 +1,11 @@
+import { partitionOf, schemaKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
+import { schemaPrefix } from '../../../packages/server/src/access/records.ts';
 import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';
 import type { RegionNode } from '../../faults/lib/region-node.ts';
+import { until } from '../../faults/lib/until.ts';
 import { skerry } from '../cli/in-process.ts';
-import { encryptionRules, invalid, runMatrix, setSchema, type MatrixOptions } from './matrix.ts';
+import { invalid, runMatrix, setSchema, sopsRule } from './matrix.ts';
 import { password, ways } from './ways.ts';
 
 async function start(options: SkerryOptions): Promise<Skerry> {
@@ -11,40 +14,37 @@ async function start(options: SkerryOptions): Promise<Skerry> {
   return servers;
 }
 
-test.each([
-  ['an operator', false],
-  ['a manifest', true],
-])(
-  'I21: no API stores a value that violates the schema of %s, with a quorum, without one, or after a restart without one',
-  { tags: 'slow', timeout: 120_000 },
-  async (_, isOfPrefix) => {
-    const servers = await start({ sizes: [2] });
-    await runMatrix(servers, { ways, isOfPrefix });
-    expect(await servers.command(['schema', 'check'])).toMatch(/^checked \d+ values; 0 invalid/);
-  },
-);
+test('I21: no API stores a value that violates the schema of an operator, with a quorum, without one, or after a restart without one', async () => {
+  const servers = await start({ sizes: [2] });
+  await runMatrix(servers, { ways });
+  expect(await servers.command(['schema', 'check'])).toMatch(/^checked \d+ values; 0 invalid/);
+});
 
-async function expectOnlyEncrypted(nodes: number, options: Omit<MatrixOptions, 'ways'>): Promise<void> {
-  const servers = await start({ sizes: [nodes], settings: { auditPrefixes: ['app/'], logLevel: 'debug' } });
-  await runMatrix(servers, { ways, ...options });
+test('I21: no API stores, quotes or logs a plaintext value for a key that a manifest requires to be encrypted, with or without a quorum', async () => {
+  const servers = await start({ sizes: [2], settings: { auditPrefixes: ['app/'], logLevel: 'debug' } });
+  await runMatrix(servers, { ways, rule: sopsRule, isOfPrefix: true });
   const logs = servers.cluster.nodes.map(({ log }) => log).join('');
   expect(logs).toMatch(/"audit":true.*app\/invalid\/healthy\/etcd-put/);
   expect(logs).not.toContain(password);
-}
-
-test(
-  'I21: no API stores, quotes or logs a plaintext value for a key whose schema requires the format sops',
-  { timeout: 60_000 },
-  () => expectOnlyEncrypted(1, { rule: encryptionRules.sops, isHealthyOnly: true }),
-);
+});
 
 test.each([
-  ['age', 'an operator', false],
-  ['sops', 'a manifest', true],
-] as const)(
-  'I21: no API stores, quotes or logs a plain value under the format %s of %s, with or without a quorum',
-  { tags: 'slow', timeout: 120_000 },
-  (format, _, isOfPrefix) => expectOnlyEncrypted(2, { rule: encryptionRules[format], isOfPrefix }),
+  ['an operator', `${schemaPrefix}app`, false],
+  ['a manifest', schemaKeys('app/').current, true],
+])(
+  'I21: a node that hosts no replica of the schema of %s still enforces it',
+  { timeout: 120_000 },
+  async (_source, key, isOfPrefix) => {
+    const servers = await start({ sizes: [3], protocols: [], settings: { partitions: 3, replication: 2 } });
+    const { nodes } = servers.region();
+    const partition = partitionOf(key, 3);
+    const node = await until('a node that does not host the schema', async () => {
+      const statuses = await Promise.all(nodes.map((one) => one.status()));
+      return nodes.find((_, at) => statuses[at]?.partitions[partition]?.role === 'elsewhere');
+    });
+    await runMatrix(servers, { node, isOfPrefix, ways: ways.filter(({ api }) => api !== 'etcd' && api !== 'consul') });
+    expect(await servers.command(['schema', 'check'])).toMatch(/; 0 invalid/);
+  },
 );
 
 test(

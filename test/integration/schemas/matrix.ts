@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import type { Skerry } from '../../compat/lib/skerry.ts';
 import type { RegionNode } from '../../faults/lib/region-node.ts';
 import { until } from '../../faults/lib/until.ts';
-import { ageSample, armoredSample, sopsJsonSample } from '../../lib/encrypted-samples.ts';
+import { sopsJsonSample } from '../../lib/encrypted-samples.ts';
 import { skerry } from '../cli/in-process.ts';
 import { password, type Target, type Way } from './ways.ts';
 
@@ -27,32 +27,23 @@ const integerRule: Rule = {
   current: '{"timeoutMs":2}',
 };
 
-export const encryptionRules: Readonly<Record<EncryptionFormat, Rule>> = {
-  age: {
-    format: 'age',
-    schema: null,
-    invalid: password,
-    valid: armoredSample(),
-    current: armoredSample(ageSample({ payloadBytes: 50 })),
-  },
-  sops: {
-    format: 'sops',
-    schema: null,
-    invalid: sopsJsonSample({ [password]: password }),
-    valid: sopsJsonSample(),
-    current: sopsJsonSample({}),
-  },
+export const sopsRule: Rule = {
+  format: 'sops',
+  schema: null,
+  invalid: sopsJsonSample({ [password]: password }),
+  valid: sopsJsonSample(),
+  current: sopsJsonSample({}),
 };
 
-const allStates = ['healthy', 'no-quorum', 'restarted'] as const;
-type State = (typeof allStates)[number];
+const states = ['healthy', 'no-quorum', 'restarted'] as const;
+type State = (typeof states)[number];
 
 /** A write that needs the missing quorum waits for this long. */
-const noQuorumTimeoutMs = 3_000;
+const noQuorumTimeoutMs = 1_000;
 /** This limit only ends a write that hangs. A response may have to wait for the validator to start on a busy machine. */
 const responseTimeoutMs = 20_000;
 
-export interface MatrixOptions {
+interface MatrixOptions {
   readonly ways: readonly Way[];
   /** The node that receives the writes. Default: the first. */
   readonly node?: RegionNode;
@@ -60,8 +51,6 @@ export interface MatrixOptions {
   readonly isOfPrefix?: boolean;
   /** By default, a JSON Schema requires an integer. */
   readonly rule?: Rule;
-  /** Leaves out the states without a quorum. */
-  readonly isHealthyOnly?: boolean;
   /** The client of an earlier release. */
   readonly connectEarlier?: typeof connect;
 }
@@ -69,7 +58,6 @@ export interface MatrixOptions {
 interface Matrix {
   readonly ways: readonly Way[];
   readonly rule: Rule;
-  readonly states: readonly State[];
 }
 
 /** Sets the schema `app` for the keys under `app/`, as soon as the new cluster has finalized. */
@@ -92,8 +80,8 @@ async function setRecord({ clientUrl }: RegionNode, { format, schema }: Rule): P
 
 /** I21: each way refuses an invalid value and takes a valid one, at a node that is healthy, then has no quorum, and then restarts without one. */
 export async function runMatrix(servers: Skerry, options: MatrixOptions): Promise<void> {
-  const { ways, connectEarlier, rule = integerRule, isHealthyOnly = false } = options;
-  const matrix: Matrix = { ways, rule, states: isHealthyOnly ? ['healthy'] : allStates };
+  const { ways, connectEarlier, rule = integerRule } = options;
+  const matrix: Matrix = { ways, rule };
   const region = servers.region();
   const node = options.node ?? (region.nodes[0] as RegionNode);
   const admin = await region.client();
@@ -110,7 +98,6 @@ export async function runMatrix(servers: Skerry, options: MatrixOptions): Promis
     }
   };
   await run('healthy');
-  if (isHealthyOnly) return expectStored(admin, matrix);
   await Promise.all(region.others(node).map((other) => other.kill()));
   await run('no-quorum');
   await node.kill();
@@ -126,7 +113,7 @@ function keyOf({ name, isTyped }: Way, state: State, kind: Kind): string {
   return `${kind === 'valid' && isTyped ? 'free' : 'app'}/${kind}/${state}/${name.replaceAll(' ', '-')}`;
 }
 
-async function prepareRollbacks(admin: Client, { ways, rule, states }: Matrix): Promise<void> {
+async function prepareRollbacks(admin: Client, { ways, rule }: Matrix): Promise<void> {
   await until('history', async () => (await admin.historyStatus()).enabled);
   for (const way of ways.filter(({ isRollback }) => isRollback)) {
     for (const state of states) {
@@ -168,7 +155,7 @@ async function expectOutcomes(target: Omit<Target, 'timeoutMs'>, { ways, rule }:
 }
 
 /** The accepted writes have been promoted, and the refused ones have left nothing. */
-async function expectStored(admin: Client, { ways, rule, states }: Matrix): Promise<void> {
+async function expectStored(admin: Client, { ways, rule }: Matrix): Promise<void> {
   const valuesUnder = async (prefix: string): Promise<Record<string, unknown>> => {
     const { entries } = await admin.list(prefix, { limit: 1_000 });
     return Object.fromEntries(entries.map(({ key, value }) => [key, value]));

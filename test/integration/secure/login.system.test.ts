@@ -81,54 +81,50 @@ describe.skipIf(chromiumPath === null)('signing in with oidc-provider (skipped w
     await dev?.stop();
   });
 
-  test(
-    'the console signs in, refreshes its token and changes a key, and the history names the user',
-    { tags: 'slow' },
-    async () => {
-      provider.tokenSeconds = 4;
-      await admin('set shop/banner old');
-      const { page, problems } = await openPage(browser, `${consoleUrl}#/keys/shop%2Fbanner`);
-      onTestFinished(() => page.close());
-      const urls: string[] = [];
-      page.on('request', (request) => urls.push(request.url())).on('websocket', (socket) => urls.push(socket.url()));
-      const signIn = page.getByRole('button', { name: 'Sign in with corp' });
-      await signIn.waitFor();
-      await inspect(page, 'sign-in');
-      await signIn.click();
-      await signInAs(page, 'alice');
-      await page.locator('header').getByText('corp:alice@example.com').waitFor();
-      expect(page.url()).toBe(`${consoleUrl}#/keys/shop%2Fbanner`);
-      await until('a refresh', () => provider.grants.includes('refresh_token'));
-      await page.getByRole('button', { name: 'Edit', exact: true }).click();
-      await page.getByRole('textbox', { name: 'Value' }).fill('new');
-      await page.getByRole('button', { name: /^Review/ }).click();
-      await page.getByRole('button', { name: 'Save', exact: true }).click();
-      await until('the change', async () => (await admin('get shop/banner')).out.trim() === 'new');
-      expect((await admin('kv history shop/banner')).out).toContain('corp:alice@example.com');
-      await inspect(page, 'signed in');
-      provider.state = 'down';
-      // As with a slow clock in the browser, the node refuses the token before the console tries to refresh it.
-      await page.evaluate(() => {
-        const login = JSON.parse(sessionStorage.getItem('skerry-login') ?? '') as object;
-        const atMs = Date.now() + 7_000;
-        sessionStorage.setItem('skerry-login', JSON.stringify({ ...login, refreshAtMs: atMs, expiresAtMs: atMs }));
-      });
-      await page
-        .getByRole('alert')
-        .getByText(/has expired.*Refreshing it failed: the provider/)
-        .waitFor();
-      provider.state = 'up';
-      await page.getByRole('button', { name: 'Sign out' }).click();
-      await signIn.waitFor();
-      expect(provider.grants.at(-1)).toBe('revoked');
-      expect([problems, urls.filter((url) => url.includes('eyJ'))]).toEqual([[], []]);
-    },
-  );
+  test('the console signs in, refreshes its token and changes a key, and the history names the user', async () => {
+    provider.tokenSeconds = 4;
+    await admin('set shop/banner old');
+    const { page, problems } = await openPage(browser, `${consoleUrl}#/keys/shop%2Fbanner`);
+    onTestFinished(() => page.close());
+    const urls: string[] = [];
+    page.on('request', (request) => urls.push(request.url())).on('websocket', (socket) => urls.push(socket.url()));
+    const signIn = page.getByRole('button', { name: 'Sign in with corp' });
+    await signIn.waitFor();
+    await inspect(page, 'sign-in');
+    await signIn.click();
+    await signInAs(page, 'alice');
+    await page.locator('header').getByText('corp:alice@example.com').waitFor();
+    expect(page.url()).toBe(`${consoleUrl}#/keys/shop%2Fbanner`);
+    await until('a refresh', () => provider.grants.includes('refresh_token'));
+    await page.getByRole('button', { name: 'Edit', exact: true }).click();
+    await page.getByRole('textbox', { name: 'Value' }).fill('new');
+    await page.getByRole('button', { name: /^Review/ }).click();
+    await page.getByRole('button', { name: 'Save', exact: true }).click();
+    await until('the change', async () => (await admin('get shop/banner')).out.trim() === 'new');
+    expect((await admin('kv history shop/banner')).out).toContain('corp:alice@example.com');
+    await inspect(page, 'signed in');
+    provider.state = 'down';
+    // As with a slow clock in the browser, the node refuses the token before the console tries to refresh it.
+    await page.evaluate(() => {
+      const login = JSON.parse(sessionStorage.getItem('skerry-login') ?? '') as object;
+      const atMs = Date.now() + 7_000;
+      sessionStorage.setItem('skerry-login', JSON.stringify({ ...login, refreshAtMs: atMs, expiresAtMs: atMs }));
+    });
+    await page
+      .getByRole('alert')
+      .getByText(/has expired.*Refreshing it failed: the provider/)
+      .waitFor();
+    provider.state = 'up';
+    await page.getByRole('button', { name: 'Sign out' }).click();
+    await signIn.waitFor();
+    expect(provider.grants.at(-1)).toBe('revoked');
+    expect([problems, urls.filter((url) => url.includes('eyJ'))]).toEqual([[], []]);
+  });
 
   test.each([
     ['mallory', 'no binding matches', '"groups":[]'],
     ['nobody', 'declined', 'access_denied'],
-  ])('the console and the CLI say why %s is not signed in', { tags: 'slow' }, async (name, why, detail) => {
+  ])('the console and the CLI say why %s is not signed in', async (name, why, detail) => {
     const page = await open(consoleUrl);
     await page.getByRole('button', { name: 'Sign in with corp' }).click();
     await signInAs(page, name);
@@ -185,26 +181,22 @@ describe.skipIf(chromiumPath === null)('signing in with oidc-provider (skipped w
     expect(received).toEqual([undefined, undefined, undefined, undefined]);
   });
 
-  test(
-    'a command whose refresh hangs can be interrupted, and blocks no other after it is killed',
-    { tags: 'slow' },
-    async () => {
-      await login('erin');
-      changeLogin({ refreshAtMs: 0 });
-      provider.state = 'hanging';
-      const hang = async (signal: NodeJS.Signals): Promise<string> => {
-        const [before, program] = [provider.requests.length, start('set shop/k v')];
-        await program.until('the refresh', () => provider.requests.length > before, 10_000);
-        program.signal(signal);
-        await until('the end of the command', () => !program.isRunning, 5_000);
-        return program.stdout + program.stderr;
-      };
-      expect([await hang('SIGKILL'), await hang('SIGINT')]).toEqual(['', '']);
-      expect(readdirSync(loginDirectory())).toHaveLength(1);
-    },
-  );
+  test('a command whose refresh hangs can be interrupted, and blocks no other after it is killed', async () => {
+    await login('erin');
+    changeLogin({ refreshAtMs: 0 });
+    provider.state = 'hanging';
+    const hang = async (signal: NodeJS.Signals): Promise<string> => {
+      const [before, program] = [provider.requests.length, start('set shop/k v')];
+      await program.until('the refresh', () => provider.requests.length > before, 10_000);
+      program.signal(signal);
+      await until('the end of the command', () => !program.isRunning, 5_000);
+      return program.stdout + program.stderr;
+    };
+    expect([await hang('SIGKILL'), await hang('SIGINT')]).toEqual(['', '']);
+    expect(readdirSync(loginDirectory())).toHaveLength(1);
+  });
 
-  test('skerry login works with --device, and with a provider that has its own CA', { tags: 'slow' }, async () => {
+  test('skerry login works with --device, and with a provider that has its own CA', async () => {
     const certs = join(dev.folder, 'certs');
     await admin(`certs create ${certs} --cluster login --node corp/login=127.0.0.1`);
     const [cert, key] = ['login.pem', 'login-key.pem'].map((name) => readFileSync(join(certs, name)));

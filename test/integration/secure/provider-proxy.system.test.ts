@@ -110,14 +110,14 @@ test('a failure names the proxy, and no output has its password', async () => {
   }
 });
 
-test('a node gives up on a proxy that does not respond, and closes the connection', { tags: 'slow' }, async () => {
+test('a node gives up on a proxy that does not respond, and closes the connection', async () => {
   const { mock, proxy, url } = await start(directHost);
   proxy.isHanging = true;
   expect(await trust(mock, { issuerProxy: url })).toContain(`within 3000 ms through the proxy http://${proxy.address}`);
   await until('the connection to close', () => proxy.open.size === 0, 5_000);
 });
 
-test('the bundled node and CLI use the proxy, and the debug output omits its password', { tags: 'slow' }, async () => {
+test('the bundled node and CLI use the proxy, and the debug output omits its password', async () => {
   const { mock, proxy, url } = await start(directHost);
   const env = { SKERRY_BOOTSTRAP_TOKEN: bootstrapToken, SKERRY_ISSUER_PROXY: url };
   const dev = new DevProcess(await freeBasePort(), ['--regions', '1', '--nodes', '1'], env);

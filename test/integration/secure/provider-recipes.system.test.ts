@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
 import { until } from '../../faults/lib/until.ts';
@@ -92,18 +93,14 @@ test('setting a client secret warns that it is public, and keeps it out of the l
   expect(secure.region.logLines.join()).not.toContain(clientSecret);
 });
 
-test(
-  'issuer settings that a node of 0.4 cannot read are refused until the cluster version is 0.5',
-  { tags: 'slow' },
-  async () => {
-    const older = await startCluster('0.4');
-    onTestFinished(() => older.region.stop());
-    const issuer = `access issuer set corp --url ${(await MockProvider.start('google')).url} --audience a --client-id a`;
-    for (const flag of ['--client-secret s', '--prompt-consent never'])
-      expect((await asAdmin(older, `${issuer} ${flag}`)).err).toContain('need cluster version 0.5');
-    expect((await asAdmin(older, issuer)).code).toBe(0);
-  },
-);
+test('issuer settings that a node of 0.4 cannot read are refused until the cluster version is 0.5', async () => {
+  const older = await startCluster('0.4');
+  onTestFinished(() => older.region.stop());
+  const issuer = `access issuer set corp --url ${(await MockProvider.start('google')).url} --audience a --client-id a`;
+  for (const flag of ['--client-secret s', '--prompt-consent never'])
+    expect((await asAdmin(older, `${issuer} ${flag}`)).err).toContain('need cluster version 0.5');
+  expect((await asAdmin(older, issuer)).code).toBe(0);
+});
 
 test('a device login survives dropped connections and server errors at each step', async () => {
   const mock = await trust('okta');
@@ -130,7 +127,7 @@ test('a login that the person has approved survives a dropped connection to the 
   expect([await user.run('login --issuer corp --device'), isDropped]).toMatchObject([signedIn('corp'), true]);
 });
 
-test('a browser login and the refresh of an expired login survive a dropped connection', { tags: 'slow' }, async () => {
+test('a browser login and the refresh of an expired login survive a dropped connection', async () => {
   const [mock, user] = [await trust('okta'), new User(secure)];
   mock.faults.token = ['drop'];
   expect(await user.run('login --issuer corp')).toMatchObject(signedIn('corp'));
@@ -168,24 +165,36 @@ test('an outage during a refresh keeps the stored login', async () => {
 });
 
 describe.skipIf(chromiumPath === null)('the console (skipped without chromium)', () => {
-  test.each(['entra', 'google', 'okta', 'keycloak', 'broker'] as const)(
-    'signs in with %s, and can refresh again after a refresh that returned no ID token',
-    { tags: 'slow' },
-    async (vendor) => {
-      const mock = vendor === 'broker' ? await trust(vendor) : (await followRecipe(vendor)).mock;
-      const issuer = vendor === 'broker' ? 'corp' : vendor;
-      Object.assign(mock, { redirectUri: null, refreshChanges: { id_token: undefined } });
-      const browser = await launch();
-      onTestFinished(() => browser.close());
-      const { page, problems } = await openPage(browser, `${secure.server.adminUrl}/`);
-      await page.getByRole('button', { name: `Sign in with ${issuer}` }).click();
-      await page.locator('header').getByText(`${issuer}:alice@example.com`).waitFor();
-      await page.evaluate(() => {
-        const login = JSON.parse(sessionStorage.getItem('skerry-login') ?? '') as object;
-        sessionStorage.setItem('skerry-login', JSON.stringify({ ...login, refreshAtMs: 0 }));
-      });
-      await until('two refreshes', () => mock.grants.length >= 3, 20_000);
-      expect(problems).toEqual([]);
-    },
-  );
+  let browser: Browser;
+  beforeAll(async () => {
+    browser = await launch();
+  });
+  afterAll(() => browser.close());
+
+  test.each(['entra', 'google', 'keycloak', 'broker'] as const)('signs in with %s', async (vendor) => {
+    const mock = vendor === 'broker' ? await trust(vendor) : (await followRecipe(vendor)).mock;
+    const { problems } = await signIn(mock, vendor === 'broker' ? 'corp' : vendor);
+    expect([mock.grants, problems]).toEqual([['authorization_code'], []]);
+  });
+
+  test('signs in with okta, and can refresh again after a refresh that returned no ID token', async () => {
+    const { mock } = await followRecipe('okta');
+    mock.refreshChanges = { id_token: undefined };
+    const { page, problems } = await signIn(mock, 'okta');
+    await page.evaluate(() => {
+      const login = JSON.parse(sessionStorage.getItem('skerry-login') ?? '') as object;
+      sessionStorage.setItem('skerry-login', JSON.stringify({ ...login, refreshAtMs: 0 }));
+    });
+    await until('two refreshes', () => mock.grants.length >= 3, 20_000);
+    expect(problems).toEqual([]);
+  });
+
+  async function signIn(mock: MockProvider, issuer: string): ReturnType<typeof openPage> {
+    mock.redirectUri = null;
+    const opened = await openPage(browser, `${secure.server.adminUrl}/`);
+    onTestFinished(() => opened.page.close());
+    await opened.page.getByRole('button', { name: `Sign in with ${issuer}` }).click();
+    await opened.page.locator('header').getByText(`${issuer}:alice@example.com`).waitFor();
+    return opened;
+  }
 });

@@ -4,20 +4,14 @@ import { WebSocket } from 'ws';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { socketOpener } from '../../../packages/client/src/socket-browser.ts';
 import { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { casesInCi } from '../../lib/short-run.ts';
 import { skerry } from '../cli/in-process.ts';
 
-test.each(
-  casesInCi(
-    [1, 3],
-    [
-      'four words and blanks',
-      'base64/with+padding==, "quoted"',
-      'schlüssel-für-alles',
-      '合言葉 は\t秘密 🔑 voilà voilà',
-    ],
-  ),
-)('the bootstrap token %j works with the client, the CLI, a browser and curl', async (accessToken) => {
+test.each([
+  'four words and blanks',
+  'base64/with+padding==, "quoted"',
+  'schlüssel-für-alles',
+  '合言葉 は\t秘密 🔑 voilà voilà',
+])('the bootstrap token %j works with the client, the CLI, a browser and curl', async (accessToken) => {
   const secure = await SecureRegion.start(['a'], { bootstrapToken: accessToken });
   onTestFinished(() => secure.region.stop());
   const endpoint = secure.server.clientUrl;

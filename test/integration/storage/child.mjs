@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * A process that uses a storage and may be killed: `node child.mjs <mode> <folder>`. It runs on the build, and prints
+ * A process that uses a storage: `node child.mjs <mode> <folder>`. It runs on the build, and prints
  * one line for each thing that its parent wants to know, at once.
  */
 import { existsSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
@@ -22,22 +22,6 @@ function batchOf(n) {
     ...Array.from({ length: 5 }, (_, i) => ({ key: `shared/${i}`, value: bytes(n) })),
     { key: 'last', value: bytes(n) },
   ];
-}
-
-/** Submits numbered batches, 32 in flight, until it is killed; prints each number that was acknowledged. */
-async function submit() {
-  const storage = await openStorage(options);
-  const last = storage.get('last');
-  let next = last === undefined ? 0 : Number(new TextDecoder().decode(last)) + 1;
-  print('open');
-  const pipeline = async () => {
-    for (;;) {
-      const n = next++;
-      await storage.submit(batchOf(n));
-      print(`ack ${n}`);
-    }
-  };
-  await Promise.all(Array.from({ length: 32 }, pipeline));
 }
 
 /** Submits while every sync fails; prints what became of each. */
@@ -112,5 +96,5 @@ async function full() {
   print('closed');
 }
 
-const modes = { submit, failing, hanging, full };
+const modes = { failing, hanging, full };
 await modes[/** @type {keyof typeof modes} */ (mode)]();

@@ -1,5 +1,5 @@
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createInterface } from 'node:readline';
@@ -43,98 +43,18 @@ export class Child {
   readonly lines: string[] = [];
   readonly process: ChildProcess;
   readonly #ended: Promise<void>;
-  #changed: () => void = () => {};
 
   constructor(command: string, args: readonly string[], env: Readonly<Record<string, string>> = {}) {
     this.process = spawn(command, args, { stdio: ['ignore', 'pipe', 'ignore'], env: { ...process.env, ...env } });
     if (this.process.stdout === null) throw new Error('the child has no output');
     const reader = createInterface(this.process.stdout);
-    reader.on('line', (line) => {
-      this.lines.push(line);
-      this.#changed();
-    });
+    reader.on('line', (line) => this.lines.push(line));
     const exited = new Promise<void>((resolve) => this.process.once('exit', () => resolve()));
     const read = new Promise<void>((resolve) => reader.once('close', resolve));
     this.#ended = Promise.all([exited, read]).then(() => {});
-    void this.#ended.then(() => this.#changed());
-  }
-
-  /** Resolves when `condition` holds, or when the child has ended. */
-  async until(condition: () => boolean): Promise<void> {
-    let ended = false;
-    void this.#ended.then(() => (ended = true));
-    while (!condition() && !ended)
-      await Promise.race([this.#ended, new Promise<void>((resolve) => (this.#changed = resolve))]);
   }
 
   end(): Promise<void> {
     return this.#ended;
-  }
-
-  async kill(): Promise<void> {
-    this.process.kill('SIGKILL');
-    await this.#ended;
-  }
-}
-
-/** An ext4 file system in a file, whose power can be cut: what was not synced by then is gone. */
-export class Ext4Disk {
-  readonly folder: string;
-  readonly #home: string = createTestDirectory('storage');
-  readonly #image: string;
-  #mounted = false;
-
-  /** Null where this user may not mount one. */
-  static create(bytes: number): Ext4Disk | null {
-    const disk = new Ext4Disk();
-    writeFileSync(disk.#image, '');
-    truncateSync(disk.#image, bytes);
-    if (spawnSync('mkfs.ext4', ['-q', '-F', disk.#image]).status === 0 && disk.#tryMount()) {
-      disk.unmount();
-      return disk;
-    }
-    disk.remove();
-    return null;
-  }
-
-  private constructor() {
-    this.folder = join(this.#home, 'mount');
-    this.#image = join(this.#home, 'image');
-    mkdirSync(this.folder);
-  }
-
-  mount(): void {
-    if (!this.#tryMount()) throw new Error('cannot mount the disk');
-  }
-
-  cutPower(): void {
-    execFileSync('xfs_io', ['-x', '-c', 'shutdown', this.folder]);
-  }
-
-  unmount(): void {
-    execFileSync('umount', [this.folder]);
-    this.#mounted = false;
-  }
-
-  /**
-   * Mounts a copy of the image. A mount namespace that another test has created keeps the dead file system alive, and
-   * mounting the same file again would return that one.
-   */
-  replug(): void {
-    this.unmount();
-    const copy = `${this.#image}.copy`;
-    execFileSync('cp', ['--sparse=always', this.#image, copy]);
-    renameSync(copy, this.#image);
-    this.mount();
-  }
-
-  remove(): void {
-    if (this.#mounted) this.unmount();
-    removeTestDirectory(this.#home);
-  }
-
-  #tryMount(): boolean {
-    this.#mounted = spawnSync('mount', ['-o', 'loop', this.#image, this.folder]).status === 0;
-    return this.#mounted;
   }
 }

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { B, C, layouts } from '../testing/agent-host.ts';
 import { killAtEachOperation, runRandomTrials, type Scenario } from '../testing/agent-trial.ts';
 
@@ -13,7 +12,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     await expect(runRandomTrials(layout, 25)).resolves.toBeUndefined();
   });
 
-  test.each(casesInCi([layouts.indexOf(layout)], Object.entries(scenarios)))(
+  test.each(Object.entries(scenarios))(
     'an agent that is killed at any file operation of %s never exposes a partial version, and ends with the stored files',
     async (_, scenario) => {
       expect(await killAtEachOperation(layout, scenario)).toBeGreaterThan(10);

@@ -57,7 +57,7 @@ function partition(quorum: boolean): object {
   return { partition: 0, role: 'leader', term: 3, leader: 'a', commit: 9, applied: 8, pending: 1, quorum };
 }
 
-test('--help succeeds for every command', { tags: 'slow' }, async () => {
+test('--help succeeds for every command', async () => {
   const context = { terminal: testTerminal(), connect: () => Promise.reject(new Error('never')), exit: 0 as const };
   const namesOf = (command: Command, path: readonly string[]): string[][] => [
     [...path],

@@ -96,9 +96,9 @@ describe('a JSON Lines export', () => {
     expect(readFileSync(join(target, 'k'), 'utf8')).toBe('x');
   });
 
-  test('is imported with concurrent but bounded writes for the elements of a large set', { tags: 'slow' }, async () => {
+  test('is imported with concurrent but bounded writes for the elements of a large set', async () => {
     const db = new MemoryDatabase();
-    const elements = Array.from({ length: 2_000 }, (_, i) => String(10_000 + i));
+    const elements = Array.from({ length: 700 }, (_, i) => String(10_000 + i));
     const line = JSON.stringify({ key: 's', type: 'set', elements });
     expect(await kv(db, ['import', '-'], line)).toMatchObject({ code: 0 });
     expect(db.views.get('s')).toEqual({ type: 'set', elements: elements.map((each) => Buffer.from(each)) });

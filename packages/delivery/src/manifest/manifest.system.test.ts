@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { utf8Encode } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { quarterInCi } from '../../../../test/lib/short-run.ts';
 import type { Repository } from '../repository/repository-types.ts';
 import { manifest, mistakesOf, read, services, writeTree } from '../testing/repositories.ts';
 import { LocalValidator } from './local-validator.ts';
@@ -225,7 +224,7 @@ targets:
     expect(await missing({ 'skerry.yaml/a': '' })).toEqual([expect.stringContaining('is a directory')]);
   });
 
-  test('patterns of exclude that backtrack are refused', { tags: 'slow' }, async () => {
+  test('patterns of exclude that backtrack are refused', async () => {
     const text = withOption(`exclude: '${'**/a/'.repeat(15)}b'`);
     expect(await mistakesOf(read(text, { [`common/${'a/'.repeat(60)}c`]: '' }))).toEqual([
       expect.stringContaining('use fewer wildcards'),
@@ -249,7 +248,7 @@ targets:
       for (const mistake of mistakes) expect(mistake).toMatch(/^skerry.yaml:[1-9]\d*: \P{Cc}+$/u);
       outcomes.add(mistakes.length === 0);
     });
-    await fc.assert(property, { numRuns: quarterInCi(150) });
+    await fc.assert(property, { numRuns: 150 });
     expect(outcomes.size).toBe(2);
   });
 });

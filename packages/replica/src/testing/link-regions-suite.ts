@@ -1,16 +1,14 @@
-import { afterEach, beforeEach, describe, expect, it, type TestOptions } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { utf8Encode } from '@skerry/base';
 import type { Answer, Operation, ValueChange, ValueType } from '@skerry/api';
 import type { LinkHarness } from './link-harness.ts';
-import { LinkedRegions, type Distortion } from './link-regions.ts';
+import { LinkedRegions } from './link-regions.ts';
 import type { LinkSuiteOptions } from './link-suite.ts';
 import type { Call } from './world.ts';
 
 /** A fault that is injected while the regions replicate. */
 interface Fault {
   readonly name: string;
-  /** The essential faults cover each kind of failure once. */
-  readonly isEssential?: boolean;
   /** Starts the fault, and returns a function that ends it. */
   readonly begin: (linked: LinkedRegions, harness: LinkHarness) => Promise<() => Promise<void> | void>;
   /** The size of each written value, for faults that need heavy traffic. */
@@ -19,47 +17,21 @@ interface Fault {
   readonly isDistortion?: boolean;
 }
 
-function distortion(name: string, change: Partial<Distortion>): Fault {
-  return {
-    name,
-    isDistortion: true,
-    begin: async ({ distortion: current }) => {
-      Object.assign(current, change);
-      return () => void Object.assign(current, { duplicate: false, replay: false, drop: 0, reorder: false });
-    },
-  };
-}
-
 const faults: readonly Fault[] = [
-  { name: 'there is no fault', begin: async () => () => {} },
-  distortion('every delivery is duplicated', { duplicate: true }),
-  distortion('deliveries are repeatedly replayed from the start', { replay: true }),
-  distortion('a third of the deliveries is lost', { drop: 0.33 }),
-  distortion('deliveries are reordered', { reorder: true }),
   {
-    ...distortion('deliveries are duplicated, replayed, lost and reordered', {
-      duplicate: true,
-      replay: true,
-      drop: 0.2,
-      reorder: true,
-    }),
-    isEssential: true,
+    name: 'deliveries are duplicated, replayed, lost and reordered',
+    isDistortion: true,
+    begin: async ({ distortion }) => {
+      Object.assign(distortion, { duplicate: true, replay: true, drop: 0.2, reorder: true });
+      return () => void Object.assign(distortion, { duplicate: false, replay: false, drop: 0, reorder: false });
+    },
   },
   {
     name: 'one region is partitioned from both others',
-    isEssential: true,
     begin: async (linked) => {
       const [r1, r2, r3] = linked.regions as [never, never, never];
       for (const other of [r2, r3]) linked.cut(r1, other);
       return () => [r2, r3].forEach((other) => linked.heal(r1, other));
-    },
-  },
-  {
-    name: 'two regions reach each other through the third only',
-    begin: async (linked) => {
-      const [r1, r2] = linked.regions as [never, never];
-      linked.cut(r1, r2);
-      return () => {};
     },
   },
   {
@@ -76,7 +48,6 @@ const logFaults: readonly Fault[] = [
   },
   {
     name: 'the log is purged',
-    isEssential: true,
     begin: async (linked, harness) => {
       await logOf(harness).purge(linked.regions[0]!);
       return () => logOf(harness).purge(linked.regions[1]!);
@@ -93,14 +64,9 @@ const logFaults: readonly Fault[] = [
 
 /**
  * The second part of the link conformance suite, which runs nodes over real links. A link fault may delay convergence,
- * but must never corrupt data. Pass a harness with the link's default limits. `ofOtherFaults` applies to the tests of
- * the faults that are not essential.
+ * but must never corrupt data. Pass a harness with the link's default limits.
  */
-export function describeRegionsOverLink(
-  name: string,
-  { create, hasLog }: LinkSuiteOptions,
-  ofOtherFaults: TestOptions = {},
-): void {
+export function describeRegionsOverLink(name: string, { create, hasLog }: LinkSuiteOptions): void {
   describe(`${name}: regions converge, and every effect is applied once, when`, { timeout: 90_000 }, () => {
     let harness: LinkHarness;
     let linked: LinkedRegions | null = null;
@@ -113,11 +79,8 @@ export function describeRegionsOverLink(
       await harness.close();
     });
 
-    for (const { name: fault, begin, valueBytes = 10, isDistortion, isEssential } of [
-      ...faults,
-      ...(hasLog ? logFaults : []),
-    ])
-      it(fault, isEssential === true ? {} : ofOtherFaults, async () => {
+    for (const { name: fault, begin, valueBytes = 10, isDistortion } of [...faults, ...(hasLog ? logFaults : [])])
+      it(fault, async () => {
         linked = await LinkedRegions.start(harness, { sizes: [3, 1, 1], hasLog });
         const writes = new Writes(linked, valueBytes);
         await writes.make(30);

@@ -1,5 +1,4 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { ranges } from './ranges.ts';
 import { describeConfig } from './config.ts';
 import { TestClient } from '../testing/test-client.ts';
@@ -33,15 +32,10 @@ const smallest = groups((path, usual) => {
   return /peerLimits\.frameBytesMax|linkLimits\.unsentBytesMax/.test(path) ? 2 : 1;
 });
 
-test.each(
-  casesInCi(
-    [1],
-    [
-      ['largest', { ...largest, stopMsMax: Number.MAX_SAFE_INTEGER }],
-      ['smallest', { ...smallest, journalFileBytes: 64 * 1_024 }],
-    ],
-  ),
-)('a region with the %s valid limits serves, also after a node was down', async (_, settings) => {
+test.each([
+  ['largest', { ...largest, stopMsMax: Number.MAX_SAFE_INTEGER }],
+  ['smallest', { ...smallest, journalFileBytes: 64 * 1_024 }],
+])('a region with the %s valid limits serves, also after a node was down', async (_, settings) => {
   const region = await TestRegion.start(names, settings);
   onTestFinished(() => region.stop());
   for (const name of names) await region.untilReady(name);

@@ -35,7 +35,6 @@ test('a job ends at the time limit', async () => {
 // Only Linux reports the CPU time of another process.
 test.skipIf(process.platform !== 'linux')(
   'a job that gets too little CPU time to reach the limit may be retried (skipped without Linux)',
-  { tags: 'slow' },
   async () => {
     start({ documentWorkMsMax: 300 });
     const large = { ...options, operations: 1_000_000 };

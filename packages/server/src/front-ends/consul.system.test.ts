@@ -262,9 +262,9 @@ describe('a refusal states its reason', () => {
     expect(await consul.outcome('GET /v1/kv/large')).toBe('404 ');
   });
 
-  test('a delete of more than 10,000 keys deletes none', { tags: 'slow' }, async () => {
+  test('a delete of more than 10,000 keys deletes none', async () => {
     const batch = (first: number): object[] => Array.from({ length: 64 }, (_, at) => kv('set', `many/${first + at}`));
-    for (let first = 0; first <= 10_000; first += 64) await consul.json('PUT /v1/txn', batch(first));
+    await Promise.all(Array.from({ length: 157 }, (_, at) => consul.json('PUT /v1/txn', batch(64 * at))));
     expect(await consul.outcome('DELETE /v1/kv/many/?recurse')).toMatch(/^413 .*10,?000/);
     expect(await consul.json('GET /v1/kv/many/?keys')).toHaveLength(10_048);
   });
@@ -295,7 +295,7 @@ describe('a client that stops reading', () => {
     return socket.destroyed;
   }
 
-  test('delays nobody, and is disconnected when such clients hold too much memory', { tags: 'slow' }, async () => {
+  test('delays nobody, and is disconnected when such clients hold too much memory', async () => {
     const [node, client] = await nodeWithLargeValues({ unreadBytesMax: 4 << 20, unreadBytesPause: 1 << 20 });
     const sockets = [await stall(node), await stall(node)];
     const readAll = async (): Promise<boolean> => {

@@ -7,7 +7,6 @@ import {
 } from '@skerry/protocol';
 import { defaultTiming, type Answer, type ClientRequest, type KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { OpenRequests } from '../requests/requests.ts';
 import { defaultClientLimits } from '../config/limits.ts';
 import { silentLog } from '../testing/logs.ts';
@@ -427,7 +426,7 @@ describe('over a socket', () => {
     expect(first).toMatch(/^data: .*"reset":"more"/);
   });
 
-  test.each(casesInCi([1], ['state', 'missed'] as const))(
+  test.each(['state', 'missed'] as const)(
     'the next page of a watch (%s) is requested only when the client has read the previous one',
     async (of) => {
       const page = (rest: number): Answer => ({

@@ -83,136 +83,112 @@ function chosen(): typeof cases {
 
 describe('a region of three nodes', { timeout: 60_000 }, () => {
   for (const { lost, order } of chosen())
-    test(
-      `that lost the data directories of ${lost.join(', ')} and starts in the order ${order.join(', ')} keeps all data that is left on a disk`,
-      { tags: lost.length === 2 ? [] : 'slow' },
-      async () => {
-        const made = await regionThatLost(lost);
-        await startIn(made, order, lost);
-        const living = names.filter((name) => !lost.includes(name));
-        if (living.length === 0) {
-          // No node remembers the old region, so the nodes create a new one.
-          for (const name of names) await made.untilReady(name);
-          expect(await made.get('a', 'k')).toBeNull();
-          return;
-        }
-        for (const name of lost) {
-          await untilNotReady(made, name, 'has lost its data');
-          await expectToServeNobody(made, name);
-        }
-        const [survivor = '', ...more] = living;
-        if (more.length === 0) {
-          expect(await made.readiness(survivor)).toMatchObject({
-            status: 503,
-            detail: expect.stringContaining('restarted without data') as string,
-          });
-          await made.kill(survivor);
-          await made.startNode(survivor, { bootstrap: names }, 'soleSurvivor');
-        }
-        for (const name of living) await made.untilReady(name);
-        for (const name of living) expect(await made.get(name, 'k')).toBe('v');
-      },
-    );
-
-  test(
-    "detects that its founding node lost its data, although that node's settings name no peers",
-    { tags: 'slow' },
-    async () => {
-      const made = await TestRegion.plan(names, { peers: [] });
-      region = made;
-      await made.startNode('a', { bootstrap: ['a'] });
-      await made.untilReady('a');
-      const peers = [{ node: 'a', peerUrl: `ws://127.0.0.1:${made.node('a').ports[1]}` }];
-      for (const name of ['b', 'c']) {
-        await made.startNode(name, { join: true, peers });
-        await untilNotReady(made, name, 'is joining the region');
-        const { replica, peerUrl, clientUrl, adminUrl } = await made.adminStatus(name);
-        const member = { node: name, peerUrl, clientUrl, adminUrl, replica };
-        expect(await made.adminPost('a', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
-        await made.untilReady(name);
+    test(`that lost the data directories of ${lost.join(', ')} and starts in the order ${order.join(', ')} keeps all data that is left on a disk`, async () => {
+      const made = await regionThatLost(lost);
+      await startIn(made, order, lost);
+      const living = names.filter((name) => !lost.includes(name));
+      if (living.length === 0) {
+        // No node remembers the old region, so the nodes create a new one.
+        for (const name of names) await made.untilReady(name);
+        expect(await made.get('a', 'k')).toBeNull();
+        return;
       }
-      await until('three voters', () => made.node('b').server?.status().partitions[0]?.voters.length === 3, 10_000);
-      expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
-      await made.kill('a');
-      removeTestDirectory(made.node('a').dataFolder);
-      await made.startNode('a', { bootstrap: ['a'] });
-      await untilNotReady(made, 'a', 'has lost its data');
-      expect(await made.get('b', 'k')).toBe('v');
-    },
-  );
+      for (const name of lost) {
+        await untilNotReady(made, name, 'has lost its data');
+        await expectToServeNobody(made, name);
+      }
+      const [survivor = '', ...more] = living;
+      if (more.length === 0) {
+        expect(await made.readiness(survivor)).toMatchObject({
+          status: 503,
+          detail: expect.stringContaining('restarted without data') as string,
+        });
+        await made.kill(survivor);
+        await made.startNode(survivor, { bootstrap: names }, 'soleSurvivor');
+      }
+      for (const name of living) await made.untilReady(name);
+      for (const name of living) expect(await made.get(name, 'k')).toBe('v');
+    });
 
-  test(
-    'remembers a lost data directory across a restart, when no peer can report the loss again',
-    { tags: 'slow' },
-    async () => {
-      const made = await regionThatLost(['b', 'c']);
-      await startIn(made, ['a', 'b', 'c'], ['b', 'c']);
-      for (const name of ['b', 'c']) await untilNotReady(made, name, 'has lost its data');
-      for (const name of names) await made.kill(name);
-      removeTestDirectory(made.node('a').dataFolder);
-      for (const name of names) await made.startNode(name, { bootstrap: names });
-      for (const name of ['b', 'c']) await expectToServeNobody(made, name);
-      await untilNotReady(made, 'a', 'b has also lost its data');
-    },
-  );
-
-  test('refuses --restored for an empty data directory', async () => {
-    const made = await regionThatLost(['a']);
-    await expect(made.startNode('a', { bootstrap: names }, 'restored')).rejects.toThrow('use --restored only');
+  test("detects that its founding node lost its data, although that node's settings name no peers", async () => {
+    const made = await TestRegion.plan(names, { peers: [] });
+    region = made;
+    await made.startNode('a', { bootstrap: ['a'] });
+    await made.untilReady('a');
+    const peers = [{ node: 'a', peerUrl: `ws://127.0.0.1:${made.node('a').ports[1]}` }];
+    for (const name of ['b', 'c']) {
+      await made.startNode(name, { join: true, peers });
+      await untilNotReady(made, name, 'is joining the region');
+      const { replica, peerUrl, clientUrl, adminUrl } = await made.adminStatus(name);
+      const member = { node: name, peerUrl, clientUrl, adminUrl, replica };
+      expect(await made.adminPost('a', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
+      await made.untilReady(name);
+    }
+    await until('three voters', () => made.node('b').server?.status().partitions[0]?.voters.length === 3, 10_000);
+    expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
+    await made.kill('a');
+    removeTestDirectory(made.node('a').dataFolder);
+    await made.startNode('a', { bootstrap: ['a'] });
+    await untilNotReady(made, 'a', 'has lost its data');
+    expect(await made.get('b', 'k')).toBe('v');
   });
 
-  test(
-    'continues with the data of one node after --sole-survivor, and adds the other nodes again',
-    { tags: 'slow' },
-    async () => {
-      const made = await regionThatLost(['a', 'c']);
-      await expect(made.startNode('a', { bootstrap: names }, 'soleSurvivor')).rejects.toThrow('contains no data');
-      await made.startNode('b', { bootstrap: names }, 'soleSurvivor');
-      await made.untilReady('b');
-      expect(await made.get('b', 'k')).toBe('v');
-      await until('it is the only member', () => made.logLines.some((line) => line.includes('now the only member')));
-      expect(await members(made, 'b')).toEqual(['b']);
-      await made.kill('b');
-      // A flag left in the start command would remove the members that joined later.
-      await expect(made.startNode('b', { bootstrap: names }, 'soleSurvivor')).rejects.toThrow('Start without it');
-      await made.startNode('b', { bootstrap: names });
-      await made.untilReady('b');
-      expect(await made.set('b', 'k', 'later')).toMatchObject({ status: 200 });
+  test('remembers a lost data directory across a restart, when no peer can report the loss again', async () => {
+    const made = await regionThatLost(['b', 'c']);
+    await startIn(made, ['a', 'b', 'c'], ['b', 'c']);
+    for (const name of ['b', 'c']) await untilNotReady(made, name, 'has lost its data');
+    for (const name of names) await made.kill(name);
+    removeTestDirectory(made.node('a').dataFolder);
+    for (const name of names) await made.startNode(name, { bootstrap: names });
+    for (const name of ['b', 'c']) await expectToServeNobody(made, name);
+    await untilNotReady(made, 'a', 'b has also lost its data');
+  });
 
-      await made.startNode('a', { join: true });
-      const { replica, peerUrl, clientUrl, adminUrl } = await made.adminStatus('a');
-      const member = { node: 'a', peerUrl, clientUrl, adminUrl, replica };
-      expect(await made.adminPost('b', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
-      await made.untilReady('a');
-      expect(await made.get('a', 'k')).toBe('later');
-    },
-  );
+  test('continues with the data of one node after --sole-survivor, and adds the other nodes again, which refuse the recovery flags', async () => {
+    const made = await regionThatLost(['a', 'c']);
+    await expect(made.startNode('a', { bootstrap: names }, 'soleSurvivor')).rejects.toThrow('contains no data');
+    await expect(made.startNode('a', { bootstrap: names }, 'restored')).rejects.toThrow('use --restored only');
+    await made.startNode('b', { bootstrap: names }, 'soleSurvivor');
+    await made.untilReady('b');
+    expect(await made.get('b', 'k')).toBe('v');
+    await until('it is the only member', () => made.logLines.some((line) => line.includes('now the only member')));
+    expect(await members(made, 'b')).toEqual(['b']);
+    await made.kill('b');
+    // A flag left in the start command would remove the members that joined later.
+    await expect(made.startNode('b', { bootstrap: names }, 'soleSurvivor')).rejects.toThrow('Start without it');
+    await made.startNode('b', { bootstrap: names });
+    await made.untilReady('b');
+    expect(await made.set('b', 'k', 'later')).toMatchObject({ status: 200 });
 
-  test(
-    'does not bootstrap while a voter is unreachable, unless the operator passes --new-region',
-    { tags: 'slow' },
-    async () => {
-      const made = await TestRegion.plan(names);
-      region = made;
-      for (const name of ['a', 'b']) await made.startNode(name, { bootstrap: names });
-      for (const name of ['a', 'b']) await untilNotReady(made, name, 'c has not been reached yet. Start all voters');
-      // An operator who starts the nodes one at a time, waiting for each to be ready, would wait forever.
-      expect((await made.readiness('a')).detail).toContain('podManagementPolicy: Parallel');
-      for (const name of ['a', 'b']) {
-        await made.kill(name);
-        await made.startNode(name, { bootstrap: names }, 'newRegion');
-      }
-      await made.untilLeader();
-      expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
-      // The flag is needed for only one start, because its result is stored. No peer has seen the late node before, so it
-      // becomes a voter immediately.
-      await made.kill('a');
-      await made.startNode('a', { bootstrap: names });
-      await made.startNode('c', { bootstrap: names });
-      await made.untilReady('c');
-      expect(await made.get('c', 'k')).toBe('v');
-      await until('three nodes are connected', () => made.node('c').server?.status().peers.length === 2);
-      await expect(made.startNode('a', { bootstrap: names }, 'newRegion')).rejects.toThrow();
-    },
-  );
+    await made.startNode('a', { join: true });
+    const { replica, peerUrl, clientUrl, adminUrl } = await made.adminStatus('a');
+    const member = { node: 'a', peerUrl, clientUrl, adminUrl, replica };
+    expect(await made.adminPost('b', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
+    await made.untilReady('a');
+    expect(await made.get('a', 'k')).toBe('later');
+  });
+
+  test('does not bootstrap while a voter is unreachable, unless the operator passes --new-region', async () => {
+    const made = await TestRegion.plan(names);
+    region = made;
+    for (const name of ['a', 'b']) await made.startNode(name, { bootstrap: names });
+    for (const name of ['a', 'b']) await untilNotReady(made, name, 'c has not been reached yet. Start all voters');
+    // An operator who starts the nodes one at a time, waiting for each to be ready, would wait forever.
+    expect((await made.readiness('a')).detail).toContain('podManagementPolicy: Parallel');
+    for (const name of ['a', 'b']) {
+      await made.kill(name);
+      await made.startNode(name, { bootstrap: names }, 'newRegion');
+    }
+    await made.untilLeader();
+    expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
+    // The flag is needed for only one start, because its result is stored. No peer has seen the late node before, so it
+    // becomes a voter immediately.
+    await made.kill('a');
+    await made.startNode('a', { bootstrap: names });
+    await made.startNode('c', { bootstrap: names });
+    await made.untilReady('c');
+    expect(await made.get('c', 'k')).toBe('v');
+    await until('three nodes are connected', () => made.node('c').server?.status().peers.length === 2);
+    await expect(made.startNode('a', { bootstrap: names }, 'newRegion')).rejects.toThrow();
+  });
 });

@@ -1,7 +1,6 @@
 import type { StorageEvents } from '@skerry/replica';
 import { openStorage } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { loadConfig } from '../config/config.ts';
 import type { NodeStorage } from '../node/node-server.ts';
 import { startServer } from '../server.ts';
@@ -15,8 +14,8 @@ afterEach(async () => {
 });
 
 /** Starts one node, writes a key and stops the node. */
-async function stoppedNode(options: Readonly<Record<string, unknown>> = {}): Promise<TestRegion> {
-  const made = await TestRegion.start(['a'], { partitions: 2, ...options });
+async function stoppedNode(): Promise<TestRegion> {
+  const made = await TestRegion.start(['a'], { partitions: 2 });
   region = made;
   await made.untilLeader();
   expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
@@ -25,30 +24,24 @@ async function stoppedNode(options: Readonly<Record<string, unknown>> = {}): Pro
 }
 
 describe('a data directory', () => {
-  test('with several partitions is refused with a front end, and the error gives a remedy', async () => {
+  test('is refused with a different setting, the error gives a remedy, and it still opens with the original settings', async () => {
     const made = await stoppedNode();
+    for (const [field, value, message] of [
+      ['partitions', 4, 'was created with --partitions 2, not 4: start with --partitions 2'],
+      ['region', 'south', 'contains the data of region region-1, not south: start with --region region-1'],
+      ['cluster', 'other', 'contains the data of cluster test, not other: start with --cluster test'],
+      ['node', 'b', 'contains the data of node a, not b: start with --node a'],
+    ] as const) {
+      const bootstrap = [field === 'node' ? value : 'a'];
+      await expect(made.startNode('a', { bootstrap, [field]: value })).rejects.toMatchObject({
+        name: 'FolderSettingsError',
+        message: expect.stringContaining(message) as string,
+      });
+    }
+    // A front end needs a single partition.
     await expect(made.startNode('a', { bootstrap: ['a'], partitions: 1, etcdPort: 0 })).rejects.toThrow(
       'restore a backup into a new region',
     );
-  });
-
-  test.each(
-    casesInCi(
-      [0],
-      [
-        ['partitions', 4, 'was created with --partitions 2, not 4: start with --partitions 2'],
-        ['region', 'south', 'contains the data of region region-1, not south: start with --region region-1'],
-        ['cluster', 'other', 'contains the data of cluster test, not other: start with --cluster test'],
-        ['node', 'b', 'contains the data of node a, not b: start with --node a'],
-      ],
-    ),
-  )('is refused with a different setting %s, and still opens with the original one', async (field, value, message) => {
-    const made = await stoppedNode();
-    const bootstrap = [field === 'node' ? value : 'a'];
-    await expect(made.startNode('a', { bootstrap, [field]: value })).rejects.toMatchObject({
-      name: 'FolderSettingsError',
-      message: expect.stringContaining(message) as string,
-    });
     await made.startNode('a', { bootstrap: ['a'] });
     await made.untilLeader();
     expect(await made.get('a', 'k')).toBe('v');

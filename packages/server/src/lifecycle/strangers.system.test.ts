@@ -25,25 +25,16 @@ async function expectToBeNoFounder(made: TestRegion, name: string): Promise<void
 }
 
 describe('a node with an empty data directory that is not a member of the existing region', { timeout: 40_000 }, () => {
-  test(
-    'does not bootstrap a region although its settings list it as a founder, as when a StatefulSet grows',
-    { tags: 'slow' },
-    async () => {
-      const made = await TestRegion.start(names);
-      region = made;
-      await made.untilLeader();
-      await made.set('a', 'k', 'v');
-      await made.add('d');
-      await made.startNode('d', { bootstrap: [...names, 'd'] });
-      await expectToBeNoFounder(made, 'd');
-    },
-  );
-
-  test('does not bootstrap a region after it was removed', async () => {
+  test('does not bootstrap a region although its settings list it as a founder, as when a StatefulSet grows, or after it was removed', async () => {
     const made = await TestRegion.start(names);
     region = made;
     await made.untilLeader();
     await made.set('a', 'k', 'v');
+    await made.add('d');
+    await made.startNode('d', { bootstrap: [...names, 'd'] });
+    await expectToBeNoFounder(made, 'd');
+    await made.kill('d');
+
     expect(await made.adminPost('a', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
     await made.kill('c');
     removeTestDirectory(made.node('c').dataFolder);
@@ -51,26 +42,22 @@ describe('a node with an empty data directory that is not a member of the existi
     await expectToBeNoFounder(made, 'c');
   });
 
-  test(
-    "does not form a quorum with another empty node while the region's sole survivor runs",
-    { tags: 'slow' },
-    async () => {
-      const made = await TestRegion.start(names);
-      region = made;
-      await made.untilLeader();
-      await made.set('a', 'k', 'v');
-      for (const name of names) await made.kill(name);
-      for (const name of ['b', 'c']) removeTestDirectory(made.node(name).dataFolder);
-      await made.startNode('a', { bootstrap: names }, 'soleSurvivor');
-      await made.untilReady('a');
-      await until(
-        'it is the only member',
-        () => made.logLines.some((line) => line.includes('now the only member')),
-        10_000,
-      );
-      for (const name of ['b', 'c']) await made.startNode(name, { bootstrap: names });
-      for (const name of ['b', 'c']) await expectToBeNoFounder(made, name);
-      expect(await made.get('a', 'k')).toBe('v');
-    },
-  );
+  test("does not form a quorum with another empty node while the region's sole survivor runs", async () => {
+    const made = await TestRegion.start(names);
+    region = made;
+    await made.untilLeader();
+    await made.set('a', 'k', 'v');
+    for (const name of names) await made.kill(name);
+    for (const name of ['b', 'c']) removeTestDirectory(made.node(name).dataFolder);
+    await made.startNode('a', { bootstrap: names }, 'soleSurvivor');
+    await made.untilReady('a');
+    await until(
+      'it is the only member',
+      () => made.logLines.some((line) => line.includes('now the only member')),
+      10_000,
+    );
+    for (const name of ['b', 'c']) await made.startNode(name, { bootstrap: names });
+    for (const name of ['b', 'c']) await expectToBeNoFounder(made, name);
+    expect(await made.get('a', 'k')).toBe('v');
+  });
 });

@@ -220,7 +220,7 @@ test('regions of different sizes replicate writes, stop during a network cut, an
 
 test(
   'a link moves to another node when its remote node is partitioned from its own region',
-  { tags: 'slow', timeout: 30_000 },
+  { timeout: 30_000 },
   async () => {
     const [first, second] = await startTwo();
     await eventually('b1 is linked', () => linked(second, 'b1'));

@@ -33,7 +33,7 @@ async function wipe(region: TestRegion, name: string): Promise<void> {
   removeTestDirectory(region.node(name).dataFolder);
 }
 
-describe.concurrent('maintenance', () => {
+describe('maintenance', () => {
   test('a restarted node is not ready until it reaches every running member, and then stays ready', async (context) => {
     const region = await regionWithKey(context);
     await region.adminPost('a', '/admin/transfer', { to: 'a' });
@@ -50,32 +50,18 @@ describe.concurrent('maintenance', () => {
     expect((await region.readiness('b', 'rolling')).status).toBe(200);
   });
 
-  test(
-    'without a quorum, a restarted node becomes ready only if its settings have worked before',
-    { tags: 'slow' },
-    async (context) => {
-      const region = await regionWithKey(context);
-      for (const name of names) await region.kill(name);
-      const changed = { bootstrap: names, timing: { fenceGraceMs: 600 } };
-      await region.startNode('b', changed);
-      await region.adminPost('b', '/chaos/cut', { peers: ['a', 'c'] });
-      await region.startNode('a', { bootstrap: names });
-      await untilRolled(region, 'a');
-      expect((await region.readiness('b', 'rolling')).status).toBe(503);
-    },
-  );
-
-  test('a restarted node is not ready for consistent calls until it has applied what it missed', async (context) => {
+  test('without a quorum, a restarted node becomes ready only if its settings have worked before', async (context) => {
     const region = await regionWithKey(context);
-    await region.kill('c');
-    for (let at = 0; at < 20; at++) await region.set('a', 'large', String(at).padEnd(400_000));
-    const missed = region.node('a').server?.status().partitions[0]?.applied as number;
-    await region.startNode('c', { bootstrap: names });
-    while ((await region.readiness('c')).status !== 200);
-    expect(region.node('c').server?.status().partitions[0]?.applied).toBeGreaterThanOrEqual(missed);
+    for (const name of names) await region.kill(name);
+    const changed = { bootstrap: names, timing: { fenceGraceMs: 600 } };
+    await region.startNode('b', changed);
+    await region.adminPost('b', '/chaos/cut', { peers: ['a', 'c'] });
+    await region.startNode('a', { bootstrap: names });
+    await untilRolled(region, 'a');
+    expect((await region.readiness('b', 'rolling')).status).toBe(503);
   });
 
-  test('a stopping node keeps the quorum until the missing voter is back', async (context) => {
+  test('a stopping node keeps the quorum until the missing voter is back, which is not ready until it has applied what it missed', async (context) => {
     const region = await regionWithKey(context);
     await region.kill('c');
     let isSafe = false;
@@ -83,8 +69,12 @@ describe.concurrent('maintenance', () => {
     void safe?.then(() => (isSafe = true));
     await until('b waits', () => region.logLines.some((line) => line.includes('delaying the shutdown')), waitMs);
     expect(await region.set('b', 'k', 'w')).toMatchObject({ status: 200 });
+    for (let at = 0; at < 20; at++) await region.set('a', 'large', String(at).padEnd(400_000));
+    const missed = region.node('a').server?.status().partitions[0]?.applied as number;
     expect(isSafe).toBe(false);
     await region.startNode('c', { bootstrap: names });
+    while ((await region.readiness('c')).status !== 200);
+    expect(region.node('c').server?.status().partitions[0]?.applied).toBeGreaterThanOrEqual(missed);
     await safe;
     expect(await region.get('c', 'k', 'consistent=false')).toBe('w');
   });
@@ -112,42 +102,34 @@ describe.concurrent('maintenance', () => {
     expect(client.of('goodbye')).toMatchObject([{ code: 'STOPPING' }]);
   });
 
-  test(
-    'a node that lost its data is rebuilt only once a majority is healthy, and a new node joins',
-    { tags: 'slow' },
-    async (context) => {
-      const region = await regionWithKey(context);
-      await region.kill('b');
-      await wipe(region, 'c');
-      await region.startNode('c', { bootstrap: names });
-      await untilUnready(region, 'c', 'happens automatically');
-      expect(region.logLines.filter((line) => line.includes('autoJoin:'))).toEqual([]);
-      await region.startNode('b', { bootstrap: names });
-      await untilRolled(region, 'c');
-      expect(await region.get('c', 'k', 'consistent=false')).toBe('v');
+  test('a node that lost its data is rebuilt only once a majority is healthy, and a new node joins', async (context) => {
+    const region = await regionWithKey(context);
+    await region.kill('b');
+    await wipe(region, 'c');
+    await region.startNode('c', { bootstrap: names });
+    await untilUnready(region, 'c', 'happens automatically');
+    expect(region.logLines.filter((line) => line.includes('autoJoin:'))).toEqual([]);
+    await region.startNode('b', { bootstrap: names });
+    await untilRolled(region, 'c');
+    expect(await region.get('c', 'k', 'consistent=false')).toBe('v');
 
-      await region.add('d');
-      await region.startNode('d', { bootstrap: [...names, 'd'] });
-      await untilRolled(region, 'd');
-      expect(region.node('d').server?.status().partitions[0]?.voters.toSorted()).toEqual([...names, 'd']);
-      expect(region.fatals).toEqual([]);
-    },
-  );
+    await region.add('d');
+    await region.startNode('d', { bootstrap: [...names, 'd'] });
+    await untilRolled(region, 'd');
+    expect(region.node('d').server?.status().partitions[0]?.voters.toSorted()).toEqual([...names, 'd']);
+    expect(region.fatals).toEqual([]);
+  });
 
-  test(
-    'two nodes that lost their data wait for --sole-survivor, and then rejoin',
-    { tags: 'slow' },
-    async (context) => {
-      const region = await regionWithKey(context);
-      for (const name of ['b', 'c']) await wipe(region, name);
-      for (const name of ['b', 'c']) await region.startNode(name, { bootstrap: names });
-      for (const name of ['b', 'c']) await untilUnready(region, name, 'has lost its data');
-      await region.kill('a');
-      await region.startNode('a', { bootstrap: names }, 'soleSurvivor');
-      for (const name of ['b', 'c']) {
-        await untilRolled(region, name);
-        expect(await region.get(name, 'k', 'consistent=false')).toBe('v');
-      }
-    },
-  );
+  test('two nodes that lost their data wait for --sole-survivor, and then rejoin', async (context) => {
+    const region = await regionWithKey(context);
+    for (const name of ['b', 'c']) await wipe(region, name);
+    for (const name of ['b', 'c']) await region.startNode(name, { bootstrap: names });
+    for (const name of ['b', 'c']) await untilUnready(region, name, 'has lost its data');
+    await region.kill('a');
+    await region.startNode('a', { bootstrap: names }, 'soleSurvivor');
+    for (const name of ['b', 'c']) {
+      await untilRolled(region, name);
+      expect(await region.get(name, 'k', 'consistent=false')).toBe('v');
+    }
+  });
 });

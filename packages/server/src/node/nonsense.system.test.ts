@@ -49,21 +49,14 @@ for (const [layout, settings] of [
   ['every node has every partition', {}],
   ['partitions are placed', { replication: 2 }],
 ] as const)
-  test(
-    `a region still serves after fuzzed requests of every operation, and after a restart, if ${layout} (seed ${seed})`,
-    { tags: 'replication' in settings ? [] : 'slow' },
-    async () => {
-      const region = await TestRegion.start(names, { partitions: 2, ...settings });
-      onTestFinished(() => region.stop());
-      const [port = 0] = await freePorts(1);
-      await expectService(region, 'before');
-      await sendNonsense(
-        region,
-        new RequestFuzzer(new SeededRandom(seed), { region: 'region-1', members: names, port }),
-      );
-      await expectService(region, 'after');
-      for (const name of names) await region.kill(name);
-      await Promise.all(names.map((name) => region.startNode(name, { bootstrap: names })));
-      await expectService(region, 'restarted');
-    },
-  );
+  test(`a region still serves after fuzzed requests of every operation, and after a restart, if ${layout} (seed ${seed})`, async () => {
+    const region = await TestRegion.start(names, { partitions: 2, ...settings });
+    onTestFinished(() => region.stop());
+    const [port = 0] = await freePorts(1);
+    await expectService(region, 'before');
+    await sendNonsense(region, new RequestFuzzer(new SeededRandom(seed), { region: 'region-1', members: names, port }));
+    await expectService(region, 'after');
+    for (const name of names) await region.kill(name);
+    await Promise.all(names.map((name) => region.startNode(name, { bootstrap: names })));
+    await expectService(region, 'restarted');
+  });

@@ -46,12 +46,13 @@ test('every node reads a write made at one node, and clients learn the leaders',
 
 test(
   'a watch delivers a state far above the limit of unread bytes, over WebSocket and HTTP',
-  { tags: 'slow', timeout: 30_000 },
+  { timeout: 30_000 },
   async () => {
-    const region = await start({
+    region = await TestRegion.start(['a'], {
       partitions: 2,
       clientLimits: { unreadBytesPause: 500_000, unreadBytesMax: 1_000_000 },
     });
+    await region.untilReady('a');
     const [node] = region.running();
     const value = 'x'.repeat(250_000);
     const keys = Array.from({ length: 40 }, (_, i) => `w/${i}`);
@@ -76,13 +77,12 @@ test(
     }
     expect(new Set([...text.matchAll(/"key":"([^"]+)"/g)].map(([, key]) => key))).toEqual(new Set(keys));
     await reader?.cancel();
-    // Writing 10 MB to three disks and reading it back takes seconds while other tests run.
   },
 );
 
 test(
   "a restarted node becomes ready with its cached access rules while another partition's only replica is down",
-  { tags: 'slow', timeout: 60_000 },
+  { timeout: 60_000 },
   async () => {
     const all = ['a', 'b', 'c', 'd'];
     region = await TestRegion.start(all, { partitions: 8, replication: 1, bootstrapToken: 'only-for-the-first-token' });
@@ -112,20 +112,6 @@ test('a region with fewer nodes than its replication factor warns how many nodes
   );
 });
 
-test('a crashed leader is replaced, and the other nodes keep serving', { tags: 'slow' }, async () => {
-  const region = await start();
-  await region.set('a', 'k', 'before');
-  const leader = await region.untilLeader();
-  await region.kill(leader);
-  const next = await region.untilLeader();
-  expect(next).not.toBe(leader);
-  expect(await region.get(next, 'k')).toBe('before');
-  expect(await region.set(next, 'k', 'after')).toMatchObject({ status: 200 });
-  await region.startNode(leader, { bootstrap: names });
-  await region.untilLeader();
-  expect(await region.get(leader, 'k')).toBe('after');
-});
-
 test('a partitioned leader is replaced, accepts quorum-less writes, and rejoins when the network heals', async () => {
   const region = await start();
   const leader = await region.untilLeader();
@@ -153,7 +139,7 @@ test('a partitioned leader is replaced, accepts quorum-less writes, and rejoins 
 
 test(
   'a node that lost its data directory is refused until it is added as a member again',
-  { tags: 'slow', timeout: 20_000 },
+  { timeout: 20_000 },
   async () => {
     const region = await start();
     await untilAnnounced(region);

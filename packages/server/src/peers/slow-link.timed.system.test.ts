@@ -28,20 +28,16 @@ async function overSlowLine(mbitPerSecond = 5, unsentBytesMax = 64e6): Promise<[
   return [a, b, line];
 }
 
-test(
-  'nodes connect, and stay connected, although a round trip takes longer than the handshake timeout',
-  { tags: 'slow' },
-  async () => {
-    const own = { limits: { handshakeMs: 250, pingMs: 100, deadMs: 500 } };
-    const [a, b] = [await startMeshNode('a', own), await startMeshNode('b', own)];
-    nodes.push(a, b);
-    const line = await Line.to(b.url, { mbitPerSecond: 5, roundTripMs: 700 });
-    lines.push(line);
-    introduce(a, { node: b.node, url: line.url });
-    await until('a link that outlives deadMs', () => (a.mesh.describe(b.node)?.linkAgeMs ?? 0) > 1_200, 15_000);
-    expect([a.events, b.events]).toEqual([['up b'], ['up a']]);
-  },
-);
+test('nodes connect, and stay connected, although a round trip takes longer than the handshake timeout', async () => {
+  const own = { limits: { handshakeMs: 250, pingMs: 100, deadMs: 500 } };
+  const [a, b] = [await startMeshNode('a', own), await startMeshNode('b', own)];
+  nodes.push(a, b);
+  const line = await Line.to(b.url, { mbitPerSecond: 5, roundTripMs: 700 });
+  lines.push(line);
+  introduce(a, { node: b.node, url: line.url });
+  await until('a link that outlives deadMs', () => (a.mesh.describe(b.node)?.linkAgeMs ?? 0) > 1_200, 15_000);
+  expect([a.events, b.events]).toEqual([['up b'], ['up a']]);
+});
 
 /** Takes about two seconds. */
 const large: PeerMessage = {

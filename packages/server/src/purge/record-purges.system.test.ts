@@ -208,7 +208,7 @@ it('a purge that cannot erase the rollout records before its timeout does not re
   await expect.poll(() => textOf('crash/'), { timeout: 10_000 }).not.toContain('hunter2');
 });
 
-describe('with two regions', { tags: 'slow' }, () => {
+describe('with two regions', () => {
   let regions: readonly [HttpRegion, HttpRegion];
   let near: TokenClient;
   let far: TokenClient;

@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { expectTimeBelow } from '../../../../test/lib/timing.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';
@@ -16,16 +15,11 @@ beforeAll(async () => {
 });
 afterAll(() => secure.region.stop());
 
-it.each(
-  casesInCi(
-    [0],
-    [
-      ['a backtracking pattern', 'a.txt', `${'a'.repeat(60)}!`, 'took more than'],
-      ['uniqueItems on 505 KiB', 'a.json', JSON.stringify([...items, { a: 7 }]), 'repeats item 7'],
-      ['a file of nested aliases', 'a.yaml', ['- &a0 x', ...aliases].join('\n'), 'aliases that expand'],
-    ],
-  ),
-)('%s is refused without an election, while another client keeps writing', async (_, name, value, reason) => {
+it.each([
+  ['a backtracking pattern', 'a.txt', `${'a'.repeat(60)}!`, 'took more than'],
+  ['uniqueItems on 505 KiB', 'a.json', JSON.stringify([...items, { a: 7 }]), 'repeats item 7'],
+  ['a file of nested aliases', 'a.yaml', ['- &a0 x', ...aliases].join('\n'), 'aliases that expand'],
+])('%s is refused without an election, while another client keeps writing', async (_, name, value, reason) => {
   const terms = () => secure.region.running().map(({ server }) => server.status().partitions[0]?.term);
   const before = terms();
   const [sender, other] = [await secure.connect(bootstrapToken), await secure.connect(bootstrapToken)];

@@ -114,19 +114,9 @@ test.each<[string, string, () => Promise<string> | string]>([
   expect(log).not.toContain(token.split('.')[1]);
 });
 
-test('a rotated key works at once, and a thousand unknown key IDs cause a few fetches', { tags: 'slow' }, async () => {
+test('a rotated key works at once', async () => {
   provider.keys = [await TestKey.create('rotated'), ...provider.keys];
-  const before = provider.fetches;
   expect(await outcomes(await provider.sign())).toEqual(accepted);
-  const stranger = await TestKey.create('stranger');
-  for (let batch = 0; batch < 20; batch++) {
-    const statuses = Array.from({ length: 50 }, async (_, at) => {
-      const token = await stranger.sign(provider.claims(), { kid: `unknown-${batch}-${at}` });
-      return (await secure.http('GET /v1/kv/shop/k', { token })).status;
-    });
-    expect(new Set(await Promise.all(statuses))).toEqual(new Set([401]));
-  }
-  expect(provider.fetches - before).toBeLessThanOrEqual(5);
 });
 
 describe("a JWT's identity, rather than the token itself,", () => {

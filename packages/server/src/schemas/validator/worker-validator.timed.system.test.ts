@@ -66,7 +66,7 @@ test('a validation that exceeds the memory limit is stopped, and the next one ge
   ]);
 });
 
-test('a worker that gets little CPU time reports no violation', { tags: 'slow' }, async () => {
+test('a worker that gets little CPU time reports no violation', async () => {
   start({ validationWorkMsMax: 500 });
   // The first alternative backtracks for some tens of milliseconds.
   const costly = candidate('a.txt', 'pattern: ^(a+)+$|!', `${'a'.repeat(20)}!`);

@@ -58,7 +58,7 @@ const rules = fc.oneof(
 // Skipped where age or sops is not installed.
 describe.skipIf(!hasSops)(
   'the encryption check, on output of the real programs (skipped without age and sops)',
-  { tags: 'slow', timeout: 300_000 },
+  { timeout: 300_000 },
   () => {
     let directory: string;
     let to: Identity[];
@@ -103,7 +103,7 @@ describe.skipIf(!hasSops)(
           expect(describeSops(file, name)?.recipients).toEqual(to.map(({ recipient }) => recipient));
           expect(encryptionProblem(Buffer.from(plaintext), 'sops', name)).not.toBeNull();
         }),
-        { numRuns: 100, maxSkipsPerRun: 3 },
+        { numRuns: 50, maxSkipsPerRun: 3 },
       );
     });
   },

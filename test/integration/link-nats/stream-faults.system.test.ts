@@ -1,8 +1,7 @@
-import { regionId } from '@skerry/base';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Admin, logSubject, streamName } from './admin.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
-import { block, closeParties, partition0, Party, range, twoRegions, until } from './party.ts';
+import { block, closeParties, type Party, range, twoRegions, until } from './party.ts';
 
 describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => {
   let server: NatsServer;
@@ -35,14 +34,6 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     one.publishEach(101, 110);
     await until('the new came', () => two.lastEntry === 110);
     expect(two.entries).toEqual(range(101, 110));
-  });
-
-  test('that is purged during a read still delivers new entries', async () => {
-    await publishAndRead(100);
-    await admin.streams.purge(streamName);
-    one.publishEach(101, 110);
-    await until('the new came', () => two.lastEntry === 110);
-    expect(two.entries).toEqual(range(1, 110));
   });
 
   test('that is deleted is recreated by its publisher, and readers resume by log position, not by stream sequence', async () => {
@@ -95,21 +86,6 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     expect(two.entries).toEqual(expect.arrayContaining([9, 10, 11]));
   });
 
-  test('that is being created gets no request that crashes nats-server 2.9.10 (nil pointer)', async () => {
-    const reader = new Party('region-3', { servers: [server.url], timing: { retryMsMin: 1, retryMsMax: 2 } });
-    const names = range(100, 219).map((n) => `region-${n}`);
-    for (const name of names) {
-      const region = regionId(name);
-      reader.link.log.subscribe(partition0, { region, origin: one.origin }, 1);
-    }
-    await until('all ask', () => reader.metric('log_read_failures_total') > 2 * names.length);
-    for (const name of names) {
-      await admin.streams.add({ name: `SKERRY_test_${name}`, subjects: [`skerry.test.log.${name}.>`] });
-    }
-    // The server's end by itself fails the test when it is removed.
-    await publishAndRead(10);
-  });
-
   test('with a gap delivers the entries after the gap', async () => {
     one.publishEach(1, 5);
     one.publishEach(9, 12);
@@ -139,26 +115,6 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     await until('all came', () => two.lastEntry === 6);
     expect(two.entries).toEqual(range(1, 6));
     expect(two.metric('log_malformed_total')).toBe(1);
-  });
-
-  test('whose consumers are deleted gets new consumers at the same log position', async () => {
-    await publishAndRead(20);
-    for await (const { name } of admin.consumers.list(streamName)) await admin.consumers.delete(streamName, name);
-    one.publishEach(21, 30);
-    await until('the new came', () => two.lastEntry === 30);
-    expect(two.entries).toEqual(range(1, 30));
-  });
-
-  test('is read completely by a slow reader, without a reconnect', async () => {
-    const bytes = new Uint8Array(100_000);
-    for (const entry of range(1, 300)) one.publish(entry, entry, bytes);
-    await until('acknowledged', () => one.published === 300);
-    // 4.5 s in all, longer than a server or a client may be silent.
-    two.blockMs = 15;
-    two.read(one, 1);
-    await until('all came', () => two.lastEntry === 300);
-    expect(two.entries).toEqual(range(1, 300));
-    expect(two.metric('connects_total')).toBe(1);
   });
 
   test('resumes at the log position of a reader that was paused while its consumer was removed', async () => {

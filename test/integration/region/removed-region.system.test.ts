@@ -14,7 +14,7 @@ const metricsOf = async ({ adminUrl }: RegionNode): Promise<string> => (await fe
 describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
   // NATS needs a real nats-server.
   test.skipIf(link === 'nats' && !hasNatsServer)(
-    'a removed region leaves all lists, reports why it is refused, and returns only by region add (skipped without nats-server)',
+    'a region replicates around a broken link; once removed, it leaves all lists, reports why it is refused, and returns only by region add (skipped without nats-server)',
     async () => {
       const cluster = await Cluster.start({
         link,
@@ -27,7 +27,10 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
       });
       const [first, second, third] = cluster.nodes as [RegionNode, RegionNode, RegionNode];
       const run = (...words: string[]) => skerry(first.clientUrl, ['region', ...words]);
-      await (await cluster.region(2).client()).set('from-third', 'kept', { regions: 'all' });
+      await cluster.cut(cluster.region(0), cluster.region(2));
+      const written = await (await cluster.region(2).client()).set('from-third', 'kept', { regions: 'all' });
+      expect(written.replicatedTo).toEqual(['region-1', 'region-2', 'region-3']);
+      await cluster.heal();
       const early = await run('remove', 'region-3');
       expect([early.code === 0, early.err]).toEqual([false, expect.stringContaining('skerry region evict region-3')]);
 
