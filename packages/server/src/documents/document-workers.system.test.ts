@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { withThrottledWorkers } from '../testing/throttle.ts';
 import { DocumentWorkers, type DocumentLimits } from './document-workers.ts';
 import type { DocumentJob } from './jobs.ts';
@@ -39,6 +39,10 @@ test.skipIf(process.platform !== 'linux')(
     start({ documentWorkMsMax: 300 });
     const large = { ...options, operations: 1_000_000 };
     await workers.run(patchOf([add]), large);
+    // The node waits 30 times the limit before it gives up, so its clock runs fast here.
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => 10 * now());
+    onTestFinished(() => clock.mockRestore());
     await expect(withThrottledWorkers(500, () => workers.run(endless, large))).rejects.toMatchObject({
       code: 'OVERLOADED',
     });

@@ -71,6 +71,6 @@ test('a worker that gets little CPU time reports no violation', async () => {
   // The first alternative backtracks for some tens of milliseconds.
   const costly = candidate('a.txt', 'pattern: ^(a+)+$|!', `${'a'.repeat(20)}!`);
   expect(await validate([costly, backtracking])).toEqual([null, expect.stringContaining('500 ms of CPU time')]);
-  expect([[null], 'OVERLOADED']).toContainEqual(await withThrottledWorkers(500, () => validate([costly])));
+  expect([[null], 'OVERLOADED']).toContainEqual(await withThrottledWorkers(200, () => validate([costly])));
   expect(await withThrottledWorkers(500, () => validate([backtracking]))).toBe('OVERLOADED');
 });
