@@ -15,6 +15,8 @@ const get = { kind: 'get', key: 'big', consistent: true } as const;
 const frameBytesMax = 4 * 1_024 * 1_024;
 
 /** What a connection is refused or closed with. */
+const impatient = { config: { clientLimits: { handshakeMs: 50, pingMs: 100 } } };
+
 export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   MALFORMED_FRAME: [
     { what: 'random bytes', provoke: (node) => goodbyeTo(node, [randomBytes(64)]), counted },
@@ -138,13 +140,13 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
   IDLE: [
     {
       what: 'a connection without a hello',
-      on: { config: { clientLimits: { handshakeMs: 50, pingMs: 100 } } },
+      on: impatient,
       provoke: (node) => goodbyeTo(node, [], { greet: false }),
       counted,
     },
     {
       what: 'a half-open connection, whose other end answers no ping',
-      on: { config: { clientLimits: { handshakeMs: 50, pingMs: 100 } } },
+      on: impatient,
       provoke: (node) => goodbyeTo(node, [], { autoPong: false }),
       counted,
     },

@@ -1,4 +1,4 @@
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { errorCodes, type ErrorCode } from '../../../packages/protocol/src/index.ts';
 import { byConnection } from './by-connection.ts';
 import { byClient, byHttp } from './by-others.ts';
@@ -13,13 +13,22 @@ const provocations: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ...byClient,
 };
 
-/** Nodes of equal options are one. */
+/** Cases with the same `on` object share a node, which stops after the last of them. */
 const nodes = new Map<NodeOptions | undefined, ErrorNode>();
-async function nodeOf(options: NodeOptions | undefined): Promise<ErrorNode> {
-  const known = nodes.get(options);
-  if (known !== undefined) return known;
-  const node = await ErrorNode.start(options);
-  nodes.set(options, node);
+const lastCases = new Map(
+  Object.values(provocations)
+    .flat()
+    .map((provocation) => [provocation.on, provocation]),
+);
+
+async function nodeFor(provocation: Provocation): Promise<ErrorNode> {
+  const { on } = provocation;
+  const node = nodes.get(on) ?? (await ErrorNode.start(on));
+  nodes.set(on, node);
+  if (lastCases.get(on) === provocation) {
+    nodes.delete(on);
+    onTestFinished(() => node.stop());
+  }
   return node;
 }
 
@@ -37,9 +46,10 @@ describe('the table of errors', () => {
 
 for (const [code, list] of Object.entries(provocations) as [ErrorCode, readonly Provocation[]][]) {
   describe(code, () => {
-    for (const { what, on, provoke, counted, after } of list)
-      test(`is returned for ${what}, and the node keeps serving`, async () => {
-        const node = await nodeOf(on);
+    for (const provocation of list)
+      test(`is returned for ${provocation.what}, and the node keeps serving`, async () => {
+        const { provoke, counted, after } = provocation;
+        const node = await nodeFor(provocation);
         const before = counted === null ? 0 : await node.count(counted, code);
         expect(await provoke(node)).toBe(code);
         if (counted !== null) expect(await node.count(counted, code)).toBeGreaterThan(before);

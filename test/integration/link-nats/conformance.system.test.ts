@@ -11,6 +11,7 @@ import {
 import { afterAll, describe } from 'vitest';
 import { Admin } from './admin.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
+import { quickTiming } from './party.ts';
 import { Relay } from './relay.ts';
 
 interface Endpoint extends LinkEndpoint {
@@ -79,8 +80,8 @@ class NatsHarness implements LinkHarness {
 
   async start({ region, node, events }: LinkEndpointOptions): Promise<Endpoint> {
     const relay = await Relay.start(this.#server.port);
-    const servers = [relay.url];
-    const link = new NatsLink({ cluster: 'test', region, node: nodeId(node), servers, events, limits: this.#limits });
+    const options = { cluster: 'test', servers: [relay.url], limits: this.#limits, timing: quickTiming };
+    const link = new NatsLink({ ...options, region, node: nodeId(node), events });
     const crash = async (): Promise<void> => {
       link.terminate();
       relay.close();

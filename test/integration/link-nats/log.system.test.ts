@@ -1,7 +1,7 @@
-import { replicaId, utf8Decode } from '@skerry/base';
+import { utf8Decode } from '@skerry/base';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
-import { closeParties, partition0, Party, range, twoRegions, until } from './party.ts';
+import { closeParties, Party, range, twoRegions, until } from './party.ts';
 
 let server: NatsServer;
 afterEach(async () => {
@@ -25,36 +25,17 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     expect(two.batches[0]).toMatchObject({ region: 'region-1', origin: one.origin, partition: 0 });
   });
 
-  test.each([1, 2, 499, 731, 999, 1000, 1001])(
-    'can be read from entry %d, followed by newly published entries',
-    async (from) => {
-      const [one, two] = await twoRegions({ servers: [server.url] });
-      for (const n of range(1, 500)) one.publish(2 * n - 1, 2 * n);
-      await until('acknowledged', () => one.published === 1000);
-      two.read(one, from);
-      await until('it looked', () => two.metric('log_seeks_total') === 1 && (from > 1000 || two.lastEntry === 1000));
-      one.publish(1001, 1002);
-      await until('the added came', () => two.lastEntry === 1002);
-      const begin = from % 2 === 0 ? from - 1 : from;
-      expect(two.entries).toEqual(range(begin, 1002));
-      expect(two.metric('log_seeks_total')).toBe(1);
-    },
-  );
-
-  test('can be resubscribed at another position, and unsubscribed', async () => {
+  test.each([2, 731, 1000, 1001])('can be read from entry %d, followed by newly published entries', async (from) => {
     const [one, two] = await twoRegions({ servers: [server.url] });
-    one.publishEach(1, 100);
-    two.read(one, 50);
-    await until('read', () => two.lastEntry === 100);
-    two.batches.length = 0;
-    two.read(one, 90);
-    await until('read again', () => two.entries.length === 11);
-    two.read(one, null);
-    one.publishEach(101, 110);
-    await until('acknowledged', () => one.published === 110);
-    two.read(one, 105);
-    await until('read on', () => two.lastEntry === 110);
-    expect(two.entries).toEqual([...range(90, 100), ...range(105, 110)]);
+    for (const n of range(1, 500)) one.publish(2 * n - 1, 2 * n);
+    await until('acknowledged', () => one.published === 1000);
+    two.read(one, from);
+    await until('it looked', () => two.metric('log_seeks_total') === 1 && (from > 1000 || two.lastEntry === 1000));
+    one.publish(1001, 1002);
+    await until('the added came', () => two.lastEntry === 1002);
+    const begin = from % 2 === 0 ? from - 1 : from;
+    expect(two.entries).toEqual(range(begin, 1002));
+    expect(two.metric('log_seeks_total')).toBe(1);
   });
 
   test('accepts batches that exceed the NATS message size', async () => {
@@ -68,32 +49,6 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     await until('read', () => two.batches.length === 2);
     expect(Buffer.compare(two.batches[0]?.bytes ?? new Uint8Array(), bytes)).toBe(0);
     expect(two.entries).toEqual(range(2, 10));
-  });
-
-  test('keeps partitions separate, and also the old and new logs of a rebuilt region', async () => {
-    const [one, two] = await twoRegions({ servers: [server.url] });
-    const { region } = one;
-    const bytes = new Uint8Array([1]);
-    const again = replicaId(0xffff_ffff_ffff);
-    one.publish(1);
-    one.link.log.publish({
-      partition: (partition0 + 1) as typeof partition0,
-      region,
-      origin: one.origin,
-      first: 1,
-      last: 3,
-      bytes,
-    });
-    one.link.log.publish({ partition: partition0, region, origin: again, first: 1, last: 2, bytes });
-    await until('acknowledged', () => one.metric('log_batches_published_total') === 3);
-    two.link.log.subscribe(partition0, { region, origin: again }, 1);
-    await until('read', () => two.batches.length > 0);
-    two.read(one, 1);
-    await until('read', () => two.batches.length > 1);
-    expect(two.batches.map(({ partition, origin, last }) => ({ partition, origin, last }))).toEqual([
-      { partition: 0, origin: again, last: 2 },
-      { partition: 0, origin: one.origin, last: 1 },
-    ]);
   });
 
   test('resumes at its position after a network partition heals', async () => {

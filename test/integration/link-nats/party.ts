@@ -14,6 +14,9 @@ import type { LogBatch } from '@skerry/replica';
 export const partition0: PartitionId = partitionId(0);
 const parties = new Set<Party>();
 
+/** Frequent pings and retries shorten the waits. The timeouts keep their defaults, so a busy machine does not reach them. */
+export const quickTiming = { pingMs: 100, retryMsMin: 20 } as const;
+
 export type PartyOptions = Partial<Omit<NatsLinkOptions, 'region' | 'events'>> & {
   readonly servers: readonly string[];
 };
@@ -46,6 +49,7 @@ export class Party {
         },
       },
       ...options,
+      timing: { ...quickTiming, ...options.timing },
       events: {
         receive: (from, bytes) =>
           this.frames.push({ from, bytes, text: bytes.length > 100 ? '' : (utf8Decode(bytes) ?? '') }),

@@ -43,6 +43,9 @@ test('a new region that cannot reach its only peer region flags reads as "behind
   const region = await TestRegion.start(['a'], { regions });
   onTestFinished(() => region.stop());
   await region.untilReady('a');
+  // A node is ready only once its region knows its addresses, which commands need to reach it.
+  const listed = await fetch(`${region.running()[0]?.server.adminUrl}/admin/members`);
+  expect(await listed.json()).toMatchObject({ members: [{ node: 'a', peerUrl: expect.stringMatching(/^ws:/) }] });
   const db = await connect({ endpoints: region.running().map(({ server }) => server.clientUrl) });
   onTestFinished(() => db.close());
   expect(await db.get('k')).toMatchObject({ valid: true, value: null, behind: true });
@@ -52,12 +55,4 @@ test('a new region that cannot reach its only peer region flags reads as "behind
   expect(await skerry(endpointOf(region, 'a'), ['region', 'declare-first'])).toMatchObject({ code: 0, err: '' });
   expect(await db.get('k')).not.toHaveProperty('behind');
   expect(await region.readiness('a', 'synced')).toMatchObject({ status: 200 });
-});
-
-test('a new node is ready only once its region knows its addresses, which commands need to reach it', async () => {
-  const region = await TestRegion.start(['a']);
-  onTestFinished(() => region.stop());
-  await region.untilReady('a');
-  const listed = await fetch(`${region.running()[0]?.server.adminUrl}/admin/members`);
-  expect(await listed.json()).toMatchObject({ members: [{ node: 'a', peerUrl: expect.stringMatching(/^ws:/) }] });
 });

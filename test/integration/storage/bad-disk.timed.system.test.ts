@@ -1,15 +1,14 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { expectTimeBelow } from '../../lib/timing.ts';
 import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
 import { HangingDisks } from '../../faults/lib/hanging-disk.ts';
-import { buildStorage, Child, childPath, hasCommand } from './processes.ts';
+import { Child, childPath, hasCommand } from './processes.ts';
 
 const events = { onFull: () => {}, onCorrupt: () => {} };
 let folder = '';
-beforeAll(buildStorage);
 beforeEach(async () => {
   folder = createTestDirectory('storage');
   const storage = await openStorage({ folder: join(folder, 'node'), events });

@@ -1,17 +1,16 @@
 import { closeSync, ftruncateSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { StorageFailedError, type StorageWrite } from '../../../packages/replica/src/index.ts';
 import { openStorage, type FolderStorage, type OpenStorageOptions } from '../../../packages/storage-lmdb/src/index.ts';
 import { FolderDisk } from '../../../packages/storage-lmdb/src/journal/disk.ts';
 import { openTree } from '../../../packages/storage-lmdb/src/testing/trees.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
-import { buildStorage, Child, childPath, journalFileBytes, mountTmpfs } from './processes.ts';
+import { Child, childPath, journalFileBytes, mountTmpfs } from './processes.ts';
 
 const kibibyte = 1_024;
 const disk = mountTmpfs(12 * 1_024 * kibibyte);
 
-beforeAll(buildStorage);
 afterAll(() => disk?.unmount());
 // Skipped where a tmpfs may not be mounted.
 describe.skipIf(disk === null)('a storage on a full disk', () => {

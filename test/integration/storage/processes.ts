@@ -1,22 +1,12 @@
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createInterface } from 'node:readline';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
 export const childPath: string = fileURLToPath(new URL('./child.mjs', import.meta.url));
 
 /** What a storage is opened with, here and in a {@link Child}: so small that many files go by. */
 export const journalFileBytes: number = 64 * 1_024;
-
-/** Brings the build that the children run up to date; what other packages have wrong does not matter here. */
-export function buildStorage(): void {
-  spawnSync(join(root, 'node_modules/.bin/tsc'), ['-b', 'packages/storage-lmdb'], { cwd: root, stdio: 'ignore' });
-  if (!existsSync(join(root, 'packages/storage-lmdb/dist/index.js')))
-    throw new Error('packages/storage-lmdb is not built');
-}
 
 export function hasCommand(name: string): boolean {
   return spawnSync('which', [name]).status === 0;

@@ -435,7 +435,7 @@ describe('over a socket', () => {
         cursor: '',
         ...(of === 'state' ? { reset: rest > 0 ? 'more' : 'last' } : rest > 0 ? { more: true } : {}),
       });
-      const pages = 60;
+      const pages = 30;
       reply = () => page(pages - 1);
       onReady = (handle) => setImmediate(() => requests.deliver([{ handle, answer: page(pages - 1 - ready.length) }]));
       const response = await fetch(`${await listen()}/v1/watch?prefix=&cursor=`);

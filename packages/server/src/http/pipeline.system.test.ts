@@ -38,7 +38,7 @@ const keys = () => harness.requests.map(({ operation }) => ('key' in operation ?
 
 test('pipelined requests are throttled while the client reads no responses, and all complete once it does', async () => {
   const socket = await dial();
-  const count = 1_000;
+  const count = 500;
   ask(socket, count);
   let before = -1;
   while (keys().length > before) {

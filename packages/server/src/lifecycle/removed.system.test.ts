@@ -24,7 +24,7 @@ async function expectToBeRemoved(made: TestRegion): Promise<void> {
   expect(await made.set('c', 'k', 'x', 'consistent=false')).toMatchObject({ status: 503 });
 }
 
-test('a removed node is not ready and serves nothing until it is added again', async () => {
+test('a removed node is not ready and serves nothing until it is added again, also if it was down during its removal', async () => {
   const made = await started();
   expect(await made.adminPost('c', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
   await expectToBeRemoved(made);
@@ -32,10 +32,7 @@ test('a removed node is not ready and serves nothing until it is added again', a
   expect(await made.adminPost('a', '/admin/members', { add })).toMatchObject({ status: 200 });
   await made.untilReady('c');
   expect(await made.get('c', 'k')).toBe('v');
-});
 
-test('a node that was removed while it was down learns it from its peers', async () => {
-  const made = await started();
   await made.kill('c');
   expect(await made.adminPost('a', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
   await made.startNode('c', { bootstrap: names });

@@ -30,7 +30,7 @@ async function untilAnnounced(region: TestRegion): Promise<void> {
   client.socket.terminate();
 }
 
-test('every node reads a write made at one node, and clients learn the leaders', async () => {
+test('every node reads a write made at one node, clients learn the leaders, and a stopping leader transfers leadership before an election timeout', async () => {
   const region = await start({ partitions: 2 });
   expect(await region.set('a', 'k', 'v1')).toMatchObject({ status: 200, body: { outcome: 'applied' } });
   for (const name of names) expect(await region.get(name, 'k')).toBe('v1');
@@ -42,6 +42,20 @@ test('every node reads a write made at one node, and clients learn the leaders',
   );
   client.socket.terminate();
   await untilAnnounced(region);
+
+  const leader = await region.untilLeader();
+  const other = names.find((name) => name !== leader) ?? '';
+  const before = performance.now();
+  const stopping = region.node(leader).server?.stop();
+  await until(
+    'another leader',
+    () => ![leader, null, undefined].includes(region.node(other).server?.status().partitions[0]?.leader),
+  );
+  const handOverMs = performance.now() - before;
+  await stopping;
+  region.node(leader).server = null;
+  expectTimeBelow(handOverMs, 200);
+  expect(await region.get(other, 'k')).toBe('v1');
 });
 
 test(
@@ -201,21 +215,3 @@ test('a fourth node joins, and a member leaves', async () => {
     body: { code: 'MEMBER_UNKNOWN' },
   });
 }, 20_000);
-
-test('a graceful stop of the leader transfers leadership before an election timeout', async () => {
-  const region = await start();
-  await region.set('a', 'k', 'v');
-  const leader = await region.untilLeader();
-  const other = names.find((name) => name !== leader) ?? '';
-  const before = performance.now();
-  const stopping = region.node(leader).server?.stop();
-  await until(
-    'another leader',
-    () => ![leader, null, undefined].includes(region.node(other).server?.status().partitions[0]?.leader),
-  );
-  const handOverMs = performance.now() - before;
-  await stopping;
-  region.node(leader).server = null;
-  expectTimeBelow(handOverMs, 200);
-  expect(await region.get(other, 'k')).toBe('v');
-});
