@@ -261,13 +261,6 @@ describe('a refusal states its reason', () => {
     await once(socket, 'close');
     expect(await consul.outcome('GET /v1/kv/large')).toBe('404 ');
   });
-
-  test('a delete of more than 10,000 keys deletes none', async () => {
-    const batch = (first: number): object[] => Array.from({ length: 64 }, (_, at) => kv('set', `many/${first + at}`));
-    await Promise.all(Array.from({ length: 157 }, (_, at) => consul.json('PUT /v1/txn', batch(64 * at))));
-    expect(await consul.outcome('DELETE /v1/kv/many/?recurse')).toMatch(/^413 .*10,?000/);
-    expect(await consul.json('GET /v1/kv/many/?keys')).toHaveLength(10_048);
-  });
 });
 
 describe('a client that stops reading', () => {

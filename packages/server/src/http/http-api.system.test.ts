@@ -8,7 +8,7 @@ import {
 import { defaultTiming, type Answer, type ClientRequest, type KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { OpenRequests } from '../requests/requests.ts';
-import { defaultClientLimits } from '../config/limits.ts';
+import { scriptedLimits } from '../testing/http-api-harness.ts';
 import { silentLog } from '../testing/logs.ts';
 import { until } from '../testing/until.ts';
 import { HttpApi } from './http-api.ts';
@@ -54,7 +54,7 @@ beforeEach(() => {
     version: '1.2.3',
     region: 'north',
     partitionCount: 4,
-    limits: { ...defaultClientLimits, httpJsonBytesMax: 4_000 },
+    limits: scriptedLimits,
     valueBytesMax: 1_000,
     rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
     requests,

@@ -5,6 +5,13 @@ import { Origins } from '../network/origins.ts';
 import { OpenRequests } from '../requests/requests.ts';
 import { silentLog } from './logs.ts';
 
+/** Nothing cancels the `httpUnreadMs` timer of an injected request, so it must not fire in a later test file. */
+export const scriptedLimits: ClientLimits = {
+  ...defaultClientLimits,
+  httpJsonBytesMax: 4_000,
+  httpUnreadMs: 2 ** 31 - 1,
+};
+
 /** Runs the HTTP API against a scripted replica, without a socket. */
 export class HttpApiHarness {
   readonly requests: ClientRequest[] = [];
@@ -42,7 +49,7 @@ export class HttpApiHarness {
       version: '1.2.3',
       region: 'north',
       partitionCount: 4,
-      limits: { ...defaultClientLimits, httpJsonBytesMax: 4_000, ...limits },
+      limits: { ...scriptedLimits, ...limits },
       valueBytesMax: 1_000,
       rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
       requests,

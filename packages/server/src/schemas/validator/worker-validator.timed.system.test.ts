@@ -72,5 +72,11 @@ test('a worker that gets little CPU time reports no violation', async () => {
   const costly = candidate('a.txt', 'pattern: ^(a+)+$|!', `${'a'.repeat(20)}!`);
   expect(await validate([costly, backtracking])).toEqual([null, expect.stringContaining('500 ms of CPU time')]);
   expect([[null], 'OVERLOADED']).toContainEqual(await withThrottledWorkers(200, () => validate([costly])));
-  expect(await withThrottledWorkers(500, () => validate([backtracking]))).toBe('OVERLOADED');
+});
+
+test('a validation that gets too little CPU time to reach its limit may be retried', async () => {
+  // The worker gives up after 30 times this limit.
+  start({ validationWorkMsMax: 100 });
+  expect(await validate([backtracking])).toEqual([expect.stringContaining('100 ms of CPU time')]);
+  expect(await withThrottledWorkers(1_000, () => validate([backtracking]))).toBe('OVERLOADED');
 });
