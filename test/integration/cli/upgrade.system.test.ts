@@ -9,7 +9,7 @@ test('an upgrade is reported, refused while a node is down, and finalized', asyn
   await expect
     .poll(async () => (await run('upgrade status')).out)
     .toMatch(/c +0\.6\n\n.* is 0\.3, .*skerry upgrade finalize\n$/);
-  expect((await run('status')).err).toContain('The upgrade to 0.5 waits to be finalized');
+  expect((await run('status')).err).toContain('The upgrade to 0.6 waits to be finalized');
   await region.kill('c');
   expect(await run('upgrade finalize --timeout 500')).toMatchObject({ code: 3 });
   expect(await run('upgrade finalize')).toMatchObject({
