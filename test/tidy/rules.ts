@@ -116,7 +116,7 @@ export function concurrentTestFindings(file: SourceFile): Finding[] {
   return findLines(
     file,
     codeOnly(file.text),
-    /\b(?:test|it|describe|suite)(?:\.\w+)*\.concurrent\b|\{ concurrent: true\b/,
+    /\b(?:test|it|describe|suite)(?:\.\w+)*\.concurrent\b|\bconcurrent:\s*true\b/,
     () => 'concurrent tests can start more clusters than the machine has cores: run them in turn, or split the file',
   );
 }
