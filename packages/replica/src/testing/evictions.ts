@@ -87,6 +87,8 @@ export function healed(world: RegionsWorld): void {
   world.heal();
   const isListed = (): boolean =>
     world.regions.every((at) => [...header(world, at).regions.values()].every(({ evicted }) => !evicted));
-  world.until(() => isListed() && world.isConverged(), 60_000, 'convergence');
+  // Comparing whole states in every step would take minutes if the values are large.
+  const isDue = (): boolean => world.nowMs % 50 === 0;
+  world.until(() => isDue() && isListed() && world.isConverged(), 60_000, 'convergence');
   world.run(3_000);
 }

@@ -241,11 +241,20 @@ export class RegionsWorld {
 
   /** True if all running nodes have applied the same entries of all logs and have the same values. */
   isConverged(): boolean {
-    const positions = new Set<string>();
-    for (const world of this.#worlds.values()) {
-      for (const name of world.names) if (world.isUp(name)) positions.add(positionsOf(world, name));
-    }
-    return positions.size === 1 && new Set(this.states().values()).size === 1;
+    return this.#agreeOn(positionsOf) && this.#agreeOn(stateOf);
+  }
+
+  /** Stops at the first difference, because tests poll {@link isConverged} in every step. */
+  #agreeOn(describe: (world: World, name: NodeId) => string): boolean {
+    let first: string | null = null;
+    for (const world of this.#worlds.values())
+      for (const name of world.names) {
+        if (!world.isUp(name)) continue;
+        const description = describe(world, name);
+        first ??= description;
+        if (description !== first) return false;
+      }
+    return first !== null;
   }
 
   #tell(region: string, event: Parameters<World['linkEvent']>[1]): void {
@@ -340,14 +349,18 @@ export function stateOf(world: World, name: NodeId): string {
     const answer = call.answer;
     if (answer?.kind !== 'list') throw new Error('a list is answered at once');
     for (const { key, value, view, version } of answer.entries)
-      lines.push(JSON.stringify([key, value === null ? null : [...value], version, view], bytesAsArrays));
+      lines.push(JSON.stringify([key, value && base64(value), version, view], comparable));
     if (answer.next === null) return lines.join('\n');
     after = answer.next;
   }
 }
 
-function bytesAsArrays(_: string, value: unknown): unknown {
-  if (value instanceof Uint8Array) return [...value];
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+}
+
+function comparable(_: string, value: unknown): unknown {
+  if (value instanceof Uint8Array) return base64(value);
   // Ignore the causal context, because equal values can differ in how far it was compacted.
   return typeof value === 'object' && value !== null && 'context' in value ? { ...value, context: null } : value;
 }

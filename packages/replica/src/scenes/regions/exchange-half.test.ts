@@ -78,8 +78,7 @@ it('I11: a value that arrived by an interrupted anti-entropy run and lost to a c
   connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
   evict(world, 'r2', 'r1');
   world.until(() => !hasRecord(world, 'r2', 'j'), 60_000, 'r2 has collected the tombstone');
-  world.heal();
-  world.until(() => applied(world, 'r2', 'r1') === applied(world, 'r1', 'r1'), 30_000, 'r2 has the state of r1');
+  healed(world);
   expect(valueInR2()).toMatchObject({ value: null });
   world.run(10_000);
   expect(world.regions.filter((region) => hasRecord(world, region, 'j'))).toEqual([]);
