@@ -6,6 +6,9 @@ import { applied, errorAnswer, FakeCluster, keyAnswer, track } from '../testing/
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const version = (n: number): string => n.toString(16).padStart(28, '0');
 
+/** Lets days of virtual time pass in few steps. */
+const rarePings = { timing: { idleMs: 3_600_000, probeEveryMs: 3_600_000 } };
+
 describe('the response to a call', () => {
   it('has the value as text, or as bytes on request, and its timestamp', async () => {
     const cluster = new FakeCluster();
@@ -164,7 +167,7 @@ describe('the ID of a write', () => {
 
   it('starts with the current time on the clock of the node, even days after the handshake', async () => {
     const cluster = new FakeCluster();
-    const db = await cluster.connect();
+    const db = await cluster.connect(rarePings);
     const dayMs = 24 * 3_600_000;
     await cluster.host.advance(2 * dayMs + 0.5);
     // As a region that forgets sessions which are a day old.
@@ -186,7 +189,7 @@ describe('the ID of a write', () => {
 
   it('belongs to a session that is at most 12 hours old, so the session is replaced long before it expires', async () => {
     const cluster = new FakeCluster();
-    const db = await cluster.connect();
+    const db = await cluster.connect(rarePings);
     cluster.onRequest = () => applied;
     for (let i = 0; i < 3; i++) {
       void db.set('k', 'v', { consistent: false });

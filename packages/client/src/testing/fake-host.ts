@@ -3,7 +3,6 @@ import type { Host, Socket, SocketListener } from '../host.ts';
 
 interface Timer {
   readonly dueMs: number;
-  readonly order: number;
   readonly run: () => void;
 }
 
@@ -24,8 +23,8 @@ export interface ServerSocket {
 export class FakeHost implements Host {
   readonly random: SeededRandom;
   #nowMs = 1_000;
-  #order = 0;
-  #timers: Timer[] = [];
+  /** Sorted by due time, and then by age. */
+  readonly #timers: Timer[] = [];
   #turn: (() => void)[] = [];
   /** Called for every new socket, at the end of the event-loop iteration in which it was opened. */
   onDial: (socket: ServerSocket) => void = () => {};
@@ -39,10 +38,10 @@ export class FakeHost implements Host {
   readonly nowMs = (): number => this.#nowMs;
 
   readonly setTimer = (delayMs: number, run: () => void): (() => void) => {
-    const timer = { dueMs: this.#nowMs + delayMs, order: this.#order++, run };
-    this.#timers.push(timer);
+    const timer = { dueMs: this.#nowMs + delayMs, run };
+    this.#timers.splice(this.#countDueBy(timer.dueMs), 0, timer);
     return () => {
-      this.#timers = this.#timers.filter((each) => each !== timer);
+      this.#remove(timer);
     };
   };
 
@@ -127,7 +126,7 @@ export class FakeHost implements Host {
     const untilMs = this.#nowMs + ms;
     await this.settle();
     for (;;) {
-      const next = Math.min(...this.#timers.map(({ dueMs }) => dueMs));
+      const next = this.#timers[0]?.dueMs ?? Number.POSITIVE_INFINITY;
       if (next > untilMs) break;
       this.#nowMs = Math.max(this.#nowMs, next);
       await this.settle();
@@ -144,14 +143,25 @@ export class FakeHost implements Host {
 
   /** Fires the timers that are due, and returns true if there were any. */
   #fireDue(): boolean {
-    const due = this.#timers
-      .filter(({ dueMs }) => dueMs <= this.#nowMs)
-      .sort((a, b) => a.dueMs - b.dueMs || a.order - b.order);
-    for (const timer of due) {
-      if (!this.#timers.includes(timer)) continue;
-      this.#timers = this.#timers.filter((each) => each !== timer);
-      timer.run();
-    }
+    const due = this.#timers.slice(0, this.#countDueBy(this.#nowMs));
+    for (const timer of due) if (this.#remove(timer)) timer.run();
     return due.length > 0;
+  }
+
+  #countDueBy(ms: number): number {
+    let [low, high] = [0, this.#timers.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#timers[middle] as Timer).dueMs <= ms) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns false if the timer has already fired or been canceled. */
+  #remove(timer: Timer): boolean {
+    const index = this.#timers.indexOf(timer);
+    if (index >= 0) this.#timers.splice(index, 1);
+    return index >= 0;
   }
 }

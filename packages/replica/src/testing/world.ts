@@ -42,6 +42,8 @@ interface Machine {
   wallOffsetMs: number;
   monoOffsetMs: number;
   paused: boolean;
+  /** True if the last flush had no effects and left no work, and nothing has reached the node since. */
+  isIdle: boolean;
 }
 
 interface Frame {
@@ -147,6 +149,7 @@ export class World {
         wallOffsetMs: 0,
         monoOffsetMs: 0,
         paused: false,
+        isIdle: false,
       });
     }
     for (const name of this.#machines.keys()) this.start(name);
@@ -160,6 +163,7 @@ export class World {
     return this.#nowMs;
   }
 
+  /** An idle node notices a direct change only at its next tick. Use {@link linkEvent} for an event. */
   replica(name: string): Replica {
     const { replica } = this.#machine(name);
     if (replica === null) throw new Error(`${name} is down`);
@@ -262,6 +266,10 @@ export class World {
 
   hangDisk(name: string, hangs: boolean): void {
     this.#machine(name).hangs = hangs;
+  }
+
+  setStorageFull(name: string, isFull: boolean): void {
+    this.replica(name).setStorageFull(isFull, this.#now(this.#machine(name)));
   }
 
   setClock(name: string, offsetMs: number): void {
@@ -367,6 +375,7 @@ export class World {
   /** Cancels a call, as if its client had disconnected. */
   cancel(name: string, call: Call): void {
     this.replica(name).cancel(call.handle);
+    this.#machine(name).isIdle = false;
   }
 
   clientOf(name: string): ClientId {
@@ -412,7 +421,7 @@ export class World {
     return this.leader(partition) as NodeId;
   }
 
-  /** Delivers a link event to a node, if it is running. */
+  /** Delivers an event, such as a link's, to a node, if it is running. */
   linkEvent(name: string, event: (replica: Replica, now: Now) => void): void {
     const machine = this.#machine(name);
     if (machine.replica !== null) event(machine.replica, this.#now(machine));
@@ -421,28 +430,38 @@ export class World {
   /** Simulates one millisecond. */
   step(): void {
     this.#nowMs++;
-    const due = this.#frames.filter((frame) => frame.atMs <= this.#nowMs && !this.#machine(frame.to).paused);
-    if (due.length > 0) this.#frames = this.#frames.filter((frame) => !due.includes(frame));
-    for (const { from, to, bytes } of due) {
-      const machine = this.#machine(to);
-      for (const message of decodePeerFrame(bytes)) machine.replica?.receive(from, message, this.#now(machine));
-    }
+    if (this.#frames.length > 0) this.#deliverFrames();
     for (const machine of this.#machines.values())
       if (machine.replica !== null && !machine.paused) this.#turn(machine, machine.replica);
   }
 
+  #deliverFrames(): void {
+    const isDue = (frame: Frame): boolean => frame.atMs <= this.#nowMs && !this.#machine(frame.to).paused;
+    const due = this.#frames.filter(isDue);
+    if (due.length > 0) this.#frames = this.#frames.filter((frame) => !isDue(frame));
+    for (const { from, to, bytes } of due) {
+      const machine = this.#machine(to);
+      for (const message of decodePeerFrame(bytes)) machine.replica?.receive(from, message, this.#now(machine));
+    }
+  }
+
+  /** Like the server's event loop, this does not flush an idle node between its ticks. */
   #turn(machine: Machine, replica: Replica): void {
+    const isSyncDue = !machine.hangs && this.#nowMs % this.syncEveryMs === 0 && machine.batches.length > 0;
+    const isTickDue = this.#nowMs % defaultTiming.tickMs === 0;
+    if (machine.isIdle && !isSyncDue && !isTickDue) return;
     const now = this.#now(machine);
-    if (!machine.hangs && this.#nowMs % this.syncEveryMs === 0 && machine.batches.length > 0) {
+    if (isSyncDue) {
       for (const id of machine.batches.splice(0)) {
         machine.storage.flushOne();
         replica.onDurable(id, now);
       }
     }
-    if (this.#nowMs % defaultTiming.tickMs === 0) replica.tick(now);
+    if (isTickDue) replica.tick(now);
     let left = this.piecesPerTurn;
     const effects = replica.flush(now, () => --left > 0);
     replica.assertNoMissedWakeUp();
+    machine.isIdle = effects === null && !replica.isBehind;
     this.deliver(machine.name, effects);
   }
 
@@ -470,10 +489,12 @@ export class World {
   }
 
   #isCut(a: string, b: string): boolean {
-    return this.#cuts.has(`${a}|${b}`);
+    return this.#cuts.size > 0 && this.#cuts.has(`${a}|${b}`);
   }
 
+  /** Reads the node's clocks for an event, which the node's next turn must flush. */
   #now(machine: Machine): Now {
+    machine.isIdle = false;
     const monoMs = this.#nowMs + this.#skippedMs;
     return { wallMs: startWallMs + monoMs + machine.wallOffsetMs, monoMs: monoMs + machine.monoOffsetMs };
   }

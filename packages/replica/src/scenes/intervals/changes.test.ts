@@ -54,7 +54,7 @@ describe('a watch by revision (the `changes` operation)', () => {
     world.watchersRead = false;
     const call = world.call('n1', changes(allKeys));
     for (const value of ['2', '3', '4']) ask(set('a', value));
-    world.replica('n1').watchProgress(call.handle);
+    world.linkEvent('n1', (replica) => replica.watchProgress(call.handle));
     world.run(2_000);
     expect(seenBy(call)).toEqual(['2 a=2']);
     const replays = scansOf(world, 'H');

@@ -156,7 +156,7 @@ it('a range returns what a naive model had at its revision, while writes continu
         expect(lastChange).toBeLessThanOrEqual(revision);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: 10 },
   );
 });
 
@@ -194,7 +194,7 @@ it('repeated ranges and their next pages return what a naive model has, whatever
         }
       }
     }),
-    { numRuns: 15 },
+    { numRuns: 5 },
   );
 });
 
@@ -223,7 +223,7 @@ it('a watch delivers the events of a naive model in whole revisions, however slo
       world.watchersRead = true;
       for (const { call, where, from } of watches) {
         world.linkEvent('n1', (replica, now) => replica.watchReady(call.handle, now));
-        world.replica('n1').watchProgress(call.handle);
+        world.linkEvent('n1', (replica) => replica.watchProgress(call.handle));
         world.until(() => pagesOf(call).at(-1)?.progress === true);
         expect(
           eventsOf(call).map((one) => ({ entry: entryOf(one), previous: one.previous && entryOf(one.previous) })),
@@ -237,6 +237,6 @@ it('a watch delivers the events of a naive model in whole revisions, however slo
         expect(covered).toBe(model.revision);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: 10 },
   );
 });

@@ -162,15 +162,14 @@ describe('faults of a region', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     world.settle(world.call('n1', set('k', 'v')));
-    const now = { wallMs: 1_700_000_000_000 + world.nowMs, monoMs: world.nowMs };
-    world.replica('n1').setStorageFull(true, now);
+    world.setStorageFull('n1', true);
     world.hangDisk('n1', true);
     expect(world.settle(world.call('n1', set('k', 'w')))).toMatchObject({ code: 'STORAGE_FULL' });
     expect(world.settle(world.call('n1', set('k', 'w', false)))).toMatchObject({ code: 'STORAGE_FULL' });
     world.run(2_000);
     expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('v');
     world.hangDisk('n1', false);
-    world.replica('n1').setStorageFull(false, { ...now, monoMs: world.nowMs });
+    world.setStorageFull('n1', false);
     expect(world.settle(world.call('n1', set('k', 'w')))).toMatchObject({ outcome: 'applied' });
   });
 
@@ -179,7 +178,7 @@ describe('faults of a region', () => {
     const leader = world.awaitLeader();
     const full = world.names.find((name) => name !== leader) as string;
     world.hangDisk(full, true);
-    world.replica(full).setStorageFull(true, { wallMs: 0, monoMs: world.nowMs });
+    world.setStorageFull(full, true);
     for (const value of ['1', '2']) {
       expect(world.settle(world.call(leader, set('k', value)))).toMatchObject({ outcome: 'applied' });
       expect(valueOf(world.settle(world.call(full, get('k')), 1_000))).toBe(value);
@@ -201,7 +200,7 @@ describe('faults of a region', () => {
     for (const key of ['a', 'b']) world.settle(world.call(leader, set(key, `value of ${key}`)));
     const fill = (): void => {
       world.hangDisk(full, true);
-      world.replica(full).setStorageFull(true, { wallMs: 0, monoMs: world.nowMs });
+      world.setStorageFull(full, true);
     };
     fill();
     // The leader cannot confirm its leadership until the node has restarted and requested another key.
@@ -230,7 +229,7 @@ describe('faults of a region', () => {
     world.settle(world.call(leader, set('gone', 'x')));
     world.until(() => valueOf(world.settle(world.call(full, get('gone', false)))) === 'x');
     world.hangDisk(full, true);
-    world.replica(full).setStorageFull(true, { wallMs: 0, monoMs: world.nowMs });
+    world.setStorageFull(full, true);
     world.passes = (_, to, message) =>
       to !== full ||
       message.kind !== 'raft' ||
@@ -249,7 +248,7 @@ describe('faults of a region', () => {
     // Once the disk has space, the node reads its own state again.
     world.passes = () => true;
     world.hangDisk(full, false);
-    world.replica(full).setStorageFull(false, { wallMs: 0, monoMs: world.nowMs });
+    world.setStorageFull(full, false);
     world.settle(world.call(leader, set('k', '2')));
     world.until(() => valueOf(world.settle(world.call(full, get('k', false)))) === '2');
   });
@@ -261,7 +260,7 @@ describe('faults of a region', () => {
       world.settle(world.call(leader, set('k', 'v')));
       world.run(100);
       for (const name of [leader, ...world.names.filter((other) => other !== leader)]) {
-        world.replica(name).setStorageFull(true, { wallMs: 1_700_000_000_000 + world.nowMs, monoMs: world.nowMs });
+        world.setStorageFull(name, true);
         world.hangDisk(name, true);
         world.run(gapMs);
       }
