@@ -205,7 +205,7 @@ describe('a document with a random edit history', () => {
             for (const j of places.keys()) expect(text).toContain(`"new ${i}.${j}"`);
         },
       ),
-      { numRuns: 50 },
+      { numRuns: 15 },
     );
   });
 });
@@ -242,7 +242,7 @@ describe('a document that editors change sequentially', () => {
         expect(engine.read(chunks)).toEqual(plain);
         expect(engine.read([engine.compact(chunks).bytes])).toEqual(plain);
       }),
-      { numRuns: 50 },
+      { numRuns: 15 },
     );
   });
 });

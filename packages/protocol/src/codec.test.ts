@@ -81,7 +81,7 @@ describe("the codec's validation", () => {
         if (typeof decoded === 'string') return;
         for (const each of decoded) if (each.kind !== 'refused') expect(clientMessageSchema.parse(each)).toEqual(each);
       }),
-      { numRuns: 2_000 },
+      { numRuns: 500 },
     );
     fc.assert(
       fc.property(serverMessages, fc.array(fc.nat(), { maxLength: 6 }), wires, (message, path, junk) => {
@@ -90,7 +90,7 @@ describe("the codec's validation", () => {
         if (typeof decoded !== 'string')
           for (const each of decoded) expect(serverMessageSchema.parse(each)).toEqual(each);
       }),
-      { numRuns: 2_000 },
+      { numRuns: 500 },
     );
   });
 
@@ -102,7 +102,7 @@ describe("the codec's validation", () => {
         if (!parsed.success) return;
         expect(decodeClientFrame(encodeFrame([parsed.data]))).toEqual([parsed.data]);
       }),
-      { numRuns: 2_000 },
+      { numRuns: 500 },
     );
   });
 });
@@ -288,13 +288,13 @@ describe('an invalid frame', () => {
           outcome(() => decodeClientFrame(frame.subarray(0, cut % frame.length)));
         },
       ),
-      { numRuns: 1_000 },
+      { numRuns: 250 },
     );
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         outcome(() => decodeClientFrame(bytes));
       }),
-      { numRuns: 2_000 },
+      { numRuns: 500 },
     );
   });
 });

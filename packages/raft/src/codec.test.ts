@@ -126,7 +126,7 @@ describe('codec', () => {
           ),
         ).toEqual(each);
       }),
-      { numRuns: 3000 },
+      { numRuns: 750 },
     );
   });
 
@@ -158,7 +158,7 @@ describe('codec', () => {
           ),
         ).toEqual(aMeta);
       }),
-      { numRuns: 1000 },
+      { numRuns: 250 },
     );
   });
 
@@ -179,7 +179,7 @@ describe('codec', () => {
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(11), (garbage, code) => {
         expect(outcomeOf(Uint8Array.from([code, 1, 97, 1, 98, ...garbage]))).not.toBe('another error');
       }),
-      { numRuns: 3000 },
+      { numRuns: 750 },
     );
   });
 

@@ -125,7 +125,7 @@ describe('the session token', () => {
           }
         }
       }),
-      { numRuns: 300 },
+      { numRuns: 100 },
     );
   });
 

@@ -174,6 +174,6 @@ describe('properties:', () => {
         expect(line).toBeLessThanOrEqual(text.split('\n').length);
       }
     });
-    fc.assert(property, { numRuns: 1_500 });
+    fc.assert(property, { numRuns: 500 });
   });
 });

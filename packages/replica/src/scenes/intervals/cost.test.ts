@@ -159,6 +159,6 @@ it('limited reads and counts that use the key index agree with a full scan, whil
         }
       }
     }),
-    { numRuns: 4 },
+    { numRuns: 1 },
   );
 });

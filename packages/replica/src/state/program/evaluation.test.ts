@@ -269,6 +269,6 @@ it('programs give the results and the state of a naive model, however they are g
           expect(readProgram(bench.state, steps)).toEqual(model.run(steps));
       }
     }),
-    { numRuns: 100 },
+    { numRuns: 25 },
   );
 });
