@@ -9,11 +9,12 @@ import { spawnChild } from './spawn.ts';
 import { until } from './until.ts';
 
 /** `SKERRY_NATS_SERVER` names another build than the one on the path (Debian puts it into /usr/sbin). */
-const program = [process.env['SKERRY_NATS_SERVER'] ?? 'nats-server', '/usr/sbin/nats-server'].find(
-  (candidate) => spawnSync(candidate, ['--version']).status === 0,
-);
+export const natsProgram: string | undefined = [
+  process.env['SKERRY_NATS_SERVER'] ?? 'nats-server',
+  '/usr/sbin/nats-server',
+].find((candidate) => spawnSync(candidate, ['--version']).status === 0);
 
-export const hasNatsServer: boolean = program !== undefined;
+export const hasNatsServer: boolean = natsProgram !== undefined;
 
 const singleServerConfig = join(checkoutRoot, 'infra', 'nats', 'single.conf');
 
@@ -40,8 +41,8 @@ export class NatsBroker {
   }
 
   async start(): Promise<void> {
-    if (program === undefined) throw new Error('there is no nats-server');
-    this.#child = spawnChild([program, '-c', this.#config, '-l', join(this.#folder, 'nats.log')], {
+    if (natsProgram === undefined) throw new Error('there is no nats-server');
+    this.#child = spawnChild([natsProgram, '-c', this.#config, '-l', join(this.#folder, 'nats.log')], {
       stdio: 'ignore',
       env: {
         ...process.env,
@@ -80,11 +81,12 @@ export class NatsBroker {
   }
 }
 
-/** A NATS server speaks first. */
-function greets(port: number): Promise<boolean> {
+/** Whether a NATS server listens. It sends data first, unless it waits for a TLS handshake. */
+export function greets(port: number, sign: 'connect' | 'data' = 'data'): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect(port, '127.0.0.1');
-    socket.once('data', () => {
+    // Give up on a slow connection, so that the caller retries.
+    const socket = connect(port, '127.0.0.1').setTimeout(1_000, () => socket.destroy());
+    socket.once(sign, () => {
       resolve(true);
       socket.destroy();
     });

@@ -5,7 +5,8 @@ import { until } from './until.ts';
 export interface ProgramOptions extends Pick<ChildOptions, 'onKill'> {
   /** The working directory, and the program's `HOME`. */
   readonly cwd?: string;
-  readonly env?: Readonly<Record<string, string>>;
+  /** Added to the inherited variables. `undefined` removes a variable. */
+  readonly env?: Readonly<NodeJS.ProcessEnv>;
   /** Standard input. Without it, the input stays open. */
   readonly input?: string;
   /** The program shares the environment and the process group of this process, and has no standard input. */

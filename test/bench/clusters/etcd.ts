@@ -1,7 +1,7 @@
 import { join } from 'node:path';
+import { Program } from '../../harness/program.ts';
 import { freePorts } from '../../lib/ports.ts';
 import type { SystemUnderTest } from './cluster.ts';
-import { ServerProcess } from './server-process.ts';
 
 /** Its history of revisions grows with every write of a run; the default of 2 GiB would end a long one. */
 const quotaBytes = 8 * 2 ** 30;
@@ -36,17 +36,19 @@ export function etcdSystem(program: string, version: string): SystemUnderTest {
           logger: 'zap',
         };
         const list = Object.entries(args).map(([flag, value]) => `--${flag}=${value}`);
-        return new ServerProcess(name, program, list, join(folder, `${name}.log`));
+        return new Program([program, ...list], { isAttached: true });
       });
       await Promise.all(
-        servers.map((server, index) => server.up(() => isHealthy(members[index]?.clientUrl as string))),
+        servers.map((server, index) =>
+          server.until('etcd to be healthy', () => isHealthy(members[index]?.clientUrl as string)),
+        ),
       );
       return {
         target: { client: 'etcd', endpoints: members.map(({ clientUrl }) => clientUrl) },
-        processIds: () => servers.map(({ pid }) => pid),
+        processIds: () => servers.map(({ child }) => child.pid ?? 0),
         fillPace: { batch: 100, inFlight: 4 },
         stop: async () => {
-          await Promise.all(servers.map((server) => server.stop()));
+          await Promise.all(servers.map((server) => server.kill()));
         },
       };
     },

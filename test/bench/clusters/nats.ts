@@ -3,11 +3,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Kvm } from '@nats-io/kv';
 import { connect } from '@nats-io/transport-node';
+import { Program } from '../../harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { natsBucket } from '../sessions/nats.ts';
 import type { SystemUnderTest } from './cluster.ts';
-import { ServerProcess } from './server-process.ts';
 
 /** `always`: every message is synced before it is acknowledged. Default: once in two minutes. */
 export type NatsSync = 'default' | 'always';
@@ -41,16 +41,16 @@ export function natsSystem(program: string, version: string, sync: NatsSync): Sy
           configFile,
           `server_name: ${name}\nlisten: 127.0.0.1:${port}\n${jetstream(join(folder, name), options)}${cluster}`,
         );
-        return new ServerProcess(name, program, ['-c', configFile], join(folder, `${name}.log`));
+        return new Program([program, '-c', configFile], { isAttached: true });
       });
       const endpoints = members.map(({ port }) => `nats://127.0.0.1:${port}`);
-      await (servers[0] as ServerProcess).up(() => hasBucket(endpoints, count));
+      await (servers[0] as Program).until('the bucket', () => hasBucket(endpoints, count));
       return {
         target: { client: 'nats', endpoints },
-        processIds: () => servers.map(({ pid }) => pid),
+        processIds: () => servers.map(({ child }) => child.pid ?? 0),
         fillPace: { batch: 64, inFlight: 4 },
         stop: async () => {
-          await Promise.all(servers.map((server) => server.stop()));
+          await Promise.all(servers.map((server) => server.kill()));
         },
       };
     },

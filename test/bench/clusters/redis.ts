@@ -1,8 +1,7 @@
-import { join } from 'node:path';
 import { Redis } from 'ioredis';
+import { Program } from '../../harness/program.ts';
 import { freePorts } from '../../lib/ports.ts';
 import type { SystemUnderTest } from './cluster.ts';
-import { ServerProcess } from './server-process.ts';
 
 /** A single server, because Redis has no quorum. With `always`, it syncs before it responds. */
 export function redisSystem(program: string, version: string, appendfsync: 'always' | 'everysec'): SystemUnderTest {
@@ -14,21 +13,15 @@ export function redisSystem(program: string, version: string, appendfsync: 'alwa
     settings: `one server, appendonly yes, appendfsync ${appendfsync}, no snapshots; ioredis with automatic pipelining`,
     start: async ({ folder }) => {
       const [port = 0] = await freePorts(1);
-      const server = new ServerProcess(
-        'redis-server',
-        program,
-        ['--port', port, '--bind', '127.0.0.1', '--dir', folder, '--save', '', '--appendonly', 'yes']
-          .concat(['--appendfsync', appendfsync])
-          .map(String),
-        join(folder, 'redis.log'),
-      );
+      const flags = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', folder, '--save', '', '--appendonly', 'yes'];
+      const server = new Program([program, ...flags, '--appendfsync', appendfsync], { isAttached: true });
       const endpoint = `redis://127.0.0.1:${port}`;
-      await server.up(() => answersPing(endpoint));
+      await server.until('Redis to respond', () => answersPing(endpoint));
       return {
         target: { client: 'redis', endpoints: [endpoint] },
-        processIds: () => [server.pid],
+        processIds: () => [server.child.pid ?? 0],
         fillPace: { batch: 500, inFlight: 4 },
-        stop: () => server.stop(),
+        stop: () => server.kill(),
       };
     },
   };

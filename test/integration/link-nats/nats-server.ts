@@ -1,21 +1,18 @@
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
-import { connect as dial } from 'node:net';
 import { join } from 'node:path';
+import { greets, natsProgram } from '../../harness/nats-broker.ts';
+import { spawnChild } from '../../harness/spawn.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 
-/** `SKERRY_NATS_SERVER` names another build than the one on the path (Debian puts it into /usr/sbin). */
-const program = [process.env['SKERRY_NATS_SERVER'] ?? 'nats-server', '/usr/sbin/nats-server'].find(
-  (candidate) => spawnSync(candidate, ['--version']).status === 0,
-);
-
-export const hasNatsServer: boolean = program !== undefined;
+export { hasNatsServer } from '../../harness/nats-broker.ts';
 
 /** `handshake_first` exists since 2.10. */
 export const hasHandshakeFirst: boolean =
-  program !== undefined && !/v2\.\d\./.test(spawnSync(program, ['--version'], { encoding: 'utf8' }).stdout);
+  natsProgram !== undefined && !/v2\.\d\./.test(spawnSync(natsProgram, ['--version'], { encoding: 'utf8' }).stdout);
 
 export const samples: string = join(import.meta.dirname, '..', '..', '..', 'infra', 'nats');
 
@@ -67,11 +64,11 @@ export class NatsServer {
   }
 
   async start(): Promise<void> {
-    if (program === undefined) throw new Error('there is no nats-server');
+    if (natsProgram === undefined) throw new Error('there is no nats-server');
     const { config, env = {}, name = 'nats' } = this.#options;
     let file = join(samples, config);
     if (!config.endsWith('.conf')) writeFileSync((file = join(this.folder, 'nats.conf')), config);
-    const child = spawn(program, ['-c', file, '-l', join(this.folder, 'log')], {
+    const child = spawnChild([natsProgram, '-c', file, '-l', join(this.folder, 'log')], {
       stdio: ['ignore', 'ignore', 'pipe'],
       env: {
         ...process.env,
@@ -82,12 +79,13 @@ export class NatsServer {
       },
     });
     this.#complaint = '';
-    child.stderr.on('data', (data) => (this.#complaint += String(data)));
+    child.stderr?.on('data', (data) => (this.#complaint += String(data)));
     this.#running = { child };
     const sign = config.includes('handshake_first') ? 'connect' : 'data';
-    while (!(await greets(this.port, sign))) {
+    await until('nats-server to greet', () => {
       if (child.exitCode !== null) throw new Error(this.#obituary());
-    }
+      return greets(this.port, sign);
+    });
   }
 
   /** SIGKILL unless told. Fails if it had died by itself. */
@@ -150,22 +148,4 @@ export class NatsServer {
 
 export async function removeServers(): Promise<void> {
   for (const server of running) await server.remove();
-}
-
-/** A NATS server sends data first, unless it waits for a TLS handshake. */
-function greets(port: number, sign: 'connect' | 'data'): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = dial(port, '127.0.0.1');
-    // Give up on a slow connection, so that the caller retries.
-    const timer = setTimeout(() => socket.destroy(), 1000);
-    socket.once(sign, () => {
-      resolve(true);
-      socket.destroy();
-    });
-    socket.on('error', () => {});
-    socket.once('close', () => {
-      clearTimeout(timer);
-      setImmediate(() => resolve(false));
-    });
-  });
 }

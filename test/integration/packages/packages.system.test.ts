@@ -132,11 +132,7 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
 function show(...words) { document.querySelector('p').textContent = words.join(' '); }`,
       );
       const server = project.start(process.execPath, vite, '--port', String(vitePort), '--strictPort');
-      await new Promise<void>((resolve) => {
-        server.stdout?.on('data', (data: Buffer) => {
-          if (data.toString().includes('localhost')) resolve();
-        });
-      });
+      await server.prints('localhost');
       const browser = await launch();
       try {
         const { page, problems } = await openPage(browser, `http://localhost:${vitePort}/`);
