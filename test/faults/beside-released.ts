@@ -1,7 +1,7 @@
+import { skerryBin } from '../harness/cli.ts';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
 import { binOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
-import { withCluster, type Cluster } from './lib/cluster.ts';
 import { inParallel } from './lib/in-parallel.ts';
-import { skerryBin } from './lib/region-node.ts';
 import { report, type Figure, type Scenario } from './lib/scenario.ts';
 
 const keyCount = 10_000;

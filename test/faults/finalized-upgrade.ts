@@ -1,15 +1,16 @@
 import { execFile } from 'node:child_process';
+import { skerryBin } from '../harness/cli.ts';
+import { withCluster, type Cluster } from '../harness/cluster.ts';
+import { hasNatsServer } from '../harness/nats-broker.ts';
+import type { RegionNode } from '../harness/node.ts';
+import type { Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { binOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
-import { withCluster, type Cluster } from './lib/cluster.ts';
 import { setUpDelivery } from './lib/delivery.ts';
 import { FeatureLoad, type Author } from './lib/feature-load.ts';
-import { hasNatsServer } from './lib/nats-broker.ts';
 import { OpenRollout } from './lib/open-rollout.ts';
-import { skerryBin, type RegionNode } from './lib/region-node.ts';
-import type { Region } from './lib/region.ts';
 import { restartOn } from './lib/rolling-upgrade.ts';
 import { report, type Report, type Scenario } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 const bootstrapToken = 'only-for-this-scenario';
 

@@ -1,5 +1,9 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { skerryBin } from '../harness/cli.ts';
+import type { RegionNode } from '../harness/node.ts';
+import { withRegion, type Region } from '../harness/region.ts';
+import { until } from '../harness/until.ts';
 import { removeTestDirectory } from '../lib/directories.mjs';
 import { binOf, clientOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
 import { missingPrograms } from './lib/disks.ts';
@@ -8,10 +12,7 @@ import { inParallel } from './lib/in-parallel.ts';
 import { addLeaseAndConflict, leaseProblems, lostKey } from './lib/kept-extras.ts';
 import { fill, missing, type Kept } from './lib/kept.ts';
 import { keyOf, valueOf } from './lib/many-keys.ts';
-import { skerryBin, type RegionNode } from './lib/region-node.ts';
-import { withRegion, type Region } from './lib/region.ts';
 import { report, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
-import { until } from './lib/until.ts';
 
 /** So many that it takes several transactions to put them in their places. */
 const keyCount = 5_000;

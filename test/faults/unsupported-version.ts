@@ -1,12 +1,13 @@
 import { connect as ownConnect } from '@skerry/client';
+import { skerryBin } from '../harness/cli.ts';
+import { withCluster, type Cluster, type LinkKind } from '../harness/cluster.ts';
+import { hasNatsServer } from '../harness/nats-broker.ts';
+import type { RegionNode } from '../harness/node.ts';
+import type { Region } from '../harness/region.ts';
+import { pause, until } from '../harness/until.ts';
 import { binOf, clientOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
-import { withCluster, type Cluster } from './lib/cluster.ts';
 import { fill, missing } from './lib/kept.ts';
-import { hasNatsServer } from './lib/nats-broker.ts';
-import { skerryBin, type RegionNode } from './lib/region-node.ts';
-import type { Region } from './lib/region.ts';
-import { report, type LinkKind, type Report, type Scenario } from './lib/scenario.ts';
-import { pause, until } from './lib/until.ts';
+import { report, type Report, type Scenario } from './lib/scenario.ts';
 
 const remedies = {
   '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.6',

@@ -4,6 +4,3 @@ import { compatProgram, executableOf } from '../../../infra/lib/compat-programs.
 export function programPath(name: string): string {
   return executableOf(compatProgram(name));
 }
-
-export * from '../../harness/program.ts';
-export { signalIfAlive } from '../../harness/spawn.ts';

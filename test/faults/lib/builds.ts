@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { connect } from '@skerry/client';
+import { skerryBin } from '../../harness/cli.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { skerryBin } from './region-node.ts';
 
 /** The commit from which each release is built. */
 const commits = {

@@ -19,11 +19,6 @@ export function flagsOf({ nodes }: Region, { accessToken }: Operator): string[] 
   return ['--endpoint', nodes.map(({ clientUrl }) => clientUrl).join(), '--access-token', accessToken];
 }
 
-/** The arguments of Node.js that run `line` against the region. */
-export function commandOf(region: Region, operator: Operator, line: string): string[] {
-  return [operator.bin, ...line.split(' '), ...flagsOf(region, operator)];
-}
-
 /** Runs a command in the region's directory, and resolves to its standard output. */
 export async function runAs(region: Region, operator: Operator, line: string): Promise<string> {
   const args = [...line.split(' '), ...flagsOf(region, operator)];

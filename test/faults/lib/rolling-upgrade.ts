@@ -1,8 +1,9 @@
+import { skerryBin } from '../../harness/cli.ts';
+import type { RegionNode } from '../../harness/node.ts';
 import { untilReady } from '../../harness/readiness.ts';
+import type { Region } from '../../harness/region.ts';
 import { dumpsOf, judgeRound } from './judge.ts';
 import { Load, type Round } from './load.ts';
-import { skerryBin, type RegionNode } from './region-node.ts';
-import type { Region } from './region.ts';
 
 /** Connects the clients that must not notice an upgrade. Half of them block, and half have a deadline of one second. */
 export function connectLoad(region: Region): Promise<Load> {

@@ -24,8 +24,6 @@ export interface ScenarioContext {
   readonly say: (line: string) => void;
 }
 
-export type { LinkKind };
-
 export interface Report {
   readonly figures: readonly Figure[];
   /** What was promised and did not hold; empty: it passed, if nothing was too slow. */

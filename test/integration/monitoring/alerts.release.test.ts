@@ -1,30 +1,19 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { killedAtEnd } from '../../harness/cleanup.ts';
+import { startAgent, startCli, type CliOptions } from '../../harness/cli.ts';
+import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
-import { entry } from '../cli/dev-process.ts';
-import { endpointOf, skerry, startRegion } from '../cli/in-process.ts';
 import { hasPrometheus, startPrometheus } from './prometheus.ts';
 
 const monitoring = fileURLToPath(new URL('../../../infra/monitoring/', import.meta.url));
 const patiently = { timeout: 90_000, interval: 500 };
 
-/** Runs the CLI until the test ends, or until the returned function kills it. */
-function background(endpoint: string, args: readonly string[]): () => Promise<void> {
-  const env = { ...process.env, SKERRY_ENDPOINTS: endpoint };
-  const child = spawn(process.execPath, [entry, ...args], { env, stdio: 'ignore' });
-  const exited = once(child, 'exit');
-  const kill = async (): Promise<void> => {
-    child.kill('SIGKILL');
-    await exited;
-  };
-  onTestFinished(kill);
-  return kill;
-}
+/** The options of a command that uses this node. */
+const against = (endpoint: string): CliOptions => ({ env: { SKERRY_ENDPOINTS: endpoint }, isAttached: true });
 
 describe.skipIf(!hasPrometheus)('the alerts (skipped without prometheus)', () => {
   test('match the series of real nodes and agents once for each problem, as do the dashboard panels', async () => {
@@ -41,7 +30,6 @@ describe.skipIf(!hasPrometheus)('the alerts (skipped without prometheus)', () =>
       await expect.poll(apply, patiently).toMatchObject({ code: 0 });
     }
     const agent = (name: string, port: number | undefined): string[] => [
-      'agent',
       '--prefix',
       `${name}/`,
       '--dir',
@@ -51,9 +39,9 @@ describe.skipIf(!hasPrometheus)('the alerts (skipped without prometheus)', () =>
       '--health',
       `test ! -e '${sickFile}.${name}'`,
     ];
-    background(endpoint, agent('web', webPort));
-    background(endpoint, agent('api', apiPort));
-    background(`ws://127.0.0.1:${closedPort}`, agent('lost', lostPort));
+    killedAtEnd(startAgent(agent('web', webPort), against(endpoint)));
+    killedAtEnd(startAgent(agent('api', apiPort), against(endpoint)));
+    killedAtEnd(startAgent(agent('lost', lostPort), against(`ws://127.0.0.1:${closedPort}`)));
     const job = (name: string, ports: readonly unknown[]) => ({
       job_name: name,
       static_configs: [{ targets: ports.map((port) => `127.0.0.1:${String(port)}`) }],
@@ -81,12 +69,13 @@ describe.skipIf(!hasPrometheus)('the alerts (skipped without prometheus)', () =>
     await expect.poll(alerts, patiently).toEqual([lost]);
 
     writeFileSync(join(files, 'app'), 'new');
-    const killController = background(endpoint, ['apply', files, '--prefix', 'web/', '--stages', '1', '--bake', '10m']);
+    const apply = ['apply', files, '--prefix', 'web/', '--stages', '1', '--bake', '10m'];
+    const controller = killedAtEnd(startCli(apply, against(endpoint)));
     await expect.poll(() => values('skerry_agent_version_info{rollout!=""}'), patiently).toEqual(['1']);
     await expect
       .poll(() => values('skerry_rollouts_open{prefix="web/", state="running"}'), patiently)
       .toEqual(['1', '1']);
-    await killController();
+    await controller.kill();
     writeFileSync(`${sickFile}.api`, '');
     const unhealthy = 'SkerryInstancesUnhealthy api/';
     await expect.poll(alerts, patiently).toEqual([lost, unhealthy, 'SkerryRolloutUnattended web/']);

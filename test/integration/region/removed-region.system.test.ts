@@ -1,9 +1,9 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../faults/lib/cluster.ts';
-import { hasNatsServer } from '../../faults/lib/nats-broker.ts';
-import type { RegionNode } from '../../faults/lib/region-node.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { skerry } from '../../harness/in-process.ts';
+import { hasNatsServer } from '../../harness/nats-broker.ts';
+import type { RegionNode } from '../../harness/node.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
-import { skerry } from '../cli/in-process.ts';
 
 const eventually = { timeout: 30_000, interval: 100 };
 

@@ -1,7 +1,7 @@
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
+import { endpointOf, startRegion } from '../../harness/in-process.ts';
 import { Line } from '../../lib/line.ts';
-import { endpointOf, startRegion } from '../cli/in-process.ts';
 
 test('a client at 5 Mbit/s and 250 ms writes and reads values of 500 KB, and sends none of them twice', async () => {
   const line = await Line.to(endpointOf(await startRegion(['a']), 'a'), { mbitPerSecond: 5, roundTripMs: 250 });

@@ -2,9 +2,9 @@ import { partitionOf, schemaKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { schemaPrefix } from '../../../packages/server/src/access/records.ts';
 import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';
-import type { RegionNode } from '../../faults/lib/region-node.ts';
-import { until } from '../../faults/lib/until.ts';
-import { skerry } from '../cli/in-process.ts';
+import { skerry } from '../../harness/in-process.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { until } from '../../harness/until.ts';
 import { invalid, runMatrix, setSchema, sopsRule } from './matrix.ts';
 import { password, ways } from './ways.ts';
 

@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { Program, type ProgramResult } from '../../compat/lib/programs.ts';
-import { until } from '../../faults/lib/until.ts';
+import { startCli } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import { skerry as inProcess } from '../../harness/in-process.ts';
+import type { Program, ProgramResult } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, entry } from '../cli/dev-process.ts';
-import { skerry as inProcess } from '../cli/in-process.ts';
 import { inspect, openPage } from '../console/browser.ts';
 import { signInAs, startProvider, type OidcProvider } from './oidc-provider.ts';
 
@@ -29,7 +29,7 @@ const admin = (line: string, input = ''): ReturnType<typeof inProcess> =>
 const user = (line: string): ReturnType<typeof inProcess> =>
   inProcess(endpoint, line.split(' '), { env: { HOME: home } });
 const start = (line: string): Program =>
-  new Program([process.execPath, entry, ...line.split(' ')], {
+  startCli(line.split(' '), {
     cwd: dev.folder,
     env: { HOME: home, SKERRY_ENDPOINTS: endpoint, BROWSER: 'true' },
   });

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { loadConfig } from '@skerry/server';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { bootstrapToken, type SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { Program } from '../../compat/lib/programs.ts';
-import { until } from '../../faults/lib/until.ts';
+import { startCli } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import { skerry } from '../../harness/in-process.ts';
+import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, entry } from '../cli/dev-process.ts';
-import { skerry } from '../cli/in-process.ts';
 import { asAdmin, startCluster, User } from './login-cluster.ts';
 import { MockProvider, startProxy, type MockProxy } from './login-mocks.ts';
 
@@ -131,7 +131,7 @@ test('the bundled node and CLI use the proxy, and the debug output omits its pas
   await admin('access role set reader --allow read:');
   await admin('access binding set corp --issuer corp --claim sub=alice --role reader');
   expect(proxy.targets.splice(0)).toHaveLength(2);
-  const { code, stderr } = await new Program([process.execPath, entry, 'login', '--device'], {
+  const { code, stderr } = await startCli(['login', '--device'], {
     cwd: dev.folder,
     env: { HOME: dev.folder, SKERRY_ENDPOINTS: endpoint, HTTPS_PROXY: url, NO_PROXY: '', DEBUG: '*' },
   }).ended;

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { until } from '../../faults/lib/until.ts';
+import { until } from '../../harness/until.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { openPage } from '../console/browser.ts';

@@ -13,9 +13,10 @@ import {
 import { peerProtocolVersion } from '../../../packages/server/src/peers/handshake.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
 import { dialNode, LiveCertificates, request, type CallerTls } from '../../../packages/sockets/src/index.ts';
+import type { CommandResult } from '../../harness/cli.ts';
+import { DevProcess } from '../../harness/dev.ts';
+import { skerry as inProcess } from '../../harness/in-process.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess, type CommandResult } from '../cli/dev-process.ts';
-import { skerry as inProcess } from '../cli/in-process.ts';
 
 /** Runs two single-node regions as processes, with node and client certificates and with access rules. */
 const basePort = await freeBasePort();

@@ -1,9 +1,10 @@
 // The fixtures `release-VERSION-agent-*`: the directory of an agent in each layout, which was killed on a candidate, and one with a secret.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
-import { commandOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
-import { withRegion } from '../../faults/lib/region.ts';
+import { flagsOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
+import { startAgent } from '../../harness/cli.ts';
+import { outputOf } from '../../harness/program.ts';
+import { withRegion } from '../../harness/region.ts';
 import { ageEncrypt, createIdentity } from '../../lib/encryption.ts';
 import { deliveryRegion, packAgent } from './delivery.ts';
 import { fixturePath } from './folders.ts';
@@ -16,11 +17,10 @@ export async function recordAgentDirectories(fixture: string, bin: string): Prom
   for (const layout of layouts) {
     await withRegion({ ...deliveryRegion, bin }, async (region) => {
       const operator = { bin, accessToken: bootstrapToken };
-      const start = (line: string): Program =>
-        new Program([process.execPath, ...commandOf(region, operator, line)], { cwd: region.folder });
       writeRelease(region, 1);
       await runAs(region, operator, 'apply config --prefix shop/');
-      const agent = start(`agent --prefix shop/ --dir agent/files --layout ${layout} --instance web --reload true`);
+      const flags = `--prefix shop/ --dir agent/files --layout ${layout} --instance web --reload true`.split(' ');
+      const agent = startAgent([...flags, ...flagsOf(region, operator)], { cwd: region.folder });
       try {
         await agent.until('the report', async () =>
           (await runAs(region, operator, 'rollout status shop/ -o json')).includes('"healthy"'),
@@ -46,8 +46,8 @@ async function recordSecretDirectory(fixture: string, bin: string): Promise<void
     writeRelease(region, 1);
     writeFileSync(join(region.folder, 'config/token.age'), ageEncrypt('example', [identity], { armor: true }));
     await runAs(region, operator, 'apply config --prefix shop/');
-    const line = 'agent --prefix shop/ --dir agent/files --layout volume --age-identity age.key --once --reload true';
-    await outputOf(new Program([process.execPath, ...commandOf(region, operator, line)], { cwd: region.folder }));
+    const flags = '--prefix shop/ --dir agent/files --layout volume --age-identity age.key --once --reload true';
+    await outputOf(startAgent([...flags.split(' '), ...flagsOf(region, operator)], { cwd: region.folder }));
     mkdirSync(fixturePath(fixture));
     packAgent(fixture, join(region.folder, 'agent'), ['files']);
   });

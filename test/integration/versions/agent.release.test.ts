@@ -1,10 +1,9 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { skerryBin, startAgent } from '../../harness/cli.ts';
+import { outputOf } from '../../harness/program.ts';
 import { startRegion } from './regions.ts';
 import { earlierVersions } from './service.ts';
 
@@ -18,17 +17,8 @@ test.skipIf(whyNoBuilds(...earlierVersions) !== null).each(earlierVersions)(
     const online = ['--endpoint', region.nodes[0]?.clientUrl ?? ''];
     const offline = ['--endpoint', `ws://127.0.0.1:${(await freePorts(1))[0]}`, '--timeout', '100'];
     const run = (bin: string, flags: readonly string[]): Promise<string> => {
-      const command = [
-        'agent',
-        '--prefix',
-        'shop/',
-        '--dir',
-        'files',
-        '--once',
-        '--reload',
-        'cat files/main >> loaded',
-      ];
-      return outputOf(new Program([process.execPath, bin, ...command, ...flags], { cwd: region.folder }));
+      const usual = ['--prefix', 'shop/', '--dir', 'files', '--once', '--reload', 'cat files/main >> loaded'];
+      return outputOf(startAgent([...usual, ...flags], { bin, cwd: region.folder }));
     };
     await db.set('shop/sub/common', 'same');
     const turns = [

@@ -1,18 +1,17 @@
 import { readFileSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { freePorts } from '../../lib/ports.ts';
-import { temporaryDirectory } from '../deploy/program.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { startAgent } from '../../harness/cli.ts';
+import { outputOf } from '../../harness/program.ts';
 import { layouts } from './agent-directories.ts';
 import { unpackAgent } from './delivery.ts';
 
 /** Runs an agent once while Skerry is unreachable, and resolves to its log. */
 async function runOffline(root: string, dir: string, flags = ''): Promise<string> {
   const env = { SKERRY_ENDPOINTS: `ws://127.0.0.1:${(await freePorts(1))[0]}` };
-  const line = `agent --prefix shop/ --dir ${dir} --once --timeout 100 --reload true ${flags}`.trim();
-  return outputOf(new Program([process.execPath, skerryBin, ...line.split(' ')], { cwd: root, env }));
+  const line = `--prefix shop/ --dir ${dir} --once --timeout 100 --reload true ${flags}`.trim();
+  return outputOf(startAgent(line.split(' '), { cwd: root, env }));
 }
 
 test('an agent takes over a directory of version 0.4 without switching files or reloading', async () => {

@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
-import { commandOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
+import { describe, expect, test } from 'vitest';
+import { flagsOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
 import { askOnce } from '../../faults/lib/kept-extras.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { Region } from '../../faults/lib/region.ts';
+import { cleanedUp, killedAtEnd } from '../../harness/cleanup.ts';
+import { skerryBin, startAgent } from '../../harness/cli.ts';
+import { Region } from '../../harness/region.ts';
 import { deliveryRegion, lease, listingsOf, unpackAgent, type Recorded } from './delivery.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
-import { cleanedUp, startRegion } from './regions.ts';
+import { startRegion } from './regions.ts';
 
 const operator = { bin: skerryBin, accessToken: bootstrapToken };
 
@@ -34,9 +34,8 @@ describe.each(['0.4', '0.5'])('data written by version %s', { timeout: 120_000 }
     const directory = unpackAgent(fixture, region.folder);
     const file = (): string => readFileSync(join(region.folder, directory, 'app.json'), 'utf8');
     expect(file()).toBe('{"release":2}');
-    const command = commandOf(region, pipeline, `agent --prefix shop/ --dir ${directory} --reload true`);
-    const agent = new Program([process.execPath, ...command], { cwd: region.folder });
-    onTestFinished(() => agent.kill());
+    const flags = [...`--prefix shop/ --dir ${directory} --reload true`.split(' '), ...flagsOf(region, pipeline)];
+    const agent = killedAtEnd(startAgent(flags, { cwd: region.folder }));
     // The node is still down, so the agent leaves the candidate for the stored version on its disk.
     await agent.prints('reloaded');
     expect(file()).toBe('{"release":1}');

@@ -14,7 +14,7 @@ import { runAs, setUpDelivery, type Operator } from '../../faults/lib/delivery.t
 import type { Author } from '../../faults/lib/feature-load.ts';
 import { askOnce } from '../../faults/lib/kept-extras.ts';
 import { OpenRollout } from '../../faults/lib/open-rollout.ts';
-import { withRegion, type Region, type RegionOptions } from '../../faults/lib/region.ts';
+import { withRegion, type Region, type RegionOptions } from '../../harness/region.ts';
 import { fixturePath, pack, readJson, writeJson } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
 

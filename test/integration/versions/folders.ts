@@ -1,9 +1,9 @@
-import { execFile } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import type { Region, RegionOptions } from '../../faults/lib/region.ts';
+import { startCli } from '../../harness/cli.ts';
+import { outputOf } from '../../harness/program.ts';
+import type { Region, RegionOptions } from '../../harness/region.ts';
 import { createTestDirectory } from '../../lib/directories.mjs';
 
 const home = join(import.meta.dirname, 'testdata');
@@ -52,5 +52,5 @@ export function writeJson(fixture: string, name: string, value: unknown): void {
 /** Runs a command of the CLI `bin` against the first node of a region, and resolves to its standard output. */
 export async function runCli(bin: string, { nodes }: Region, args: readonly string[]): Promise<string> {
   const endpoint = ['--endpoint', nodes[0]?.clientUrl ?? ''];
-  return (await promisify(execFile)(process.execPath, [bin, ...args, ...endpoint])).stdout;
+  return outputOf(startCli([...args, ...endpoint], { bin, isAttached: true }));
 }

@@ -4,7 +4,7 @@ import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Release } from '../../faults/lib/builds.ts';
 import { largeValue, missing, type Kept } from '../../faults/lib/kept.ts';
-import { Region } from '../../faults/lib/region.ts';
+import { Region } from '../../harness/region.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordRelease } from './releases.ts';
 import { recordLinkedRegions } from './linked-regions.ts';

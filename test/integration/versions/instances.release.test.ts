@@ -2,21 +2,28 @@ import { readFileSync, writeFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { bindConfig } from '@skerry/config';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Program } from '../../compat/lib/programs.ts';
 import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import type { Region } from '../../faults/lib/region.ts';
+import { killedAtEnd } from '../../harness/cleanup.ts';
+import { skerryBin, startAgent, startCli, type CliOptions } from '../../harness/cli.ts';
+import type { Program } from '../../harness/program.ts';
+import type { Region } from '../../harness/region.ts';
 import { startRegion } from './regions.ts';
 import { earlierVersions, librariesOf, schema } from './service.ts';
 
 const prefix = ['shop/default/', 'shop/{region}/'];
 const patience = { timeout: 30_000 };
 
-function run(region: Region, bin: string, line: string): Program {
+function optionsFor(region: Region, bin: string): CliOptions {
   const env = { SKERRY_ENDPOINTS: region.nodes.map(({ clientUrl }) => clientUrl).join() };
-  const program = new Program([process.execPath, bin, ...line.split(' ')], { cwd: region.folder, env });
-  onTestFinished(() => program.kill());
-  return program;
+  return { bin, cwd: region.folder, env };
+}
+
+function run(region: Region, bin: string, line: string): Program {
+  return killedAtEnd(startCli(line.split(' '), optionsFor(region, bin)));
+}
+
+function runAgent(region: Region, bin: string, flags: string): Program {
+  return killedAtEnd(startAgent(flags.split(' '), optionsFor(region, bin)));
 }
 
 // Skipped where the releases cannot be built, as in a shallow clone.
@@ -34,8 +41,8 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null).each(earlierVersions)(
         expect(await run(region, skerryBin, `apply config --prefix shop/${flags}`).ended).toMatchObject({ code: 0 });
       };
       await apply(1);
-      await run(region, previous, 'agent --prefix shop/ --dir old --instance old').prints('healthy');
-      await run(region, skerryBin, 'agent --prefix shop/ --dir new --instance new --layers default,{region}').prints(
+      await runAgent(region, previous, '--prefix shop/ --dir old --instance old').prints('healthy');
+      await runAgent(region, skerryBin, '--prefix shop/ --dir new --instance new --layers default,{region}').prints(
         'healthy',
       );
       const oldClient = await libraries.connect({ endpoints: region.nodes.map(({ clientUrl }) => clientUrl) });

@@ -1,13 +1,14 @@
 import { join } from 'node:path';
 import { lock } from '@skerry/recipes';
 import { describe, expect, test } from 'vitest';
-import { Cluster } from '../../faults/lib/cluster.ts';
 import { askOnce } from '../../faults/lib/kept-extras.ts';
-import type { Region } from '../../faults/lib/region.ts';
-import { skerry } from '../cli/in-process.ts';
+import { cleanedUp } from '../../harness/cleanup.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { skerry } from '../../harness/in-process.ts';
+import type { Region } from '../../harness/region.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken, leases, linkedRegions, listingsOf, type Recorded } from './linked-regions.ts';
-import { cleanedUp, startRegion } from './regions.ts';
+import { startRegion } from './regions.ts';
 
 const asOperator = { accessToken: bootstrapToken };
 const everywhere = { regions: 'all' } as const;

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { connect as ownConnect } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { binOf, clientOf, type Release } from '../../faults/lib/builds.ts';
-import { withCluster, type Cluster, type ClusterOptions } from '../../faults/lib/cluster.ts';
 import { askOnce } from '../../faults/lib/kept-extras.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import { until } from '../../faults/lib/until.ts';
+import { skerryBin } from '../../harness/cli.ts';
+import { withCluster, type Cluster, type ClusterOptions } from '../../harness/cluster.ts';
+import { until } from '../../harness/until.ts';
 import { fixturePath, pack, runCli, writeJson } from './folders.ts';
 
 /** This token, like those in a fixture, is valid nowhere else. */

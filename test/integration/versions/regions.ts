@@ -1,18 +1,9 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
-import type { RegionNode } from '../../faults/lib/region-node.ts';
-import { Region, type RegionOptions } from '../../faults/lib/region.ts';
-
-/** Stops the servers and removes their data when the test ends. */
-export function cleanedUp<T extends Pick<Region, 'stop' | 'remove'>>(servers: T): T {
-  onTestFinished(async () => {
-    await servers.stop();
-    servers.remove();
-  });
-  return servers;
-}
+import { cleanedUp } from '../../harness/cleanup.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { Region, type RegionOptions } from '../../harness/region.ts';
 
 export async function startRegion(options: RegionOptions): Promise<Region> {
   return cleanedUp(await Region.start(options));

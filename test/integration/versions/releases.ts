@@ -4,7 +4,7 @@ import type { Client } from '@skerry/client';
 import { binOf, type Release } from '../../faults/lib/builds.ts';
 import { addLeaseAndConflict } from '../../faults/lib/kept-extras.ts';
 import { fill, largeValue } from '../../faults/lib/kept.ts';
-import { withRegion, type RegionOptions } from '../../faults/lib/region.ts';
+import { withRegion, type RegionOptions } from '../../harness/region.ts';
 import { recordAgentDirectories } from './agent-directories.ts';
 import { recordDelivery } from './delivery.ts';
 import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';

@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordKey } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
-import { outputOf } from '../../compat/lib/programs.ts';
 import { whyNoBuilds } from '../../faults/lib/builds.ts';
+import { outputOf } from '../../harness/program.ts';
 import { plain, startRepository, withSchemas } from './repository.ts';
 import { jsonOf, patience } from './service.ts';
 
@@ -28,10 +28,10 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('a repository (skipped without the 
   });
 
   test('has rollouts that change schemas, which 0.4 can neither promote nor undo', async () => {
-    const { db, run, commit, state, required } = await startRepository({}, ['0.4']);
+    const { db, run, agent, commit, state, required } = await startRepository({}, ['0.4']);
     commit(withSchemas, 'old');
     await outputOf(run('0.6', 'apply'));
-    run('0.4', 'agent --prefix shop/ --dir ../files --instance web --reload true --health true');
+    agent('0.4', '--prefix shop/ --dir ../files --instance web --reload true --health true');
     const reports = async (): Promise<string> => JSON.stringify((await db.list(recordKey('report', 'shop/'))).entries);
     await expect.poll(reports, patience).toContain('healthy');
     const inForce = async (): Promise<unknown> => [(await db.get('shop/app.json')).value, await required()];

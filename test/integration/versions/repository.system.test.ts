@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordKey } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
-import { outputOf } from '../../compat/lib/programs.ts';
+import { outputOf } from '../../harness/program.ts';
 import { ageSample } from '../../lib/encrypted-samples.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';

@@ -3,10 +3,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { deliveryPrefix } from '@skerry/protocol';
-import { onTestFinished } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { binOf, thisVersion, type Release } from '../../faults/lib/builds.ts';
-import type { Region, RegionOptions } from '../../faults/lib/region.ts';
+import { killedAtEnd } from '../../harness/cleanup.ts';
+import { startAgent, startCli, type CliOptions } from '../../harness/cli.ts';
+import { outputOf, type Program } from '../../harness/program.ts';
+import type { Region, RegionOptions } from '../../harness/region.ts';
 import { deliveryRegion } from './delivery.ts';
 import { fixturePath, pack, writeJson } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
@@ -21,6 +22,7 @@ interface Repository {
   readonly db: Client;
   readonly cwd: string;
   readonly run: (version: Version, line: string, token?: string) => Program;
+  readonly agent: (version: Version, flags: string) => Program;
   /** Commits `config/app.json` with one field, and a schema that requires it. Returns the commit's hash. */
   readonly commit: (manifest: string, field: string) => string;
   /** Every key and record, with its version. Reports and probes change by themselves. */
@@ -39,12 +41,14 @@ export async function startRepository(options: RegionOptions, earlier: readonly 
   });
   const db = await region.client(region.nodes, { accessToken: bootstrapToken });
   const cwd = join(region.folder, 'repository');
-  const run = (version: Version, line: string, token = bootstrapToken): Program => {
+  const optionsOf = (version: Version, token = bootstrapToken): CliOptions => {
     const env = { SKERRY_ENDPOINTS: region.node('n1').clientUrl, SKERRY_ACCESS_TOKEN: token };
-    const program = new Program([process.execPath, binOfVersion(version), ...line.split(' ')], { cwd, env });
-    onTestFinished(() => program.kill());
-    return program;
+    return { bin: binOfVersion(version), cwd, env };
   };
+  const run = (version: Version, line: string, token?: string): Program =>
+    killedAtEnd(startCli(line.split(' '), optionsOf(version, token)));
+  const agent = (version: Version, flags: string): Program =>
+    killedAtEnd(startAgent(flags.split(' '), optionsOf(version)));
   const git = (line: string): string =>
     execFileSync('git', `-c user.name=test -c user.email=test@example.com ${line}`.split(' '), { cwd }).toString();
   const commit = (manifest: string, field: string): string => {
@@ -72,7 +76,7 @@ export async function startRepository(options: RegionOptions, earlier: readonly 
     const [result] = await db.validate([{ key: 'shop/app.json', value: '{}' }]);
     return /old|next/.exec(result?.violations[0]?.message ?? '')?.[0];
   };
-  return { region, db, cwd, run, commit, state, required };
+  return { region, db, cwd, run, agent, commit, state, required };
 }
 
 /** Records a node and its backup, after a token with the action `schema` has applied a manifest whose schema requires the field `old`. */

@@ -4,8 +4,8 @@ import { recordKey } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
 import { TestKey } from '../../../packages/server/src/testing/test-issuers.ts';
 import { binOf, previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
-import type { Region } from '../../faults/lib/region.ts';
-import { skerry } from '../cli/in-process.ts';
+import { skerry } from '../../harness/in-process.ts';
+import type { Region } from '../../harness/region.ts';
 import { bootstrapToken } from './linked-regions.ts';
 import { startRegion } from './regions.ts';
 

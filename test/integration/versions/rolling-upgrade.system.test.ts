@@ -1,16 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { binOf, previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { Cluster } from '../../faults/lib/cluster.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
-import { hasNatsServer } from '../../faults/lib/nats-broker.ts';
-import { skerryBin, type RegionNode } from '../../faults/lib/region-node.ts';
-import type { Region } from '../../faults/lib/region.ts';
 import { restartOn } from '../../faults/lib/rolling-upgrade.ts';
-import { until } from '../../faults/lib/until.ts';
+import { cleanedUp } from '../../harness/cleanup.ts';
+import { skerryBin } from '../../harness/cli.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { hasNatsServer } from '../../harness/nats-broker.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import type { Region } from '../../harness/region.ts';
+import { until } from '../../harness/until.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
 import { Callers } from './callers.ts';
 import { readJson, runCli, settings, unpack } from './folders.ts';
-import { cleanedUp, filesOf, startRegion } from './regions.ts';
+import { filesOf, startRegion } from './regions.ts';
 
 const eventually = { timeout: 30_000 };
 

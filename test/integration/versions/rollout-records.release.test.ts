@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { outputOf } from '../../compat/lib/programs.ts';
 import { whyNoBuilds } from '../../faults/lib/builds.ts';
-import { Cluster } from '../../faults/lib/cluster.ts';
-import { cleanedUp } from './regions.ts';
+import { cleanedUp } from '../../harness/cleanup.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { outputOf } from '../../harness/program.ts';
 import { earlierVersions, expectLoads, jsonOf, patience, Service, startNode } from './service.ts';
 
 /** Both forms of `rollout status` and `rollout ls` of 0.4 work, and show this state of the latest rollout. */

@@ -2,7 +2,7 @@ import { connect } from '@skerry/client';
 import { rolloutChanges, rolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { endpointOf, startRegion } from '../cli/in-process.ts';
+import { endpointOf, startRegion } from '../../harness/in-process.ts';
 import { readJson } from './folders.ts';
 
 /*

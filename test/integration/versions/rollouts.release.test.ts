@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { outputOf } from '../../compat/lib/programs.ts';
 import { whyNoBuilds } from '../../faults/lib/builds.ts';
+import { outputOf } from '../../harness/program.ts';
 import { earlierVersions, expectLoads, jsonOf, patience, Service, startNode, versions } from './service.ts';
 
 /** `finalized-upgrade` has a controller of 0.5 on nodes of this version. */

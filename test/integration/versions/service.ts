@@ -7,10 +7,11 @@ import { bindConfig } from '@skerry/config';
 import type { RolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/protocol';
 import { expect, onTestFinished } from 'vitest';
-import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { binOf, checkoutOf, clientOf, thisVersion, type Release } from '../../faults/lib/builds.ts';
-import { skerryBin } from '../../faults/lib/region-node.ts';
-import type { Region } from '../../faults/lib/region.ts';
+import { killedAtEnd } from '../../harness/cleanup.ts';
+import { skerryBin, startAgent, startCli, type CliOptions } from '../../harness/cli.ts';
+import { outputOf, type Program } from '../../harness/program.ts';
+import type { Region } from '../../harness/region.ts';
 import { startRegion } from './regions.ts';
 
 export type Version = Release | typeof thisVersion;
@@ -91,11 +92,12 @@ export class Service {
   }
 
   run(version: Version, line: string, rest: readonly string[] = []): Program {
+    return killedAtEnd(startCli([...line.split(' '), ...rest], this.#optionsOf(version)));
+  }
+
+  #optionsOf(version: Version): CliOptions {
     const env = { SKERRY_ENDPOINTS: endpointsOf(this.#region).join() };
-    const command = [process.execPath, this.#binOf(version), ...line.split(' '), ...rest];
-    const program = new Program(command, { cwd: this.#directory, env });
-    onTestFinished(() => program.kill());
-    return program;
+    return { bin: this.#binOf(version), cwd: this.#directory, env };
   }
 
   /** Writes a file of the next apply. */
@@ -150,7 +152,8 @@ export class Service {
   async agent(version: Version): Promise<Instance> {
     const name = `agent-${version}`;
     const commands = ['--health', 'true', '--reload', `(cat ${name}/default/app; echo) >> ${name}.loads`];
-    const agent = this.run(version, `agent --prefix ${this.prefix} --dir ${name} --instance ${name}`, commands);
+    const flags = `--prefix ${this.prefix} --dir ${name} --instance ${name}`.split(' ');
+    const agent = killedAtEnd(startAgent([...flags, ...commands], this.#optionsOf(version)));
     await this.#awaitReport(name);
     return {
       loads: () =>

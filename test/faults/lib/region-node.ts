@@ -1,2 +1,0 @@
-export { skerryBin } from '../../harness/cli.ts';
-export * from '../../harness/node.ts';
