@@ -130,8 +130,8 @@ describe('the header of an applied state', () => {
   });
 
   it('is refused if a later release has finalized it', () => {
-    const later = encodeHeader({ ...full, clusterVersion: { release: 6, isOrdered: true } });
-    expect(() => decodeHeader(later)).toThrow(/cluster version 0\.6/);
+    const later = encodeHeader({ ...full, clusterVersion: { release: 99, isOrdered: true } });
+    expect(() => decodeHeader(later)).toThrow(/cluster version 0\.99/);
   });
 
   it('is refused if it is truncated, too long or of another version', () => {
