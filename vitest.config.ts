@@ -51,7 +51,6 @@ function project(
       retry: 0,
       // The projects and tiers share the transformed sources, which each would otherwise produce again.
       experimental: { fsModuleCache: true },
-      tags: [{ name: 'slow', description: 'runs in the release tier instead of CI' }],
       // A file runs one cluster at a time, and a cluster with real timeouts needs a core. All projects share these workers.
       maxWorkers: '100%',
       execArgv: workerFlags,
@@ -81,11 +80,10 @@ const virtual: Options = {
 const system: Options = { setupFiles: './test/setup/system.ts' };
 /** Loading and optimizing the server and the CLI takes longer than most of these files, so they share their processes. */
 const sharing = [
-  // The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file.
-  'packages/server/src/{*,!(http)/**/*}.system.test.ts',
+  'packages/server/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
   'packages/cli/src/{{agent,backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
-  'test/integration/{agent,chart,cli,deploy,faults,http,link-nats,monitoring,region,schemas,secure,versions}/!(login).system.test.ts',
+  'test/integration/{agent,chart,cli,deploy,errors,faults,http,link-nats,monitoring,region,schemas,secure,storage,versions}/!(login).system.test.ts',
   'packages/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
 ];
 
