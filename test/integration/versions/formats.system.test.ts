@@ -61,7 +61,7 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
     region = await Region.start({ folder: unpack('format-8'), settings: { ...settings, journalFileBytes: 262_144 } });
     const db = await region.client();
     const value = largeValue.repeat(10);
-    const count = 100;
+    const count = 200;
     for (let index = 0; index < count; index++) await db.set(`large/${index}`, value);
     await region.settled();
     for (const { dataFolder } of region.nodes)

@@ -54,7 +54,9 @@ async function restoreInto(clusterVersion: string) {
   };
   const backup = join(source.folder, 'backup.jsonl');
   await succeed(source, `backup save ${backup} --with-access`);
-  const restored = await run(target, `backup restore ${backup} --as new --with-access`);
+  // With `--as new`, the command waits for a new region to finalize by itself, which the others never do.
+  const mode = clusterVersion === previousRelease ? '--as new' : '--mode merge';
+  const restored = await run(target, `backup restore ${backup} ${mode} --with-access`);
   const outcomes = async (line: string): Promise<string> => {
     const results = await Promise.all(Object.values(tokens).map((token) => run(target, line, token)));
     return results.map(({ code, err }) => (code === 0 ? 'ok' : (/FORBIDDEN/.exec(err)?.[0] ?? err))).join(' ');

@@ -111,7 +111,12 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.5 (skippe
 
         const [node, late] = cluster.nodes as [RegionNode, RegionNode];
         await late.stop();
-        await near.evictRegion(old.name);
+        // Finalizing waits for a region until every other region has evicted it.
+        for (const db of [near, far])
+          await expect
+            .poll(() => db.regions(), eventually)
+            .toContainEqual(expect.objectContaining({ region: old.name, state: 'down' }));
+        for (const db of [near, far]) await db.evictRegion(old.name);
         await upgrade(first, 'finalize');
         await near.set('new', 'v', { message: 'finalized' });
         await expect.poll(() => versionsIn(third), eventually).toEqual(['0.6']);
