@@ -7,6 +7,7 @@ import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
 import { startAgent } from '../../harness/cli.ts';
 import type { Program } from '../../harness/program.ts';
 import { ageEncrypt, createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
+import { freePorts } from '../../lib/ports.ts';
 
 const deadEndpoint = async (): Promise<string> => `ws://127.0.0.1:${(await freePorts(1))[0]}`;
 

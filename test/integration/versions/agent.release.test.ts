@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
 import { skerryBin, startAgent } from '../../harness/cli.ts';
 import { outputOf } from '../../harness/program.ts';
+import { freePorts } from '../../lib/ports.ts';
 import { startRegion } from './regions.ts';
 import { earlierVersions } from './service.ts';
 

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { startAgent } from '../../harness/cli.ts';
 import { outputOf } from '../../harness/program.ts';
+import { freePorts } from '../../lib/ports.ts';
 import { layouts } from './agent-directories.ts';
 import { unpackAgent } from './delivery.ts';
 
