@@ -12,49 +12,47 @@ afterEach(async () => {
 
 const base = 'port: $NATS_PORT\nhost: 127.0.0.1\njetstream { store_dir: $NATS_STORE }\n';
 
-describe.skipIf(!hasNatsServer)(
-  'during a fault that outlasts all its timeouts, a link (skipped without nats-server)',
-  () => {
-    test.each([
-      ['its event loop is blocked again and again', false],
-      ['the machine is paused again and again, with the server', true],
-    ])('keeps its connection and its regions while %s', async (_, pausesServer) => {
-      const server = await NatsServer.start({ config: 'single.conf' });
-      const [one, two] = await twoRegions({ servers: [server.url] });
-      if (pausesServer) server.pause();
-      for (let i = 0; i < 6; i++) {
-        freeze(1100);
-        // Overdue timers run between the pauses.
-        await delay(1);
-      }
-      server.resume();
-      await until('a frame passes', () => {
-        one.send(two, 'after');
-        return two.frames.length > 0;
-      });
-      expect([historyOf(one), historyOf(two)]).toEqual([
-        { connects: 1, news: ['+region-2'] },
-        { connects: 1, news: ['+region-1'] },
-      ]);
+// Skipped without nats-server.
+describe.skipIf(!hasNatsServer)('during a fault that outlasts all its timeouts, a link', () => {
+  test.each([
+    ['its event loop is blocked again and again', false],
+    ['the machine is paused again and again, with the server', true],
+  ])('keeps its connection and its regions while %s', async (_, pausesServer) => {
+    const server = await NatsServer.start({ config: 'single.conf' });
+    const [one, two] = await twoRegions({ servers: [server.url] });
+    if (pausesServer) server.pause();
+    for (let i = 0; i < 6; i++) {
+      freeze(1100);
+      // Overdue timers run between the pauses.
+      await delay(1);
+    }
+    server.resume();
+    await until('a frame passes', () => {
+      one.send(two, 'after');
+      return two.frames.length > 0;
     });
+    expect([historyOf(one), historyOf(two)]).toEqual([
+      { connects: 1, news: ['+region-2'] },
+      { connects: 1, news: ['+region-1'] },
+    ]);
+  });
 
-    test('delivers a whole log to a slow reader, without a reconnect', async () => {
-      const server = await NatsServer.start({ config: 'single.conf' });
-      const [one, two] = await twoRegions({ servers: [server.url] });
-      const bytes = new Uint8Array(100_000);
-      for (const entry of range(1, 300)) one.publish(entry, entry, bytes);
-      await until('acknowledged', () => one.published === 300);
-      // 4.5 s in all, longer than a server or a client may be silent.
-      two.blockMs = 15;
-      two.read(one, 1);
-      await until('all came', () => two.lastEntry === 300);
-      expect(two.entries).toEqual(range(1, 300));
-      expect(two.metric('connects_total')).toBe(1);
-    });
-  },
-);
+  test('delivers a whole log to a slow reader, without a reconnect', async () => {
+    const server = await NatsServer.start({ config: 'single.conf' });
+    const [one, two] = await twoRegions({ servers: [server.url] });
+    const bytes = new Uint8Array(100_000);
+    for (const entry of range(1, 300)) one.publish(entry, entry, bytes);
+    await until('acknowledged', () => one.published === 300);
+    // 4.5 s in all, longer than a server or a client may be silent.
+    two.blockMs = 15;
+    two.read(one, 1);
+    await until('all came', () => two.lastEntry === 300);
+    expect(two.entries).toEqual(range(1, 300));
+    expect(two.metric('connects_total')).toBe(1);
+  });
+});
 
-describe.skipIf(!hasNatsServer)('with many logs, a link (skipped without nats-server)', () => {
+describe.skipIf(!hasNatsServer)('with many logs, a link', () => {
   test('reads many logs concurrently without exceeding the max_pending limit of the server', async () => {
     const server = await NatsServer.start({ config: `${base}max_pending: 8MB` });
     const [one, two] = await twoRegions({ servers: [server.url], limits: { readWindowBytesMax: 2 * 1024 * 1024 } });
