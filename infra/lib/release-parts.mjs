@@ -74,7 +74,7 @@ export function releaseParts() {
     ),
     http: ofFiles(/^test\/integration\/http\//, 'schemathesis, and the Go and Java examples'),
     monitoring: ofFiles(/^test\/integration\/monitoring\//, 'the metrics gate and the alerts, with a real Prometheus'),
-    system: ofFiles(/^/, 'all other tests of scale and of long faults'),
+    system: ofFiles(/^/, 'all other tests of scale, of real faults and of third-party programs'),
     kubernetes: ofCommand('every row of the Kubernetes scenario on 1.34, with its time limits', onKubernetes),
   };
   return new Map(Object.entries(parts).filter(([, { items }]) => items.length > 0));
