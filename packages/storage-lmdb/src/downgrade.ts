@@ -1,7 +1,7 @@
 import { previousRelease, storedClusterVersion, type StorageReader } from '@skerry/replica';
 import { decodeJournalBatch } from './journal/batch.ts';
 import { FolderDisk } from './journal/disk.ts';
-import { readJournal } from './journal/journal.ts';
+import { checkUnusedFiles, readJournal } from './journal/journal.ts';
 import { Overlay } from './journal/overlay.ts';
 import { readJournalState } from './journal/state.ts';
 import { LmdbReader } from './lmdb-reader.ts';
@@ -28,7 +28,9 @@ export async function canDowngrade(folder: string): Promise<boolean> {
 async function readOnlyView({ folder, environment }: OpenFolder): Promise<StorageReader> {
   const overlay = new Overlay(0);
   const state = readJournalState(environment);
-  for (const { file, batches } of state === null ? [] : await readJournal(new FolderDisk(folder), state))
+  const disk = new FolderDisk(folder);
+  if (state === null) await checkUnusedFiles(disk);
+  for (const { file, batches } of state === null ? [] : await readJournal(disk, state))
     for (const content of batches) overlay.add(decodeJournalBatch(content), file);
   return overlay.over(new LmdbReader(environment, () => {}, null));
 }

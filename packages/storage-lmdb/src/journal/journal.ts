@@ -36,16 +36,16 @@ export interface OpenJournal {
 }
 
 export async function makeJournal({ disk, state, fileBytes }: JournalOptions): Promise<void> {
-  await removeEmptyFiles(disk);
+  for (const file of await checkUnusedFiles(disk)) await disk.remove(file);
   await disk.create(state.first, encodeFilePage({ journal: state.journal, file: state.first }, fileBytes), fileBytes);
 }
 
 /**
- * Removes the journal files of a directory whose tree refers to no journal. A crash may have left files that were
+ * Lists the journal files of a directory whose tree refers to no journal. A crash may have left files that were
  * created but never used. A file with a record means that the tree was rolled back, by an older copy or a damaged meta
- * page. In that case, the function throws {@link StorageCorruptError} and removes nothing.
+ * page. In that case, the function throws {@link StorageCorruptError}.
  */
-async function removeEmptyFiles(disk: JournalDisk): Promise<void> {
+export async function checkUnusedFiles(disk: JournalDisk): Promise<readonly number[]> {
   const files = await disk.list();
   for (const file of files)
     if (contentEnd(await disk.read(file), pageBytes) > pageBytes)
@@ -53,7 +53,7 @@ async function removeEmptyFiles(disk: JournalDisk): Promise<void> {
         'the journal has records, but the database predates the journal',
         `data.mdb and ${fileNameOf(file)}`,
       );
-  for (const file of files) await disk.remove(file);
+  return files;
 }
 
 /**
