@@ -32,7 +32,7 @@ const widenedTests = [
   'EVICTIONS=1-50 npx vitest run scenes/regions/evict-each-other.test.ts',
   'OVERWRITES=1-50 npx vitest run scenes/regions/overwrites.test.ts',
   'PARTS=1-50 npx vitest run scenes/regions/parts.test.ts',
-  'LOST_FOLDERS=all npx vitest run lifecycle/lost-folders.system.test.ts',
+  'LOST_FOLDERS=all npx vitest run lifecycle/lost-folders.release.test.ts',
 ];
 
 /** A job needs about this long besides its own `--time`: to start, and to finish the seed that is running. */

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { RunningServer } from '../server.ts';
 import { ConsulClient, type ConsulResponse } from '../testing/consul-client.ts';
+import { rawConnection } from '../testing/consul-socket.ts';
 import { TestRegion } from '../testing/region.ts';
 import { TokenClient } from '../testing/secure-region.ts';
 import { TestClient } from '../testing/test-client.ts';
@@ -36,13 +36,6 @@ async function block(path: string): Promise<{ readonly before: number; readonly 
   const response = consul.call(`GET ${path}&index=${index}`);
   await consul.untilBlocking(1);
   return { before: index, response };
-}
-
-async function rawConnection(to: RunningServer): Promise<Socket> {
-  const socket = connect(Number(new URL(to.consulUrl ?? '').port), '127.0.0.1').on('error', () => {});
-  onTestFinished(() => void socket.destroy());
-  await once(socket, 'connect');
-  return socket;
 }
 
 describe('a blocking query', () => {
@@ -260,42 +253,6 @@ describe('a refusal states its reason', () => {
     socket.resume().end('PUT /v1/kv/large HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nhalf');
     await once(socket, 'close');
     expect(await consul.outcome('GET /v1/kv/large')).toBe('404 ');
-  });
-});
-
-describe('a client that stops reading', () => {
-  async function nodeWithLargeValues(clientLimits: object): Promise<[RunningServer, ConsulClient]> {
-    const own = await TestRegion.start(['b'], { consulPort: 0, clientLimits });
-    onTestFinished(() => own.stop());
-    const node = own.node('b').server as RunningServer;
-    const client = new ConsulClient(node);
-    await client.untilServing();
-    for (let at = 0; at < 40; at++) await client.json(`PUT /v1/kv/big/${at}`, 'x'.repeat(500_000));
-    return [node, client];
-  }
-
-  /** Requests 20 MB, which no socket buffer holds, and stops after the first bytes. */
-  async function stall(node: RunningServer): Promise<Socket> {
-    const socket = await rawConnection(node);
-    socket.write('GET /v1/kv/big/?recurse HTTP/1.1\r\nHost: b\r\n\r\n');
-    await once(socket, 'readable');
-    return socket;
-  }
-
-  /** A write is the only way to notice that the node has closed a connection without reading from it. */
-  function isDisconnected(socket: Socket): boolean {
-    if (!socket.destroyed) socket.write('\r\n');
-    return socket.destroyed;
-  }
-
-  test('delays nobody, and is disconnected when such clients hold too much memory', async () => {
-    const [node, client] = await nodeWithLargeValues({ unreadBytesMax: 4 << 20, unreadBytesPause: 1 << 20 });
-    const sockets = [await stall(node), await stall(node)];
-    const readAll = async (): Promise<boolean> => {
-      expect(await client.json('GET /v1/kv/big/?recurse')).toHaveLength(40);
-      return isDisconnected(sockets[0] as Socket);
-    };
-    await until('the node disconnects the first client', readAll, 50_000);
   });
 });
 

@@ -1,37 +1,9 @@
 import { replicaId } from '@skerry/base';
-import { describe, expect, test, type TestContext } from 'vitest';
-import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { describe, expect, test } from 'vitest';
 import type { RunningServer } from '../server.ts';
-import { TestRegion } from '../testing/region.ts';
+import { names, regionWithKey, untilRolled, untilUnready, waitMs } from '../testing/maintained-region.ts';
 import { TestClient } from '../testing/test-client.ts';
 import { until } from '../testing/until.ts';
-
-const names = ['a', 'b', 'c'];
-const settings = { autoJoin: true, stopWaitMsMax: 60_000, stopMsMax: 3_600_000 };
-const waitMs = 30_000;
-
-async function regionWithKey({ onTestFinished }: TestContext): Promise<TestRegion> {
-  const region = await TestRegion.start(names, settings);
-  onTestFinished(() => region.stop());
-  for (const name of names) await untilRolled(region, name);
-  expect(await region.set('a', 'k', 'v')).toMatchObject({ status: 200 });
-  for (const name of names) expect(await region.get(name, 'k')).toBe('v');
-  return region;
-}
-
-function untilRolled(region: TestRegion, name: string): Promise<void> {
-  return until(`${name} is ready`, async () => (await region.readiness(name, 'rolling')).status === 200, waitMs);
-}
-
-function untilUnready(region: TestRegion, name: string, reason: string): Promise<void> {
-  const isReported = async (): Promise<boolean> => (await region.readiness(name, 'rolling')).detail.includes(reason);
-  return until(`${name} reports "${reason}"`, isReported, waitMs);
-}
-
-async function wipe(region: TestRegion, name: string): Promise<void> {
-  await region.kill(name);
-  removeTestDirectory(region.node(name).dataFolder);
-}
 
 describe('maintenance', () => {
   test('a restarted node is not ready until it reaches every running member, and then stays ready', async (context) => {
@@ -48,17 +20,6 @@ describe('maintenance', () => {
     for (const name of ['a', 'c']) await region.kill(name);
     await until('b has no quorum', async () => (await region.readiness('b')).status === 503, waitMs);
     expect((await region.readiness('b', 'rolling')).status).toBe(200);
-  });
-
-  test('without a quorum, a restarted node becomes ready only if its settings have worked before', async (context) => {
-    const region = await regionWithKey(context);
-    for (const name of names) await region.kill(name);
-    const changed = { bootstrap: names, timing: { fenceGraceMs: 600 } };
-    await region.startNode('b', changed);
-    await region.adminPost('b', '/chaos/cut', { peers: ['a', 'c'] });
-    await region.startNode('a', { bootstrap: names });
-    await untilRolled(region, 'a');
-    expect((await region.readiness('b', 'rolling')).status).toBe(503);
   });
 
   test('a stopping node keeps the quorum until the missing voter is back, which is not ready until it has applied what it missed', async (context) => {
@@ -100,36 +61,5 @@ describe('maintenance', () => {
     await stopped;
     expect(client.answers()).toMatchObject([{ requestId: 2 }]);
     expect(client.of('goodbye')).toMatchObject([{ code: 'STOPPING' }]);
-  });
-
-  test('a node that lost its data is rebuilt only once a majority is healthy, and a new node joins', async (context) => {
-    const region = await regionWithKey(context);
-    await region.kill('b');
-    await wipe(region, 'c');
-    await region.startNode('c', { bootstrap: names });
-    await untilUnready(region, 'c', 'happens automatically');
-    expect(region.logLines.filter((line) => line.includes('autoJoin:'))).toEqual([]);
-    await region.startNode('b', { bootstrap: names });
-    await untilRolled(region, 'c');
-    expect(await region.get('c', 'k', 'consistent=false')).toBe('v');
-
-    await region.add('d');
-    await region.startNode('d', { bootstrap: [...names, 'd'] });
-    await untilRolled(region, 'd');
-    expect(region.node('d').server?.status().partitions[0]?.voters.toSorted()).toEqual([...names, 'd']);
-    expect(region.fatals).toEqual([]);
-  });
-
-  test('two nodes that lost their data wait for --sole-survivor, and then rejoin', async (context) => {
-    const region = await regionWithKey(context);
-    for (const name of ['b', 'c']) await wipe(region, name);
-    for (const name of ['b', 'c']) await region.startNode(name, { bootstrap: names });
-    for (const name of ['b', 'c']) await untilUnready(region, name, 'has lost its data');
-    await region.kill('a');
-    await region.startNode('a', { bootstrap: names }, 'soleSurvivor');
-    for (const name of ['b', 'c']) {
-      await untilRolled(region, name);
-      expect(await region.get(name, 'k', 'consistent=false')).toBe('v');
-    }
   });
 });

@@ -1,0 +1,3 @@
+import { testRegionRemoval } from './removed-region.ts';
+
+testRegionRemoval('nats');

@@ -1,0 +1,4 @@
+import { describeSessionWait } from './session-wait.ts';
+
+describeSessionWait('remote');
+describeSessionWait('split');
