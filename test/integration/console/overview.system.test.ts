@@ -1,11 +1,11 @@
 import { connect, type Client } from '@skerry/client';
-import { followOverview, readOverview, type Overview, type PrefixOverview, type RolloutClient } from '@skerry/delivery';
+import { followOverview, readOverview, type PrefixOverview, type RolloutClient } from '@skerry/delivery';
 import { recordKey, rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ErrorNode } from '../errors/node.ts';
-import { commitOf, createToken, forEachPrefix, putApplied, putEnded, putReports, putRole } from './records.ts';
+import { bootstrapToken, clientWith, counted, expectBoundedCost } from './overview-cost.ts';
+import { commitOf, putApplied, putEnded, putReports, putRole } from './records.ts';
 
-const bootstrapToken = 'a-token-that-is-long-enough-for-everybody';
 const patiently = { timeout: 15_000, interval: 10 };
 const unhealthy = { state: 'unhealthy', reason: 'bad timeout' } as const;
 
@@ -21,14 +21,6 @@ afterAll(async () => {
   await root?.close();
   await node?.stop();
 });
-
-async function clientWith(name: string, rules: Readonly<Record<string, readonly string[]>>): Promise<Client> {
-  const { clientUrl } = node.server;
-  const accessToken = await createToken({ clientUrl, accessToken: bootstrapToken }, name, rules);
-  const db = await connect({ endpoints: [clientUrl], accessToken });
-  onTestFinished(() => db.close());
-  return db;
-}
 
 /** Returns a function that gives the latest overview of a prefix, or throws the error that ended the stream. */
 function follow(db: RolloutClient): (prefix: string) => PrefixOverview | undefined {
@@ -48,35 +40,6 @@ function follow(db: RolloutClient): (prefix: string) => PrefixOverview | undefin
     return latest.find((overview) => overview.prefix === prefix);
   };
 }
-
-/** Counts the calls of a client. `prefixReads` are the gets and listings that concern a single prefix. */
-function counted(client: Client): { readonly db: RolloutClient; readonly cost: Readonly<Record<Cost, number>> } {
-  const cost = { watches: 0, listings: 0, scans: 0, prefixReads: 0, valueBytes: 0 };
-  const db = {
-    runtime: client.runtime,
-    regions: client.regions.bind(client),
-    watch(...args: Parameters<Client['watch']>) {
-      cost.watches++;
-      return client.watch(...args);
-    },
-    async get(...args: Parameters<Client['get']>) {
-      const response = await client.get(...args);
-      cost.prefixReads++;
-      cost.valueBytes += response.value?.length ?? 0;
-      return response;
-    },
-    async list(...args: Parameters<Client['list']>) {
-      const page = await client.list(...args);
-      cost[args[0].includes('\0', 1) ? 'prefixReads' : 'listings']++;
-      for (const { value } of page.entries) cost.valueBytes += value?.length ?? 0;
-      if (args[0].endsWith('/rollout/') && args[1]?.after === '') cost.scans++;
-      return page;
-    },
-  };
-  return { db: db as unknown as RolloutClient, cost };
-}
-
-type Cost = 'watches' | 'listings' | 'scans' | 'prefixReads' | 'valueBytes';
 
 /** Stores an open rollout with the ID `a1`, whose controller has come and gone. */
 async function abandonRollout(prefix: string): Promise<void> {
@@ -163,7 +126,7 @@ test('the overview does not show a rollout as lacking a controller if a controll
 test('a token sees changes under the prefixes that it may read, with or without the right to watch', async () => {
   const prefixes = ['rights/both/', 'rights/read/', 'rights/watch/', 'rights/none/'];
   for (const prefix of prefixes) await putReports(root, prefix, [{}]);
-  const db = await clientWith('mixed', {
+  const db = await clientWith(node, 'mixed', {
     'rights/both/': ['read', 'watch'],
     'rights/read/': ['read'],
     'rights/watch/': ['watch'],
@@ -180,53 +143,11 @@ test('a token sees changes under the prefixes that it may read, with or without 
   const rules = { 'rights/watch/': ['read', 'watch'], 'rights/both/': ['read'] };
   await putRole({ clientUrl: node.server.clientUrl, accessToken: bootstrapToken }, 'mixed', rules);
   await expect.poll(counts, patiently).toEqual([1, undefined, 1, undefined]);
-  expect((await readOverview(await clientWith('operator', { '': ['operate'] }))).prefixes).toEqual([]);
+  expect((await readOverview(await clientWith(node, 'operator', { '': ['operate'] }))).prefixes).toEqual([]);
 });
 
-/** Loads and follows `count` prefixes, each with 20 files, 10 instances and a promoted rollout. */
-async function expectBoundedCost(count: number): Promise<void> {
-  const under = `many-${count}/`;
-  const prefixes = Array.from({ length: count }, (_, index) => `${under}${index}/`);
-  const reports = Array.from({ length: 10 }, () => ({}));
-  const [first, second] = [commitOf('a', 'First'), commitOf('b', 'Second')];
-  await forEachPrefix(prefixes, (prefix) =>
-    Promise.all([
-      putApplied(root, prefix, first),
-      putReports(root, prefix, reports),
-      putEnded(root, prefix, { id: 'a1' }),
-    ]),
-  );
-  const { db, cost } = counted(await clientWith(`many-${count}`, { [under]: ['read', 'watch'] }));
-  const stream = followOverview(db, { tickMs: 10 });
-  onTestFinished(async () => void (await stream.return()));
-  const next = async (): Promise<Overview> => (await stream.next()).value ?? expect.unreachable();
-  let overview = await next();
-  expect(overview.prefixes.filter(({ instances }) => instances === 10)).toHaveLength(count);
-  expect(cost.listings).toBeLessThanOrEqual(8);
-  const states = (): string[] => [...new Set(overview.prefixes.map(({ rollout }) => rollout.state))];
-  // Rollouts that the first listings have not reached are unknown, not absent.
-  expect([overview.isComplete, states()]).toEqual(count > 500 ? [false, ['unknown']] : [true, ['promoted']]);
-  while (!overview.isComplete) overview = await next();
-  expect(states()).toEqual(['promoted']);
-
-  await forEachPrefix(prefixes, (prefix) => putApplied(root, prefix, second));
-  const isOnSecond = ({ applied }: PrefixOverview): boolean =>
-    applied !== 'unreadable' && applied?.commit?.hash === second.hash;
-  while (!overview.prefixes.every(isOnSecond)) overview = await next();
-  expect(cost).toMatchObject({ watches: 2, prefixReads: 0, valueBytes: 0 });
-
-  const reader = counted(await clientWith(`reader-${count}`, { [under]: ['read'] }));
-  expect(await readOverview(reader.db)).toEqual(overview);
-  // Without the right to watch, the apply records and reports are listed with their values too, 1,000 in each page.
-  expect(reader.cost.prefixReads).toBe(0);
-  expect(reader.cost.listings).toBeLessThanOrEqual(5 + count / 20);
-}
-
 test('the overview loads 40 prefixes and follows an apply with two watches, without a read per prefix', () =>
-  expectBoundedCost(40));
-
-test('the overview loads 600 prefixes, of which the first listings reach only a part, within the same request budget', () =>
-  expectBoundedCost(600));
+  expectBoundedCost(node, 40, { isComplete: true, states: ['promoted'] }));
 
 test('the overview tracks 2,000 instances and an open rollout without rereading instance reports or reading the values being rolled out', async () => {
   await putReports(
@@ -235,7 +156,7 @@ test('the overview tracks 2,000 instances and an open rollout without rereading 
     Array.from({ length: 2_000 }, () => ({})),
   );
   await abandonRollout('large/');
-  const { db, cost } = counted(await clientWith('large', { 'large/': ['read', 'watch'] }));
+  const { db, cost } = counted(await clientWith(node, 'large', { 'large/': ['read', 'watch'] }));
   const overviewOf = follow(db);
   await expect.poll(() => overviewOf('large/')?.instances, patiently).toBe(2_000);
   await putReports(root, 'large/', [unhealthy]);
