@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 
 /** The directory for screenshots of the visited views. If null, none are taken. */
 const pictures = process.env['SKERRY_SCREENSHOTS'] ?? null;
-const widths = [1_280, 390] as const;
+const wideWidth = 1_280;
 const height = 800;
 
 /** A page that keeps what went wrong in it: exceptions and what its policy refused. */
@@ -14,7 +14,7 @@ export async function openPage(
   browser: Browser,
   url: string,
 ): Promise<{ readonly page: Page; readonly problems: string[] }> {
-  const page = await browser.newPage({ viewport: { width: widths[0], height }, locale: 'en-GB' });
+  const page = await browser.newPage({ viewport: { width: wideWidth, height }, locale: 'en-GB' });
   page.setDefaultTimeout(15_000);
   const problems: string[] = [];
   page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
@@ -37,11 +37,10 @@ interface AxeResult {
 
 /** What is shown fits wide and narrow screens, and is accessible in light and dark. */
 export async function inspect(page: Page, name: string): Promise<void> {
-  for (const width of [360, ...widths]) {
+  for (const width of [360, 390, wideWidth]) {
     await page.setViewportSize({ width, height });
     expect(await page.evaluate(sticksOut), `${name} at ${width} px`).toEqual([]);
   }
-  await page.setViewportSize({ width: widths[0], height });
   // The color scheme changes only colors, so the other rules run once.
   await page.emulateMedia({ colorScheme: 'dark' });
   expect(await serious(page, { runOnly: ['color-contrast', 'link-in-text-block'] }), `${name}, dark`).toEqual([]);
@@ -68,7 +67,6 @@ const pictureHeightMax = 1_700;
 export async function takeScreenshot(page: Page, name: string, heightMax = pictureHeightMax): Promise<void> {
   if (pictures === null) return;
   mkdirSync(pictures, { recursive: true });
-  const [width] = widths;
   const session = await page.context().newCDPSession(page);
   // Charts are redrawn one frame after the viewport changes.
   await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
@@ -77,16 +75,19 @@ export async function takeScreenshot(page: Page, name: string, heightMax = pictu
     format: 'webp',
     quality: 70,
     captureBeyondViewport: true,
-    clip: { x: 0, y: 0, width, height: Math.min(whole, heightMax), scale: 1 },
+    clip: { x: 0, y: 0, width: wideWidth, height: Math.min(whole, heightMax), scale: 1 },
   });
-  writeFileSync(join(pictures, `${name}-${width}.webp`), data, 'base64');
+  writeFileSync(join(pictures, `${name}-${wideWidth}.webp`), data, 'base64');
   await session.detach();
 }
+
+/** The later rows of a long table repeat the markup of its first rows, and checking their contrast would dominate a scan. */
+const axeContext = JSON.stringify({ exclude: [['tbody > tr:nth-child(n + 31)']] });
 
 async function serious(page: Page, axeOptions: object = {}): Promise<string[]> {
   if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe);
   const options = JSON.stringify({ resultTypes: ['violations'], ...axeOptions });
-  const { violations } = (await page.evaluate(`axe.run(document, ${options})`)) as AxeResult;
+  const { violations } = (await page.evaluate(`axe.run(${axeContext}, ${options})`)) as AxeResult;
   return violations
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .flatMap(({ id, nodes }) =>

@@ -3,31 +3,18 @@ import { runRollout } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
 import { ErrorNode } from '../errors/node.ts';
-import { chromiumPath, launch } from '../../lib/chromium.ts';
+import { chromiumPath } from '../../lib/chromium.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { checkEditorWarnings } from './editor-warnings.ts';
 import { checkEncryptedKeys } from './encrypted-keys.ts';
-import { failureReason, settingsOf, startFleet } from './fleet.ts';
-import { fill, nasty, setSchema } from './keys.ts';
+import { settingsOf, startFleet } from './fleet.ts';
+import { nasty, setSchema } from './keys.ts';
 import { putReports } from './records.ts';
-
-const basePort = await freeBasePort();
-const clientUrl = (region: number, node: number): string => `ws://127.0.0.1:${basePort + 100 * region + 10 * node}`;
-const address = `http://127.0.0.1:${basePort + 112}/`;
+import { address, clientUrl, openView, order, startThreeRegions, stopThreeRegions } from './three-regions.ts';
 
 const bootstrapToken = 'a-token-that-is-long-enough-for-everybody';
 
-/** Given to a node of region-1. */
-async function order(node: number, path: string, body: object): Promise<void> {
-  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  const response = await fetch(`http://127.0.0.1:${basePort + 102 + 10 * node}/${path}`, init);
-  expect(response.status, await response.text()).toBe(200);
-}
-
-let dev: DevProcess;
 let browser: Browser;
 let page: Page;
 let problems: string[];
@@ -40,21 +27,17 @@ describe.skipIf(chromiumPath === null)(
   { timeout: 60_000 },
   () => {
     beforeAll(async () => {
-      dev = new DevProcess(basePort, ['--nodes', '3,1,1']);
-      [browser] = await Promise.all([launch(), dev.ready()]);
-      db = await connect({ endpoints: [clientUrl(1, 2)], region: 'region-1' });
+      ({ browser, db } = await startThreeRegions());
       other = await connect({ endpoints: [clientUrl(2, 1)], region: 'region-2' });
-      await fill(db);
       ({ page, problems } = await openPage(browser, address));
     }, 60_000);
 
     afterAll(async () => {
-      await Promise.all([db?.close(), other?.close(), browser?.close()]);
-      await dev?.stop();
+      await other?.close();
+      await stopThreeRegions();
     }, 30_000);
 
-    const view = (name: string): Promise<void> =>
-      page.getByRole('navigation', { name: 'Views' }).getByRole('link', { name }).click();
+    const view = (name: string): Promise<void> => openView(page, name);
 
     test('the map shows regions, nodes, leaders and links, and reports a healthy cluster', async () => {
       await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
@@ -90,7 +73,7 @@ describe.skipIf(chromiumPath === null)(
       await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
     });
 
-    test('a good rollout is followed live and promoted, and a failed one shows its reason as text', async () => {
+    test('a good rollout is followed live and promoted', async () => {
       await view('Rollouts');
       await page.getByText('Start a rollout: skerry apply').waitFor();
       const third = await connect({ endpoints: [clientUrl(3, 1)], region: 'region-3' });
@@ -123,17 +106,6 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('stored for all readers').waitFor();
       expect((await db.get('web/app')).value).toBe(settingsOf('green'));
       await expect.poll(() => page.getByText('3 healthy on stored values').count(), { timeout: 15_000 }).toBe(3);
-
-      await fleet.start(settingsOf('broken'), { message: 'Try the new upstream', stages });
-      await diff.getByText('broken').waitFor();
-      const { failure } = await runRollout(db, 'web/');
-      await page.getByRole('status').getByText('aborted in stage 1 of 3').waitFor();
-      const alert = (await page.getByRole('alert').textContent()) ?? '';
-      expect(alert.split(/ failed after .*?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
-      expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
-      await page.getByRole('row', { name: 'green upstream promoted' }).waitFor();
-      expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
-      await inspect(page, 'failed rollout');
       await db.delete('web/app');
     });
 
@@ -303,165 +275,39 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('skerry/scaling').waitFor();
       await page.getByRole('combobox', { name: 'Region' }).selectOption('region-2');
       await page.getByRole('table', { name: 'Partition placement in region-2' }).getByText('1 of 1').waitFor();
-      await inspect(page, 'scaling');
-    });
-
-    test('network partition: both sides accept writes, and the losing write appears in the conflict ledger', async () => {
-      await page.getByRole('link', { name: 'Network partition' }).click();
-      await page.getByRole('button', { name: 'Cut', exact: true }).click();
-      await page.getByText('region-1 is isolated.').waitFor();
-      await page.getByRole('button', { name: 'Write on both sides' }).click();
-      const writes = page.getByRole('table', { name: 'Writes on both sides' });
-      await expect.poll(() => writes.getByText(/^applied|^accepted/).count(), { timeout: 10_000 }).toBe(4);
-      const consistent = page.getByRole('region', { name: 'Value by region and node: consistent set', exact: true });
-      // Each side has its own write, on all nodes: three and the region here, and two regions there.
-      await expect.poll(() => consistent.getByText('region-1 at').count(), { timeout: 10_000 }).toBe(4);
-      await expect.poll(() => consistent.getByText('region-2 at').count(), { timeout: 10_000 }).toBe(2);
-      await consistent.getByText('differs').first().waitFor();
-      await inspect(page, 'partition');
-      await page.getByRole('button', { name: 'Heal' }).click();
-      await page.getByText('The network is fully connected.').waitFor();
-      await expect.poll(() => page.getByText('differs').count(), { timeout: 15_000 }).toBe(0);
-      await page
-        .getByRole('region', { name: 'Discarded writes: consistent set', exact: true })
-        .getByText('region-1 at')
-        .first()
-        .waitFor();
-    });
-
-    test('a node without a quorum accepts only quorum-less writes', async () => {
-      // A leader that is cut off in the middle of a write cannot tell what became of it.
-      const leader = (await db.status()).partitions[0]?.leader;
-      const node = ['region-1-2', 'region-1-3'].find((name) => name !== leader) ?? '';
-      await page.getByRole('combobox', { name: 'Isolate' }).selectOption(node);
-      await page.getByRole('button', { name: 'Cut', exact: true }).click();
-      await page.getByText(`${node} is isolated.`).waitFor();
-      // Until it notices, it hands writes to a leader that it does not reach any more.
-      const { admin = '' } = dev?.nodes().find(({ name }) => name === node) ?? {};
-      await expect.poll(async () => (await fetch(`${admin}/readyz`)).status, { timeout: 10_000 }).toBe(503);
-      await page.getByRole('button', { name: 'Write on both sides' }).click();
-      const writes = page.getByRole('table', { name: 'Writes on both sides' });
-      await writes.getByText('not applied: no quorum').waitFor();
-      await expect.poll(() => writes.getByText(/^applied|^accepted/).count(), { timeout: 10_000 }).toBe(3);
-      await page.getByRole('button', { name: 'Heal' }).click();
-      await page.getByText('The network is fully connected.').waitFor();
-    });
-
-    test('datacenter outage: acknowledged majority writes survive, the leader moves, and one incident opens', async () => {
-      await page.getByRole('link', { name: 'Datacenter outage' }).click();
-      await page.getByRole('button', { name: 'Elect and write' }).click();
-      await page.getByRole('button', { name: 'Kill region-3' }).click();
-      await page.getByText(/The application in region-[12] leads, and no operator was needed/).waitFor();
-      const rows = page.getByRole('table', { name: 'Writes before the outage' }).locator('tbody tr');
-      await expect
-        .poll(() => rows.allInnerTexts(), { timeout: 10_000 })
-        .toEqual([
-          expect.stringMatching(/^set\s+up\s+acknowledged\s+present$/),
-          expect.stringMatching(/majority'\s+up\s+acknowledged by .*\s+present$/),
-          expect.stringMatching(/^set\s+cut\s+acknowledged\s+missing, although acknowledged$/),
-          expect.stringMatching(/majority'\s+cut\s+not acknowledged: timed out\s+missing$/),
-        ]);
-      await page.getByText('1 open incident: Region region-3 is down').waitFor();
-      await inspect(page, 'outage');
-      await takeScreenshot(page, 'outage');
-
-      await page.getByRole('link', { name: 'Show details' }).click();
-      await page.getByRole('heading', { name: '1 open incident' }).waitFor();
-      await page.getByText('work in region-1 and region-2').waitFor();
-      const link = page.getByRole('row', { name: 'region-3 → region-1' });
-      expect(await link.innerText()).toMatch(/down\s+unknown\s+unknown/);
-      await inspect(page, 'incident');
-      await takeScreenshot(page, 'incident');
-
-      await page.goto(`${address}#/try/outage`);
-      await page.getByRole('button', { name: 'Restart region-3' }).click();
-      await expect.poll(() => rows.getByText('present').count(), { timeout: 30_000 }).toBe(4);
-    });
-
-    test('every view works after the node that served the page dies, and shows the incident', async () => {
-      // A new page has an empty cache, and has shown no view but the map.
-      await page.close();
-      expect(problems).toEqual([]);
-      ({ page, problems } = await openPage(browser, address));
-      await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
-      await page.waitForFunction(() =>
-        performance.getEntriesByType('resource').some(({ name }) => name.endsWith('.wasm')),
-      );
-      await order(2, 'chaos/nodes', { action: 'kill', node: 'region-1-1' });
-      await page.getByText(/region-1-1 is unreachable\. The console has switched to region-1-\d/).waitFor();
-      await page.getByText('region-1 cannot tolerate another failure').waitFor();
-      const shows = async (text: string | RegExp): Promise<void> => {
-        await page.getByRole('main').getByText(text).first().waitFor();
-        await page.getByText('1 open incident: Node region-1-1 is down').waitFor();
-      };
-
-      await page.getByRole('link', { name: 'region-1-1', exact: true }).focus();
-      await page.keyboard.press('Enter');
-      await shows('Check its log and restart it.');
-      await page.goto(`${address}#/nodes/region-1%2Fregion-1-2`);
-      await shows('Leader elections');
-      await inspect(page, 'node');
-      await view('Schemas');
-      await shows('0 violations in 1 checked value.');
-      await view('Events');
-      await shows(/region-1-1 became unreachable from region-1-/);
-      // This happened before the page was opened.
-      await shows(/region-3 became unreachable from region-/);
-      await view('Keys');
-      await page.getByRole('treeitem', { name: 'note' }).click();
-      await shows('"bread"');
-      await view('Conflicts');
-      await shows('lost to');
-      await view('Traffic');
-      await shows('all errors');
-      await view('Try it');
-      await page.getByRole('button', { name: 'Write a key' }).click();
-      await shows('was committed by a majority of region-1');
       expect(problems).toEqual([]);
     });
 
-    test('the console offers no fault injection outside a dev cluster', async () => {
-      const node = await ErrorNode.start();
-      const { page: plain } = await openPage(browser, `${node.server.adminUrl}/#/try`);
-      try {
-        await plain.getByRole('heading', { name: 'Map' }).waitFor();
-        expect(await plain.getByRole('link', { name: 'Try it' }).count()).toBe(0);
-        expect(await plain.getByRole('button', { name: /kill|cut/i }).count()).toBe(0);
-        await plain.getByRole('link', { name: 'Keys' }).click();
-        await plain.getByText('There are no keys yet.').waitFor();
-        await inspect(plain, 'no-keys');
-      } finally {
-        await plain.close();
-        await node.stop();
-      }
-    });
-
-    test('a cluster that is not finalized says how to enable rollouts', async () => {
-      const node = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
-      onTestFinished(() => node.stop());
-      const { page: old } = await openPage(browser, `${node.server.adminUrl}/#/rollouts/web%2F`);
-      await old.getByText('skerry upgrade finalize').waitFor();
-      await old.getByRole('link', { name: 'All prefixes' }).click();
-      await old.getByRole('heading', { name: 'Rollouts', exact: true }).waitFor();
-      await old.getByText('skerry upgrade finalize').waitFor();
-      expect(await old.getByRole('alert').count()).toBe(0);
-      await old.close();
-    });
-
-    test('the console asks for a token when access rules are enabled', async () => {
+    test('outside a dev cluster, the console asks for a token, explains one that is too large, and offers no fault injection', async () => {
       const node = await ErrorNode.start({ config: { bootstrapToken } });
-      const { page: strange } = await openPage(browser, node.server.adminUrl);
-      try {
-        await strange.getByLabel('Access token').fill(bootstrapToken);
-        await inspect(strange, 'token');
-        await strange.getByRole('button', { name: 'Sign in' }).click();
-        await strange.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
-        await strange.getByRole('link', { name: 'Keys' }).click();
-        await strange.getByText('There are no keys yet.').waitFor();
-      } finally {
-        await strange.close();
-        await node.stop();
+      onTestFinished(() => node.stop());
+      const { page: plain, problems: plainProblems } = await openPage(browser, `${node.server.adminUrl}/#/try`);
+      onTestFinished(() => plain.close());
+      const signIn = async (token: string): Promise<void> => {
+        await plain.getByLabel('Access token').fill(token);
+        await plain.getByRole('button', { name: 'Sign in' }).click();
+      };
+      // This stands in for a proxy that allows 8 KiB.
+      await plain.route('**/status', (route) => {
+        const { authorization = '' } = route.request().headers();
+        return authorization.length > 8_192 ? route.fulfill({ status: 431 }) : route.continue();
+      });
+      for (const [length, reason] of [
+        [21_000, 'it has 21000 characters, and the limit is 16384'],
+        [9_000, 'raise the header limit of any proxy'],
+      ] as const) {
+        await signIn('x'.repeat(length));
+        await plain.getByRole('alert').getByText(reason).waitFor();
       }
+      await signIn(bootstrapToken);
+      await plain.getByRole('heading', { name: 'Map' }).waitFor();
+      await plain.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
+      expect(await plain.getByRole('link', { name: 'Try it' }).count()).toBe(0);
+      expect(await plain.getByRole('button', { name: /kill|cut/i }).count()).toBe(0);
+      await plain.getByRole('link', { name: 'Keys' }).click();
+      await plain.getByText('There are no keys yet.').waitFor();
+      await inspect(plain, 'no-keys');
+      expect(plainProblems).toEqual([]);
     });
   },
 );

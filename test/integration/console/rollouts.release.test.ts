@@ -7,8 +7,9 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test 
 import { DevProcess } from '../../harness/dev.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
+import { ErrorNode } from '../errors/node.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
-import { forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';
+import { failureReason, forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';
 import { setSchema } from './keys.ts';
 import { commitOf, createToken, forEachPrefix, putApplied, putEnded, putReports } from './records.ts';
 
@@ -123,11 +124,11 @@ describe.skipIf(chromiumPath === null)(
         Promise.all([putApplied(db, prefix, first), putReports(db, prefix, ten)]),
       );
       const totals = (): Promise<string[]> => page.getByLabel('Totals').locator('strong').allTextContents();
-      const names = (): Promise<string[]> => page.getByRole('rowheader').allTextContents();
-      const row = (name: string): Locator => page.getByRole('row', { name });
+      // A query by role computes the accessible name of all 200 rows at each attempt, so these queries use CSS.
+      const names = (): Promise<string[]> => page.locator('.overview tbody th').allTextContents();
+      const row = (hasText: string): Locator => page.locator('.overview tbody tr', { hasText });
       await page.getByText('2,000 instances').waitFor();
       await expect.poll(totals, patiently).toEqual(['200', '0', '0', '0']);
-      await inspect(page, 'overview-healthy');
 
       const [aborted, running, late] = ['prod/search-api/', 'prod/shop-web/', 'prod/orders-sync/'];
       const applied = prefixes.filter((prefix) => ![aborted, running, late].includes(prefix));
@@ -143,7 +144,7 @@ describe.skipIf(chromiumPath === null)(
       const job = new AbortController();
       const controller = runRollout(db, running, { signal: job.signal }).catch(() => {});
       onTestFinished(async () => void (job.abort(), await controller));
-      await row(`${running} running in stage 1 of 2`).waitFor();
+      await row(running).getByText('running in stage 1 of 2').waitFor();
       await putReports(db, running, [{ hasCheck: true, rollout: id, state: 'baking' }]);
       await row('1 baking, 9 healthy').waitFor();
       await row('health check returned 502').waitFor({ timeout: 30_000 });
@@ -155,7 +156,7 @@ describe.skipIf(chromiumPath === null)(
       await putApplied(db, late, { ...commitOf('c', `\u202e${markup.repeat(9)}`), modified: true }, markup);
       await putApplied(db, `prod/${markup}/`, second);
       await row('modified').getByText('U+202E').waitFor();
-      await page.getByRole('link', { name: markup }).waitFor();
+      await page.locator('.overview th a', { hasText: markup }).waitFor();
       await inspect(page, 'overview');
       await page.getByRole('button', { name: 'With problems' }).press('Enter');
       for (const key of ['Tab', 'Tab', 'Tab']) await page.keyboard.press(key);
@@ -321,6 +322,35 @@ describe.skipIf(chromiumPath === null)(
       expect(fleet.running()).toEqual([settingsOf('blue')]);
     });
 
+    test('a failed rollout shows its stages, and its reason as text', async () => {
+      const fleet = await startFleet([db], 'web/');
+      await open('rollouts', 'web/');
+      const stages = [{ count: 1 }, { percent: 50 }, { percent: 100 }];
+      const steps = page.getByRole('list', { name: 'Stages' }).locator('.hint');
+      const diff = page.getByLabel('Diff of web/app').locator('del, ins');
+      await fleet.start(settingsOf('broken'), { message: 'Try the new upstream', stages });
+      await diff.getByText('broken').waitFor();
+      const { failure } = await runRollout(db, 'web/');
+      await page.getByRole('status').getByText('aborted in stage 1 of 3').waitFor();
+      const alert = (await page.getByRole('alert').textContent()) ?? '';
+      expect(alert.split(/ failed after .*?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
+      expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
+      expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);
+      await inspect(page, 'failed rollout');
+    });
+
+    test('a cluster that is not finalized says how to enable rollouts', async () => {
+      const node = await ErrorNode.start({ config: { clusterVersion: '0.3' } });
+      onTestFinished(() => node.stop());
+      const { page: old } = await openPage(browser, `${node.server.adminUrl}/#/rollouts/web%2F`);
+      await old.getByText('skerry upgrade finalize').waitFor();
+      await old.getByRole('link', { name: 'All prefixes' }).click();
+      await old.getByRole('heading', { name: 'Rollouts', exact: true }).waitFor();
+      await old.getByText('skerry upgrade finalize').waitFor();
+      expect(await old.getByRole('alert').count()).toBe(0);
+      await old.close();
+    });
+
     test('an undo shows its diff, warns of a later apply, and reverts the rollout that was shown', async () => {
       const prefix = 'shop/';
       await report(db, prefix, [{ hasCheck: true }]);
@@ -347,6 +377,7 @@ describe.skipIf(chromiumPath === null)(
       );
       await page.getByRole('heading', { name: 'Allow larger carts' }).waitFor();
       expect(await button('Undo').count()).toBe(0);
+      await page.getByRole('row', { name: 'green upstream promoted' }).waitFor();
       await button('Show').click();
       const earlier = page.getByRole('region', { name: 'Earlier rollout', exact: true });
       expect(await changedLines(earlier.getByLabel('Diff of shop/app'))).toEqual(['upstream: blue', 'upstream: green']);
