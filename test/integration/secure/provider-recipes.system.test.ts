@@ -1,19 +1,12 @@
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { until } from '../../harness/until.ts';
-import { chromiumPath, launch } from '../../lib/chromium.ts';
-import { freePorts } from '../../lib/ports.ts';
-import { openPage } from '../console/browser.ts';
 import { asAdmin, startCluster, User } from './login-cluster.ts';
-import { clientId, clientSecret, MockProvider, tenantId, type Vendor } from './login-mocks.ts';
+import { clientSecret, MockProvider } from './login-mocks.ts';
+import { followRecipe, trust } from './provider-recipes.ts';
 
-const manual = readFileSync(new URL('../../../docs/security.md', import.meta.url), 'utf8');
-const headings = { entra: 'Entra ID', google: 'Google', okta: 'Okta', keycloak: 'Keycloak' } as const;
 const signedIn = (issuer: string): object => ({
   code: 0,
   out: `signed in as ${issuer}:alice@example.com; roles: admin\n`,
@@ -26,37 +19,9 @@ beforeAll(async () => {
 });
 afterAll(() => secure.region.stop());
 
-/** Runs the administrator's commands of a recipe in the manual, with the mock's origin, and returns its login command. */
-async function followRecipe(vendor: keyof typeof headings): Promise<{ mock: MockProvider; login: string }> {
-  const mock = await MockProvider.start(vendor);
-  const [port] = await freePorts(1);
-  const section = manual.split(/^### /m).find((text) => text.startsWith(`${headings[vendor]}\n`)) ?? '';
-  const recipe = section.replaceAll('8400', String(port));
-  const commands = (/```sh\n(.*?)\n```/s.exec(recipe)?.[1] ?? '')
-    .replaceAll(/https:\/\/[^/\s]+/g, new URL(mock.url).origin)
-    .replaceAll('$TENANT_ID', tenantId)
-    .replaceAll('$CLIENT_ID', clientId)
-    .replaceAll('$CLIENT_SECRET', clientSecret)
-    .split('\n')
-    .map((line) => line.replace(/^skerry /, ''));
-  mock.redirectUri = /http:\/\/127\.0\.0\.1:\d+\/callback/.exec(recipe)?.[0] ?? null;
-  const login = commands.pop() ?? '';
-  for (const command of commands) expect(await asAdmin(secure, command)).toMatchObject({ code: 0 });
-  return { mock, login };
-}
-
-/** Trusts the mock as the issuer `corp`. */
-async function trust(vendor: Vendor, ...flags: string[]): Promise<MockProvider> {
-  const mock = await MockProvider.start(vendor);
-  const issuer = `access issuer set corp --url ${mock.url} --audience ${clientId} --client-id ${clientId} --name-claim email`;
-  expect(await asAdmin(secure, [issuer, ...flags].join(' '))).toMatchObject({ code: 0 });
-  await asAdmin(secure, 'access binding set corp --issuer corp --claim sub=alice --role admin');
-  return mock;
-}
-
 describe.each(['entra', 'google', 'okta', 'keycloak'] as const)("the manual's recipe for %s", (vendor) => {
   test.each(['authorization_code', 'device_code'])('signs in with the grant %s, and refreshes', async (grant) => {
-    const [{ mock, login }, user] = [await followRecipe(vendor), new User(secure)];
+    const [{ mock, login }, user] = [await followRecipe(secure, vendor), new User(secure)];
     const command = grant === 'device_code' ? `login --issuer ${vendor} --device` : login;
     expect(await user.run(command)).toMatchObject(signedIn(vendor));
     user.age('expired');
@@ -67,11 +32,11 @@ describe.each(['entra', 'google', 'okta', 'keycloak'] as const)("the manual's re
 
 test('a login retries without the consent prompt if the provider refuses that prompt, unless the issuer has --prompt-consent always', async () => {
   const user = new User(secure);
-  await trust('broker');
+  await trust(secure, 'broker');
   expect(await user.run('login --issuer corp')).toMatchObject(signedIn('corp'));
-  await trust('broker', '--prompt-consent always');
+  await trust(secure, 'broker', '--prompt-consent always');
   expect((await user.run('login --issuer corp')).err).toContain('the login failed: AADSTS90094');
-  await trust('broker', '--prompt-consent never');
+  await trust(secure, 'broker', '--prompt-consent never');
   const { code, err } = await user.run('login --issuer corp');
   expect([code, err.includes('prompt')]).toEqual([0, false]);
 });
@@ -80,7 +45,7 @@ test.each([
   ['google', /client_secret is missing.*issuer set --client-secret/],
   ['keycloak', /invalid_scope.*issuer set --scope/],
 ] as const)('a login that %s refuses names the flag that the issuer lacks', async (vendor, advice) => {
-  await trust(vendor);
+  await trust(secure, vendor);
   expect((await new User(secure).run('login --issuer corp --device')).err).toMatch(advice);
 });
 
@@ -103,7 +68,7 @@ test('issuer settings that a node of 0.4 cannot read are refused until the clust
 });
 
 test('a device login survives dropped connections and server errors at each step', async () => {
-  const mock = await trust('okta');
+  const mock = await trust(secure, 'okta');
   Object.assign(mock.faults, { discovery: ['drop'], device: [503], token: ['drop', 'truncate', 502, 502, 429] });
   const result = await new User(secure).run('login --issuer corp --device');
   expect(result).toMatchObject(signedIn('corp'));
@@ -112,7 +77,7 @@ test('a device login survives dropped connections and server errors at each step
 });
 
 test('a login that the person has approved survives a dropped connection to the node', async () => {
-  await trust('okta');
+  await trust(secure, 'okta');
   let isDropped = false;
   const relay = createServer((request, response) => {
     const { url, headers } = request;
@@ -128,7 +93,7 @@ test('a login that the person has approved survives a dropped connection to the 
 });
 
 test('a browser login and the refresh of an expired login survive a dropped connection', async () => {
-  const [mock, user] = [await trust('okta'), new User(secure)];
+  const [mock, user] = [await trust(secure, 'okta'), new User(secure)];
   mock.faults.token = ['drop'];
   expect(await user.run('login --issuer corp')).toMatchObject(signedIn('corp'));
   user.age('expired');
@@ -141,7 +106,7 @@ test.each([
   ['an empty ID token', { id_token: '' }],
   ['an invalid ID token', { id_token: 'a.b.c' }],
 ])('a refresh that returns %s keeps the new refresh token', async (_, changes) => {
-  const [mock, user] = [await trust('okta'), new User(secure)];
+  const [mock, user] = [await trust(secure, 'okta'), new User(secure)];
   await user.run('login --issuer corp --device');
   mock.refreshChanges = changes;
   user.age('due');
@@ -153,7 +118,7 @@ test.each([
 });
 
 test('an outage during a refresh keeps the stored login', async () => {
-  const [mock, user] = [await trust('okta'), new User(secure)];
+  const [mock, user] = [await trust(secure, 'okta'), new User(secure)];
   await user.run('login --issuer corp --device');
   user.age('due');
   for (const fault of ['drop', 'truncate', 500] as const) {
@@ -162,39 +127,4 @@ test('an outage during a refresh keeps the stored login', async () => {
   }
   user.age('expired');
   expect(await user.run('access self')).toMatchObject({ code: 0, err: '' });
-});
-
-describe.skipIf(chromiumPath === null)('the console (skipped without chromium)', () => {
-  let browser: Browser;
-  beforeAll(async () => {
-    browser = await launch();
-  });
-  afterAll(() => browser.close());
-
-  test.each(['entra', 'google', 'keycloak', 'broker'] as const)('signs in with %s', async (vendor) => {
-    const mock = vendor === 'broker' ? await trust(vendor) : (await followRecipe(vendor)).mock;
-    const { problems } = await signIn(mock, vendor === 'broker' ? 'corp' : vendor);
-    expect([mock.grants, problems]).toEqual([['authorization_code'], []]);
-  });
-
-  test('signs in with okta, and can refresh again after a refresh that returned no ID token', async () => {
-    const { mock } = await followRecipe('okta');
-    mock.refreshChanges = { id_token: undefined };
-    const { page, problems } = await signIn(mock, 'okta');
-    await page.evaluate(() => {
-      const login = JSON.parse(sessionStorage.getItem('skerry-login') ?? '') as object;
-      sessionStorage.setItem('skerry-login', JSON.stringify({ ...login, refreshAtMs: 0 }));
-    });
-    await until('two refreshes', () => mock.grants.length >= 3, 20_000);
-    expect(problems).toEqual([]);
-  });
-
-  async function signIn(mock: MockProvider, issuer: string): ReturnType<typeof openPage> {
-    mock.redirectUri = null;
-    const opened = await openPage(browser, `${secure.server.adminUrl}/`);
-    onTestFinished(() => opened.page.close());
-    await opened.page.getByRole('button', { name: `Sign in with ${issuer}` }).click();
-    await opened.page.locator('header').getByText(`${issuer}:alice@example.com`).waitFor();
-    return opened;
-  }
 });
