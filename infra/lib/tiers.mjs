@@ -20,6 +20,9 @@ Runs the core's unit tests, a test of each invariant, and the README's examples.
   --all    also run all other tests of CI, and skip those whose programs are missing
   PATH…    run the tests of CI whose paths contain one of these, such as packages/raft`;
 
+/** Without these, vitest would run the timed files a second time, in the project `soak`. */
+const ciProjects = ['--project=virtual', '--project=system*'];
+
 /** @param {readonly string[]} args */
 export async function testTier(args) {
   if (args.includes('--help') || args.includes('-h')) {
@@ -29,7 +32,7 @@ export async function testTier(args) {
   if (args.length === 0) return runSteps([coreStep]);
   extendPath();
   if (args.join() === '--all') return runSteps([coreStep, virtualStep, ...systemSteps({ needsPrograms: false })]);
-  return runSteps([['tests', () => vitest(['--project=virtual', '--project=system*', ...args])]]);
+  return runSteps([['tests', () => vitest([...ciProjects, ...args])]]);
 }
 
 export function checkTier() {
@@ -57,7 +60,7 @@ export function systemTier() {
 const coreStep = [
   'core tests',
   async () => {
-    const { counts, report } = await vitestReport(coreFiles());
+    const { counts, report } = await vitestReport([...ciProjects, ...coreFiles()]);
     const problems = invariantProblems(readInvariants(), report ?? []);
     for (const problem of problems) console.log(problem);
     return { ...counts, failed: counts.failed + problems.length };
@@ -65,7 +68,7 @@ const coreStep = [
 ];
 
 /** @type {Step} */
-const virtualStep = ['other deterministic tests', () => vitest(remainingFiles('virtual'))];
+const virtualStep = ['other deterministic tests', () => vitest([...ciProjects, ...remainingFiles('virtual')])];
 
 /**
  * @param {{ needsPrograms: boolean }} options
@@ -85,7 +88,7 @@ function systemSteps({ needsPrograms }) {
   ];
   return [
     ['build of the previous release', () => buildReleases(['previous'])],
-    ['system tests', () => vitest(remainingFiles('system'))],
+    ['system tests', () => vitest([...ciProjects, ...remainingFiles('system')])],
     ...(missing.length > 0 ? [missingStep] : []),
   ];
 }
