@@ -45,6 +45,7 @@ function region(name: string, state: RegionStatus['state'], change: Partial<Regi
     nodes: [],
     partitions: [{ partition: 0, head: 9, applied: 7, lagMs: 1_250, unacknowledged: 4 }],
     clockOffsetMs: state === 'self' ? 0 : 12,
+    unconfirmed: { writes: 4, oldestMs: null },
     ...change,
   };
 }
