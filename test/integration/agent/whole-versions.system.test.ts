@@ -1,56 +1,11 @@
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connect, type Client } from '@skerry/client';
-import { bindConfig, type Config, type ConfigOptions } from '@skerry/config';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { TestRegion } from '../../../packages/server/src/testing/region.ts';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startAgent } from '../../harness/cli.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
-import type { Program } from '../../harness/program.ts';
+import type { Client } from '@skerry/client';
+import type { Config } from '@skerry/config';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { skerry } from '../../harness/in-process.ts';
 import { TwoRegions } from '../region/two-regions.ts';
-
-type Values = Readonly<Record<string, string | null>>;
-
-const patience = { timeout: 30_000 };
-const schema = {
-  '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value: value as Values }) },
-} as const;
-
-async function commit(db: Client, prefix: string, values: Values): Promise<void> {
-  const then = Object.entries(values).map(([name, value]) =>
-    value === null ? { delete: prefix + name } : { set: prefix + name, value },
-  );
-  expect((await db.txn({ then }, { blocking: true })).outcome).toBe('applied');
-}
-
-async function bind(db: Client, options: Partial<ConfigOptions<Values>>): Promise<Config<Values>> {
-  const config = await bindConfig(db, { schema, format: 'text', startTimeoutMs: 30_000, ...options });
-  onTestFinished(() => config.close());
-  return config;
-}
-
-/** A directory in which agents keep one prefix as `files`. */
-class Host {
-  readonly root = temporaryDirectory();
-  readonly #prefix: string;
-
-  constructor(prefix: string) {
-    this.#prefix = prefix;
-  }
-
-  agent(endpoint: string, ...flags: readonly string[]): Program {
-    const options = { cwd: this.root, env: { SKERRY_ENDPOINTS: endpoint } };
-    return killedAtEnd(startAgent(['--prefix', this.#prefix, '--dir', 'files', ...flags], options));
-  }
-
-  readonly files = (): Values => {
-    const directory = join(this.root, 'files');
-    return Object.fromEntries(
-      readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]),
-    );
-  };
-}
+import { bind, commit, Host, patience, type Values } from './whole-versions.ts';
 
 describe('in two regions with four partitions', { timeout: 120_000 }, () => {
   let regions: TwoRegions;
@@ -125,83 +80,3 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
     await expect.poll(() => [host.files(), config.value, config.problem], patience).toEqual([stored, stored, null]);
   });
 });
-
-test(
-  'application instances keep their values when an empty cluster replaces theirs, and switch completely to a restored backup',
-  { timeout: 120_000 },
-  async () => {
-    const region: TestRegion = await startRegion(['a']);
-    const endpoint = endpointOf(region, 'a');
-    const db = await connect({ endpoints: [endpoint] });
-    onTestFinished(() => db.close());
-    await commit(db, 'shop/', { a: '1' });
-    const { out: backup } = await skerry(endpoint, ['backup', 'save', '-']);
-    const newer = { a: '2', added: '2' };
-    await commit(db, 'shop/', newer);
-    const [running, restarted] = [new Host('shop/'), new Host('shop/')];
-    const agent = running.agent(endpoint);
-    const config = await bind(db, { prefix: 'shop/' });
-    await Promise.all([agent.prints('healthy'), restarted.agent(endpoint, '--once').ended]);
-
-    await region.kill('a');
-    renameSync(region.node('a').dataFolder, `${region.node('a').dataFolder}.lost`);
-    await region.startNode('a', { bootstrap: ['a'] });
-    await agent.prints('knows nothing of the data');
-    const once = await restarted.agent(endpoint, '--once', '--timeout', '2s').ended;
-    expect(once).toMatchObject({ code: 0, stdout: expect.stringContaining('keeping the version on disk') });
-    expect([running.files(), restarted.files(), config.value]).toEqual([newer, newer, newer]);
-
-    expect(await skerry(endpoint, ['backup', 'restore', '-', '--as', 'new'], { input: backup })).toMatchObject({
-      code: 0,
-    });
-    await restarted.agent(endpoint, '--once', '--timeout', '30s').ended;
-    await agent.prints('the cluster was replaced, or restored from a backup');
-    await expect
-      .poll(() => [running.files(), restarted.files(), config.value], patience)
-      .toEqual(Array(3).fill({ a: '1' }));
-    await commit(db, 'shop/', { a: '3' });
-    await expect
-      .poll(() => [running.files(), config.value, config.problem], patience)
-      .toEqual([{ a: '3' }, { a: '3' }, null]);
-    expect(agent.stdout).not.toContain('UPGRADE_FIRST');
-  },
-);
-
-test(
-  'canaries that restart while Skerry is down keep a direct write that was made during the rollout',
-  { timeout: 120_000 },
-  async () => {
-    const region = await startRegion(['a']);
-    const endpoint = endpointOf(region, 'a');
-    const db = await connect({ endpoints: [endpoint] });
-    onTestFinished(() => db.close());
-    const host = new Host('shop/');
-    const [source, cache, cacheAtCrash] = ['source', 'cache', 'cache-at-crash'].map((name) =>
-      join(host.root, name),
-    ) as [string, string, string];
-    const apply = async (mode: string, ...flags: string[]): Promise<void> => {
-      writeFileSync(join(source, 'mode'), mode);
-      expect(await skerry(endpoint, ['apply', source, '--prefix', 'shop/', ...flags])).toMatchObject({ code: 0 });
-    };
-    mkdirSync(source);
-    await apply('old');
-    await commit(db, 'shop/', { payments: 'on' });
-    const agent = host.agent(endpoint, '--instance', 'agent');
-    const config = await bind(db, { prefix: 'shop/', cache, rollout: { prefix: 'shop/', instance: 'binding' } });
-    const status = async (): Promise<string> =>
-      (await skerry(endpoint, ['rollout', 'status', 'shop/', '-o', 'json'])).out;
-    await expect.poll(status, patience).toMatch(/"agent".*"binding"|"binding".*"agent"/s);
-    await apply('new', '--stages', '100%', '--bake', '100ms', '--hold');
-    await commit(db, 'shop/', { payments: 'off' });
-    await expect
-      .poll(() => [host.files(), config.value], patience)
-      .toEqual(Array(2).fill({ mode: 'new', payments: 'off' }));
-
-    copyFileSync(cache, cacheAtCrash);
-    await agent.kill();
-    await region.kill('a');
-    await host.agent(endpoint).prints('switched to stored');
-    const restarted = await bind(db, { prefix: 'shop/', cache: cacheAtCrash, startTimeoutMs: 100 });
-    expect([host.files(), restarted.value]).toEqual(Array(2).fill({ mode: 'old', payments: 'off' }));
-  },
-);

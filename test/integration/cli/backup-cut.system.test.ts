@@ -2,76 +2,17 @@ import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { connect, type Client } from '@skerry/client';
+import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../../../packages/cli/src/testing/fake-node.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { expectBalancedBackups } from './backup-transfers.ts';
 
-const accounts = Array.from({ length: 24 }, (_, i) => `bank/${i}`);
-
-/** A backup of spread partitions has several parts. It restores every key, and fails verification if a part is missing or repeated. */
-async function expectEveryPartToCount(endpoint: string, db: Client): Promise<void> {
-  const { out: text } = await skerry(endpoint, ['backup', 'save', '-']);
-  const verify = (input: string): ReturnType<typeof skerry> => skerry(endpoint, ['backup', 'verify', '-'], { input });
-  const heads = [...text.matchAll(/^{"skerry":"backup".*$/gm)];
-  expect(heads.length).toBeGreaterThan(1);
-  for (const { index } of heads.slice(1))
-    expect(await verify(text.slice(0, index))).toMatchObject({
-      code: 1,
-      err: expect.stringMatching(/is truncated after line \d+: partitions [\d, ]+ are missing/),
-    });
-  expect(await verify(text + text.slice(heads.at(-1)?.index))).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('unexpected data after the end marker'),
-  });
-
-  const balances = (): Promise<unknown[]> => Promise.all(accounts.map(async (key) => (await db.get(key)).value));
-  const saved = await balances();
-  await Promise.all(accounts.map((key) => db.delete(key)));
-  const restored = await skerry(endpoint, ['backup', 'restore', '-', '--mode', 'merge'], { input: text });
-  expect([restored.out, await balances()]).toEqual([`restored ${accounts.length} keys\n`, saved]);
-}
-
-test.each([
-  ['one node has all partitions', ['a', 'b', 'c'], { partitions: 4 }],
-  ['the partitions are spread', ['a', 'b', 'c', 'd'], { partitions: 8, replication: 3 }],
-])('every backup taken during concurrent transfers preserves the total balance if %s', async (_, names, settings) => {
-  const region = await startRegion(names, settings);
-  const endpoint = endpointOf(region, 'a');
+test('every backup taken during concurrent transfers preserves the total balance if one node has all partitions', async () => {
+  const endpoint = endpointOf(await startRegion(['a', 'b', 'c'], { partitions: 4 }), 'a');
   const db = await connect({ endpoints: [endpoint] });
   onTestFinished(() => db.close());
-  const isSpread = 'replication' in settings;
-  const hasMoved = async (): Promise<boolean> =>
-    (await db.status()).partitions.some(({ role }) => role === 'elsewhere');
-  if (isSpread) await until('a partition has left the node', hasMoved, 30_000);
-  await Promise.all(accounts.map((key) => db.set(key, '100')));
-
-  let isBusy = true;
-  let transfers = 0;
-  // Each teller has three accounts of its own, so it knows their balances.
-  const tellers = Array.from({ length: accounts.length / 3 }, async (_unused, teller) => {
-    const own = accounts.slice(3 * teller, 3 * teller + 3).map((key) => ({ key, balance: 100 }));
-    for (let round = 0; isBusy; round++) {
-      const pair = own.filter((_account, i) => i !== round % 3);
-      for (const [i, account] of pair.entries()) account.balance += (i === 0 ? 1 : -1) * (round + 1);
-      await db.txn({ then: pair.map(({ key, balance }) => ({ set: key, value: String(balance) })) });
-      transfers++;
-    }
-  });
-  const sums: number[] = [];
-  for (let round = 0; round < 3; round++) {
-    const { out, ...rest } = await skerry(endpoint, ['backup', 'save', '-']);
-    expect(rest).toEqual({ code: 0, err: '' });
-    expect(out.match(/"skerry":"backup"/g)?.length !== 1).toBe(isSpread);
-    const balances = [...out.matchAll(/"key":"bank\/\d+","value":"(-?\d+)"/g)].map(([, value]) => Number(value));
-    sums.push(balances.reduce((sum, balance) => sum + balance, 0));
-  }
-  isBusy = false;
-  await Promise.all(tellers);
-  expect(transfers).toBeGreaterThan(sums.length);
-  expect(sums).toEqual(sums.map(() => 100 * accounts.length));
-  if (isSpread) await expectEveryPartToCount(endpoint, db);
+  expect(await expectBalancedBackups(endpoint, db)).toEqual([1, 1, 1]);
 });
 
 test('a backup can be saved and restored through pipes, and includes roles and tokens only with --with-access', async () => {

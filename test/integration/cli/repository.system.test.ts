@@ -1,40 +1,22 @@
-import { rolloutStatus, type TargetResult } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
-import { afterAll, test as base, beforeAll, describe, expect } from 'vitest';
-import { startCli, type CommandResult } from '../../harness/cli.ts';
+import type { TargetResult } from '@skerry/delivery';
+import { describe, expect } from 'vitest';
+import type { CommandResult } from '../../harness/cli.ts';
 import { skerry } from '../../harness/in-process.ts';
-import { outputOf, Program } from '../../harness/program.ts';
 import { until } from '../../harness/until.ts';
-import { rights, Site, type Instance } from './repository-site.ts';
+import {
+  accepts,
+  expectExit,
+  mailerApp,
+  renameField,
+  search,
+  testWithSite,
+  untilEnforced,
+} from './repository-fixtures.ts';
+import { rights, type Instance } from './repository-site.ts';
 
 /* `examples/config-repo` goes through its pipeline as git commits. Each test starts with a new checkout and an empty store. */
 
-let shared: Site;
-beforeAll(async () => {
-  shared = await Site.start();
-});
-afterAll(() => shared.stop());
-
-const test = base.extend<{ empty: Site; site: Site }>({
-  // oxlint-disable-next-line no-empty-pattern -- vitest reads the dependencies of a fixture from this pattern
-  empty: async ({}, use) => {
-    await use(shared);
-    await shared.reset();
-  },
-  site: async ({ empty }, use) => {
-    expectExit(await empty.apply(rights.schemas), 0);
-    await use(empty);
-  },
-});
-
-const search = { app: 'services/search/base/default/app.yaml', schema: 'services/search/schema.json' };
-const mailerApp = 'services/mailer/base/default/app.yaml';
-
-/** Returns all that the command printed. */
-function expectExit({ code, out, err }: CommandResult, expected: number): string {
-  expect(code, out + err).toBe(expected);
-  return out + err;
-}
+const test = testWithSite();
 
 /** The state of each target that `apply -o json` did not leave unchanged, with its reason. */
 function outcomesOf(result: CommandResult, code: number): Record<string, string> {
@@ -47,70 +29,6 @@ function outcomesOf(result: CommandResult, code: number): Record<string, string>
 async function untilRunning(instances: readonly Instance[], file: string, content: string): Promise<void> {
   await until(`all instances to run ${content}`, () => instances.every((one) => one.runs(file) === content));
 }
-
-/** Whether the node's schemas accept this value of a key. */
-async function accepts(site: Site, key: string, value: string): Promise<boolean> {
-  const [result] = await site.db.validate([{ key, value }]);
-  return result?.violations.length === 0;
-}
-
-/** A busy node may respond to a write of schemas before it enforces them. */
-async function untilEnforced(
-  site: Site,
-  key: string,
-  { valid, invalid }: { valid: string; invalid: string },
-): Promise<void> {
-  await until('the schema', async () => (await accepts(site, key, valid)) && !(await accepts(site, key, invalid)));
-}
-
-/** Renames a required field of `search` in its schema and its file, so that neither version passes the other's schema. */
-function renameField({ checkout }: Site): { readonly before: string; readonly after: string } {
-  const before = checkout.read(search.app);
-  checkout.write(search.schema, checkout.read(search.schema).replaceAll('pageSize', 'resultsMax'));
-  return { before, after: checkout.edit(search.app, 'pageSize', 'resultsMax') };
-}
-
-test('an apply that is killed and run again resumes the same rollout', async ({ site, onTestFinished }) => {
-  const { checkout, db } = site;
-  const staging = await site.instance('staging/search/');
-  const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
-  const { before, after } = renameField(site);
-  await checkout.commit('rename pageSize');
-
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => (release = resolve));
-  onTestFinished(release);
-  for (const instance of prod) instance.checksWaitFor = released;
-  const env = { SKERRY_ENDPOINTS: site.endpoint, SKERRY_ACCESS_TOKEN: await site.token(rights.schemas) };
-  const flags = '--bake 50ms --deadline 2m';
-  const job = startCli(['apply', ...flags.split(' ')], { cwd: checkout.directory, env });
-  onTestFinished(() => job.kill());
-  await job.until('a canary in production', () => prod.some((one) => one.runs('app.yaml') === after));
-  await job.kill();
-  release();
-  expect(await job.ended).toMatchObject({
-    code: 'SIGKILL',
-    stderr: '',
-    stdout: expect.stringMatching(/staging\/search\/.*promoted/),
-  });
-  const { open } = await rolloutStatus(db, 'prod/search/');
-  expect(open).toMatchObject({ unattended: false, stages: [{ state: 'running', selected: 1 }, {}, {}] });
-  expect(await site.value('prod/search/default/app.yaml')).toBe(before);
-
-  // The killed controller's heartbeat would expire after 15 s. The test deletes it as soon as the second apply waits for that.
-  const { entries } = await db.list(rolloutKeys('prod/search/').heartbeat(open?.id ?? '', ''));
-  expect(entries).toHaveLength(1);
-  const again = new Program(job.command, { cwd: checkout.directory, env });
-  onTestFinished(() => again.kill());
-  await again.prints('waiting up to 17 s in case the');
-  await db.delete(entries[0]?.key ?? '');
-  expect(await outputOf(again)).toMatch(/prod\/search\/.*promoted/);
-  expect((await rolloutStatus(db, 'prod/search/')).summaries).toMatchObject([{ id: open?.id, state: 'promoted' }]);
-  expect((await rolloutStatus(db, 'staging/search/')).summaries).toHaveLength(1);
-  for (const instance of [staging, ...prod]) expect(instance.ran('app.yaml')).toEqual([before, after]);
-  await untilEnforced(site, 'prod/search/default/app.yaml', { valid: after, invalid: before });
-  expectExit(await site.plan('--check'), 0);
-});
 
 describe('the example repository:', () => {
   test('each command works with its minimal permissions, and writes nothing with fewer', async ({ empty: site }) => {
@@ -302,39 +220,6 @@ describe('the example repository:', () => {
     expectExit(await site.apply(rights.staged, '--drift overwrite --only */search/'), 0);
     expect([await site.value(key), canary.runs('http.yaml')]).toEqual([checkout.read(search.app), retries]);
     expectExit(await site.plan('--check'), 0);
-  });
-
-  test('a pipeline with an older commit does not revert a newer commit, whether its clone is full or shallow', async ({
-    site,
-  }) => {
-    const { checkout } = site;
-    const token = site.token(rights.schemas);
-    const mailer = await site.instance('prod/mailer/');
-    const original = checkout.read(mailerApp);
-    const older = checkout.edit(mailerApp, '600', '900');
-    await checkout.commit('send faster');
-    // These clones were made before the newer commits existed. The last one knows them.
-    const late = [await checkout.clone('full'), await checkout.clone('shallow', '--depth=1')];
-    checkout.edit(search.app, '800', '900');
-    await checkout.commit('search longer');
-    checkout.edit(mailerApp, '900', '600');
-    await checkout.commit('send as before');
-    const rerun = await checkout.clone('rerun');
-    await rerun.git('checkout', 'HEAD~2');
-
-    // No file of the mailer changes here, and its targets must still refuse the older commit.
-    expectExit(await site.apply(rights.staged), 0);
-    const versions = await site.versions();
-    for (const clone of [...late, rerun])
-      for (const line of ['apply', 'apply --only prod/mailer/'])
-        expect(expectExit(await site.runOn(clone, line, token), 2)).toContain('--allow-older');
-    expect(await site.versions()).toEqual(versions);
-    expect(mailer.ran('app.yaml')).toEqual([original]);
-
-    expectExit(await site.runOn(rerun, 'apply --allow-older --stages 1 --bake 50ms', token), 0);
-    expect(mailer.runs('app.yaml')).toBe(older);
-    expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --stages 1 --bake 50ms', token), 0);
-    expect(mailer.ran('app.yaml')).toEqual([original, older, original]);
   });
 
   test('a service that is deleted from git keeps its keys and fails plan --check, until apply --remove deletes the keys', async ({

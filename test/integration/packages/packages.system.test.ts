@@ -1,15 +1,12 @@
-import { cpSync, readdirSync, readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
-import { openPage } from '../console/browser.ts';
 import { bindingProgram, printed, program } from './first-program.ts';
-import { Project, repository, tsc, vite } from './project.ts';
+import { Project, repository, tarballs, tsc } from './project.ts';
 
 const basePort = await freeBasePort();
 const endpoint = `ws://127.0.0.1:${basePort + 110}`;
-const vitePort = basePort + 5;
 
 const typed = `import { connect, SkerryError, type Client, type Response } from '@skerry/client';
 import { bindConfig, type Config } from '@skerry/config';
@@ -27,23 +24,12 @@ export type Bound = Config<number>;
 export const wrong: number = (await connect({ endpoints: [] })).get('mode');
 `;
 
-const { packageManager } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')) as {
-  readonly packageManager: string;
-};
-
-function tarballsIn(folder: string): string[] {
-  return readdirSync(folder).map((name) => join(folder, name));
-}
-
 describe('packages installed in an empty directory outside the repository', { timeout: 180_000 }, () => {
   const project = new Project();
-  const tarballs = join(repository, 'dist', 'packages');
 
   beforeAll(async () => {
-    await project.run(process.execPath, join(repository, 'infra', 'run.mjs'), 'pack');
-    const files = tarballsIn(tarballs);
-    expect(files).toHaveLength(5);
-    await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...files);
+    await project.installPacked();
+    expect(tarballs()).toHaveLength(5);
     await project.startDev(basePort);
     await project.run(project.bin('skerry'), 'upgrade', 'finalize');
   }, 180_000);
@@ -117,44 +103,4 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
       await project.run(process.execPath, tsc, ...options, '--moduleResolution', resolution, 'typed.ts');
     },
   );
-
-  // The client's build for browsers needs a real one.
-  test.skipIf(chromiumPath === null)(
-    'provide a client that works in a browser through the vite dev server (skipped without chromium)',
-    async () => {
-      project.write(
-        'index.html',
-        '<!doctype html><title>Page</title><p></p><script type="module" src="/page.js"></script>',
-      );
-      project.write(
-        'page.js',
-        `${program('@skerry/client', endpoint).replace('console.log(', 'show(')}
-function show(...words) { document.querySelector('p').textContent = words.join(' '); }`,
-      );
-      const server = project.start(process.execPath, vite, '--port', String(vitePort), '--strictPort');
-      await server.prints('localhost');
-      const browser = await launch();
-      try {
-        const { page, problems } = await openPage(browser, `http://localhost:${vitePort}/`);
-        await page.getByText(printed.trim()).waitFor();
-        expect(problems).toEqual([]);
-      } finally {
-        await browser.close();
-      }
-    },
-  );
-
-  test('also work when pnpm installs them', async () => {
-    const other = new Project();
-    try {
-      // Documents need it, and pnpm lends nobody what another package has.
-      const packages = [...tarballsIn(tarballs), '@automerge/automerge'];
-      await other.run('npx', '--yes', packageManager, 'add', '--prefer-offline', ...packages);
-      other.write('program.js', program('@skerry/client', endpoint));
-      expect(await other.run(process.execPath, 'program.js')).toBe(printed);
-      expect(await other.run(other.bin('skerry'), 'kv', 'get', 'mode', '--endpoint', endpoint)).toBe('slow\n');
-    } finally {
-      await other.remove();
-    }
-  });
 });

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,6 +6,12 @@ import { outputOf, Program } from '../../harness/program.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 export const repository: string = fileURLToPath(new URL('../../..', import.meta.url));
+
+/** The files that `npm run pack` has written. */
+export function tarballs(): string[] {
+  const directory = join(repository, 'dist', 'packages');
+  return readdirSync(directory).map((name) => join(directory, name));
+}
 
 /** A user's project: an empty directory outside the repository. */
 export class Project {
@@ -34,6 +40,12 @@ export class Project {
     const started = new Program([program, ...args], { cwd: this.folder, env, isAttached: true });
     this.#programs.push(started);
     return started;
+  }
+
+  /** Packs the packages of this checkout, and installs all of them with npm. */
+  async installPacked(): Promise<void> {
+    await this.run(process.execPath, join(repository, 'infra', 'run.mjs'), 'pack');
+    await this.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...tarballs());
   }
 
   /** Starts one node with the installed CLI, and waits until it is ready. */

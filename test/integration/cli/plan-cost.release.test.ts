@@ -10,7 +10,7 @@ import { createTestDirectory, removeTestDirectory } from '../../lib/directories.
 import type { Checkout } from './repository-checkout.ts';
 import { generateCheckout } from './repository-scale.ts';
 
-/* Counts the cost of a plan. `repository-scale.release.test.ts` times it. */
+/* Counts the cost of a plan. `fleet/repository-scale.release.test.ts` times it. */
 
 const root = createTestDirectory('repository-scale');
 let region: HttpRegion;

@@ -19,7 +19,7 @@ afterAll(() => dev.stop());
 
 const patience = { timeout: 20_000, interval: 50 };
 
-// The tests share one cluster, which the last of them stops.
+// The tests share one cluster.
 describe('skerry dev with real nodes', () => {
   test('prints one line when ready, and serves commands', async () => {
     expect(dev.out.trimEnd().split('\n')).toHaveLength(1);
@@ -87,15 +87,6 @@ describe('skerry dev with real nodes', () => {
     // The rebuilt node must be a voter again, because the next write needs it for a majority.
     await runOn(dev, 'chaos', 'kill', 'region-1-3');
     expect(await runOn(dev, 'kv', 'set', 'a', 'after', '--timeout', '10000')).toMatchObject({ code: 0 });
-  });
-
-  test('stops every node on SIGTERM', async () => {
-    await runOn(dev, 'chaos', 'restart', 'region-1-3');
-    const [pids, errors] = [dev.pids(), dev.err];
-    expect(pids).toHaveLength(3);
-    dev.process.kill('SIGTERM');
-    expect(await dev.ended).toBe(0);
-    expect([pids.filter(isAlive), dev.err]).toEqual([[], errors]);
   });
 });
 

@@ -1,0 +1,69 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { chromiumPath, launch } from '../../lib/chromium.ts';
+import { freeBasePort } from '../../lib/ports.ts';
+import { openPage } from '../console/browser.ts';
+import { printed, program } from './first-program.ts';
+import { Project, repository, tarballs, vite } from './project.ts';
+
+/* The packed packages with third-party tools: vite, a browser and pnpm. */
+
+const basePort = await freeBasePort();
+const endpoint = `ws://127.0.0.1:${basePort + 110}`;
+const vitePort = basePort + 5;
+
+const { packageManager } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')) as {
+  readonly packageManager: string;
+};
+
+describe('packages installed in an empty directory outside the repository', () => {
+  const project = new Project();
+
+  beforeAll(async () => {
+    await project.installPacked();
+    await project.startDev(basePort);
+  }, 180_000);
+
+  afterAll(() => project.remove(), 30_000);
+
+  // The client's build for browsers needs a real one.
+  test.skipIf(chromiumPath === null)(
+    'provide a client that works in a browser through the vite dev server (skipped without chromium)',
+    async () => {
+      project.write(
+        'index.html',
+        '<!doctype html><title>Page</title><p></p><script type="module" src="/page.js"></script>',
+      );
+      project.write(
+        'page.js',
+        `${program('@skerry/client', endpoint).replace('console.log(', 'show(')}
+function show(...words) { document.querySelector('p').textContent = words.join(' '); }`,
+      );
+      const server = project.start(process.execPath, vite, '--port', String(vitePort), '--strictPort');
+      await server.prints('localhost');
+      const browser = await launch();
+      try {
+        const { page, problems } = await openPage(browser, `http://localhost:${vitePort}/`);
+        await page.getByText(printed.trim()).waitFor();
+        expect(problems).toEqual([]);
+      } finally {
+        await browser.close();
+      }
+    },
+  );
+
+  test('also work when pnpm installs them', async () => {
+    const other = new Project();
+    try {
+      // Documents need it, and pnpm lends nobody what another package has.
+      const packages = [...tarballs(), '@automerge/automerge'];
+      await other.run('npx', '--yes', packageManager, 'add', '--prefer-offline', ...packages);
+      other.write('program.js', program('@skerry/client', endpoint));
+      expect(await other.run(process.execPath, 'program.js')).toBe(printed);
+      expect(await other.run(other.bin('skerry'), 'kv', 'get', 'mode', '--endpoint', endpoint)).toBe('slow\n');
+    } finally {
+      await other.remove();
+    }
+  });
+});
