@@ -11,6 +11,9 @@ import { VersionGate } from './version-gate.ts';
 const removalReason =
   'this region was removed from the cluster; to rejoin, run skerry region add in a remaining region';
 
+/** Regions announce themselves every second, so a region that was upgraded while it was down is accepted within this time. */
+const announcedWithinMs = 3_000;
+
 /** True if the configured kind of link stores region logs itself. The replica needs this before the link is created. */
 export function linkHasLog({ link }: ServerConfig): boolean {
   return link === 'nats';
@@ -41,6 +44,8 @@ export class LinkedRegions {
   readonly #log: Logger;
   #otherRegions: readonly RegionId[] = [];
   #rejections: ReadonlyMap<RegionId, string> = new Map();
+  /** The regions that were rejected while they were down, and so have not received the reason. */
+  readonly #uninformed: Set<RegionId> = new Set();
 
   constructor(make: (events: LinkEvents) => NodeLink, events: LinkEvents, log: Logger) {
     const gate = new VersionGate(events, {
@@ -58,6 +63,7 @@ export class LinkedRegions {
       regionUp: (region) => {
         this.#up.add(region);
         gate.regionUp(region);
+        if (this.#uninformed.has(region)) setTimeout(() => this.#inform(region), announcedWithinMs).unref();
       },
       regionDown: (region) => {
         this.#up.delete(region);
@@ -89,11 +95,19 @@ export class LinkedRegions {
     for (const [region, detail] of this.#rejections) {
       if (before.get(region) === detail) continue;
       this.#log.warn({ region, code: 'PROTOCOL_VERSION', detail }, 'rejected a region');
-      this.carrier.reportRejection(region, detail);
+      this.#uninformed.add(region);
+      this.#inform(region);
     }
     for (const region of before.keys())
       if (!this.#rejections.has(region) && this.#otherRegions.includes(region))
         this.#log.info({ region }, 'accepted a region that was upgraded');
+  }
+
+  /** Sends a rejected region the reason. That closes its connections, so it happens only once. */
+  #inform(region: RegionId): void {
+    const detail = this.#rejections.get(region);
+    if (detail === undefined) this.#uninformed.delete(region);
+    else if (this.#up.has(region) && this.#uninformed.delete(region)) this.carrier.reportRejection(region, detail);
   }
 
   /** All linked regions, and whether each is up. */
