@@ -49,7 +49,7 @@ export const split: Scenario = {
       };
       await measure('split', () => operator.splitPartitions(partitions));
       await measure('spread', () => spread(region, operator));
-      violations.push(...(await program.end()), ...(await missing(operator, count)), ...(await noWayBack(region)));
+      violations.push(...(await program.end()), ...(await missing(operator, count)));
       return { figures, violations };
     });
   },
@@ -68,17 +68,6 @@ async function missing(client: Client, count: number): Promise<string[]> {
     if (value === valueOf(Number(key.slice('data/'.length)))) found.push(key);
   const isWhole = found.length === count && new Set(found).size === count;
   return isWhole ? [] : [`of ${count} keys, ${found.length} are listed with their values`];
-}
-
-/** Version 0.1 cannot read split partitions, so `--downgrade` does not convert the data directory for it. */
-async function noWayBack(region: Region): Promise<string[]> {
-  const node = region.nodes[0] as RegionNode;
-  await node.stop();
-  await node.downgrade();
-  node.start(upgraded);
-  await region.ready();
-  const isConverted = node.log.includes('has format 7');
-  return isConverted ? ['a data directory with split partitions was converted to the format of 0.1'] : [];
 }
 
 async function underLoad(

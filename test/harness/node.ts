@@ -166,8 +166,8 @@ export class RegionNode {
   }
 
   /** Runs `--downgrade` on the data directory of a stopped node. Resolves to the exit code. */
-  downgrade(env: Readonly<Record<string, string>> = {}): Promise<number | null> {
-    this.start({ args: ['--downgrade'], bin: skerryBin, env });
+  downgrade(): Promise<number | null> {
+    this.start({ args: ['--downgrade'], bin: skerryBin });
     this.#asked = true;
     return this.#ended;
   }

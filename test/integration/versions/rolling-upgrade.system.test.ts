@@ -42,10 +42,9 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.5 (skippe
       for (const node of [...region.others(leader), leader]) await restart(skerryBin, node);
       const returning = await region.leader();
       await restart(previous, returning);
-      await expect(upgrade(region, 'finalize')).rejects.toMatchObject({
-        code: 2,
-        stderr: expect.stringMatching(new RegExp(`UPGRADE_FIRST.*${returning.name}.* runs 0\\.5`)),
-      });
+      await expect(upgrade(region, 'finalize')).rejects.toThrow(
+        new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.5`),
+      );
       await restart(skerryBin, returning);
       expect(await versionsIn(region)).toEqual([clusterVersion, clusterVersion, clusterVersion]);
 
