@@ -88,9 +88,13 @@ export class Beats {
 
   /** True if the region is known to receive the beats, and so needs no separate announcements and voter records. */
   isAcknowledgedBy(region: RegionId): boolean {
+    return this.#isAcknowledging(region) && this.isUsedFor(region);
+  }
+
+  #isAcknowledging(region: RegionId): boolean {
     const { now, options } = this.#partition.turn;
     const acknowledgedMs = this.#recipients.get(region)?.acknowledgedMs ?? Number.NEGATIVE_INFINITY;
-    return now.monoMs - acknowledgedMs <= linkSilenceMs(options.timing) && this.isUsedFor(region);
+    return now.monoMs - acknowledgedMs <= linkSilenceMs(options.timing);
   }
 
   /** True if the beat responds to one that this leader has sent. */
@@ -151,7 +155,8 @@ export class Beats {
     const { link, routes, clocks, now, regionVersions } = this.#partition.turn;
     if (!regionVersions.isLinked(region)) return;
     const recipient = this.#recipientOf(region);
-    const base = recipient.acknowledgedVersion;
+    // A silent region may have a new leader that has no copy, and needs this region's addresses before it can say so.
+    const base = this.#isAcknowledging(region) ? recipient.acknowledgedVersion : 0;
     const isIdle = !series.hasNewsFor(region, base) && !this.#owed.has(region);
     this.#owed.delete(region);
     recipient.sentVersion = series.version;
