@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { expectTimeBelow } from '../../../../../test/lib/timing.ts';
 import { defaultClientLimits } from '../../config/limits.ts';
-import { withThrottledWorkers } from '../../testing/throttle.ts';
+import { backtracking, candidate } from '../../testing/candidates.ts';
 import type { Candidate } from '../schema.ts';
 import { WorkerValidator, type ValidationLimits } from './worker-validator.ts';
 
@@ -10,11 +10,6 @@ afterEach(() => validator.stop());
 
 function start(limits: Partial<ValidationLimits> = {}): void {
   validator = new WorkerValidator({ ...defaultClientLimits, ...limits });
-}
-
-function candidate(key: string, schema: string | null, value: string): Candidate {
-  const schemas = [{ name: 'app', keys: ['**'], format: null, schema, secret: false }];
-  return { key, value: Buffer.from(value), schemas, secret: false };
 }
 
 const options = { caller: 'a', isWanted: (): boolean => true };
@@ -26,7 +21,6 @@ async function validate(candidates: Candidate[], caller = 'a'): Promise<(string 
 }
 
 const small = candidate('a.yaml', 'type: integer', '1');
-const backtracking = candidate('a.txt', 'pattern: ^(a+)+$', `${'a'.repeat(60)}!`);
 
 test('the worker validator returns results in input order for values of mixed sizes and schemas, and rejects an invalid schema', async () => {
   start();
@@ -64,19 +58,4 @@ test('a validation that exceeds the memory limit is stopped, and the next one ge
     expect.stringContaining('raise clientLimits.validationMemoryBytesMax'),
     null,
   ]);
-});
-
-test('a worker that gets little CPU time reports no violation', async () => {
-  start({ validationWorkMsMax: 500 });
-  // The first alternative backtracks for some tens of milliseconds.
-  const costly = candidate('a.txt', 'pattern: ^(a+)+$|!', `${'a'.repeat(20)}!`);
-  expect(await validate([costly, backtracking])).toEqual([null, expect.stringContaining('500 ms of CPU time')]);
-  expect([[null], 'OVERLOADED']).toContainEqual(await withThrottledWorkers(200, () => validate([costly])));
-});
-
-test('a validation that gets too little CPU time to reach its limit may be retried', async () => {
-  // The worker gives up after 30 times this limit.
-  start({ validationWorkMsMax: 100 });
-  expect(await validate([backtracking])).toEqual([expect.stringContaining('100 ms of CPU time')]);
-  expect(await withThrottledWorkers(1_000, () => validate([backtracking]))).toBe('OVERLOADED');
 });
