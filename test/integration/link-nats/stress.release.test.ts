@@ -52,6 +52,7 @@ describe.skipIf(!hasNatsServer)('during a fault that outlasts all its timeouts, 
   });
 });
 
+// Skipped without nats-server.
 describe.skipIf(!hasNatsServer)('with many logs, a link', () => {
   test('reads many logs concurrently without exceeding the max_pending limit of the server', async () => {
     const server = await NatsServer.start({ config: `${base}max_pending: 8MB` });

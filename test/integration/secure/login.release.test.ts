@@ -20,6 +20,7 @@ import {
 } from './login-site.ts';
 import { signInAs, startProvider } from './oidc-provider.ts';
 
+// Skipped without Chromium.
 describe.skipIf(chromiumPath === null)(
   'refusals, outages and other grants of oidc-provider (skipped without chromium)',
   () => {
