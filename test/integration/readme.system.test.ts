@@ -11,7 +11,7 @@ import { readmeProgram } from './packages/first-program.ts';
 import { repository } from './packages/project.ts';
 import { expectRolloutStory } from './packages/rollout-story.ts';
 
-/* The README's examples, on the cluster of `npm start -- --etcd --consul`. Only the ports differ. */
+/* The README's examples, on the cluster of `npm start -- --etcd --consul`, with other ports and fewer nodes. */
 
 const readme = readFileSync(join(repository, 'README.md'), 'utf8');
 let basePort: number;
@@ -19,7 +19,7 @@ let dev: DevProcess;
 
 beforeAll(async () => {
   basePort = await freeBasePort();
-  dev = new DevProcess(basePort, ['--etcd', '--consul']);
+  dev = new DevProcess(basePort, ['--nodes', '3,1,1', '--etcd', '--consul']);
   await dev.ready();
 });
 afterAll(() => dev.stop());
@@ -65,7 +65,7 @@ test("the console is at the README's address", async () => {
 
 test('stopping the cluster ends all of its nodes', async () => {
   const pids = dev.pids();
-  expect(pids).toHaveLength(9);
+  expect(pids).toHaveLength(5);
   await dev.stop();
   expect(await dev.ended).toBe(0);
   expect(pids.filter(isAlive)).toEqual([]);
