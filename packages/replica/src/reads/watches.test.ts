@@ -43,6 +43,24 @@ it.each(cases)(
   },
 );
 
+it('I16: a watch gets a reset with the whole state when a snapshot skips changes at its node', () => {
+  const world = new World({ limits: { logKeepEntries: 4 } });
+  const leader = world.awaitLeader();
+  const follower = world.names.find((name) => name !== leader) as string;
+  const answers = world.call(follower, { kind: 'watch', key: 'k', prefix: true, cursor: null })
+    .answers as WatchAnswer[];
+  world.run(200);
+  const seenBefore = answers.length;
+  world.isolate(follower);
+  const keys = Array.from({ length: 30 }, (_, index) => `k${10 + index}`);
+  for (const key of keys) world.settle(world.call(leader, set(key, 'v')));
+  world.run(3_000);
+  world.heal();
+  world.run(3_000);
+  const reset = answers.slice(seenBefore).find((answer) => answer.reset);
+  expect(reset?.events.map(({ key }) => key)).toEqual(keys);
+});
+
 describe('many watchers of the same key', () => {
   const watchAll: Operation = { kind: 'watch', key: '', prefix: true, cursor: null } as unknown as Operation;
   const watching = (world: World, count: number): (readonly WatchAnswer[])[] => {

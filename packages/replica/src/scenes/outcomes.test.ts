@@ -73,6 +73,8 @@ describe('outcomes', () => {
     world.awaitLeader();
     const ticket = `r:0:${world.clientOf('a')}:7`;
     expect(world.settle(world.call('n1', { kind: 'resolve', ticket }))).toMatchObject({ outcome: 'notApplied' });
+    // Otherwise n2 would apply the fence while the request waits, and respond with the fence's result.
+    world.run(200);
     expect(world.settle(world.call('n2', set('k', 'v'), { sequence: 7, retry: true }))).toMatchObject({
       outcome: 'notApplied',
     });

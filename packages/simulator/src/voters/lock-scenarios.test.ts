@@ -106,6 +106,15 @@ describe('a global lock', () => {
     await expect(lock(db, 'l', { scope: 'Global' as 'global' })).rejects.toThrow(TypeError);
   });
 
+  it('I20: continues from the stored fencing token, even if that is ahead of every clock', async () => {
+    const cluster = clusterOf(1);
+    const [db] = await cluster.clients([1]);
+    const stored = '7'.padEnd(28, '0');
+    await cluster.finish(db.multi('skerry/lock/l@global/token').set(stored));
+    const { token } = await cluster.finish(lock(db, 'l', global));
+    expect(token).toBe(`${'7'.padEnd(27, '0')}1`);
+  });
+
   it('is lost when an operator deletes its votes', async () => {
     const cluster = clusterOf(1);
     const [db] = await cluster.clients([1]);
