@@ -39,8 +39,10 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 1_003, flags: '', reaches: ['read failed'] },
     { seed: 1, flags: '--lasting' },
     { seed: 1_009, flags: '--bank', reaches: ['money moved between partitions'] },
+    { seed: 4_177, flags: '--bank' },
+    { seed: 1, flags: '--bank', reaches: ['money moved between partitions'] },
     { seed: 5_695, flags: '--placement' },
-    { seed: 2_055, flags: '--splits' },
+    { seed: 490, flags: '--splits', reaches: ['partitions split'] },
     { seed: 8_306, flags: '--history' },
     {
       seed: 33,
@@ -56,9 +58,12 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
   ],
   regions: [
     { seed: 1_135, flags: '' },
+    { seed: 4_177, flags: '' },
+    { seed: 6_783, flags: '' },
     { seed: 42, flags: '--evictions --upgrade', reaches: ['finalized under faults'] },
     { seed: 4_545, flags: '--returns' },
-    { seed: 2_134, flags: '--survivors', reaches: ['sole survivor'] },
+    { seed: 2_184, flags: '--returns' },
+    { seed: 7_946, flags: '--survivors', reaches: ['sole survivor', 'sole survivor behind another region'] },
     { seed: 2_130, flags: '--voters' },
     { seed: 1_021_156_981, flags: '--front-ends' },
     {
@@ -74,7 +79,26 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       ],
     },
   ],
-  delivery: [{ seed: 17, flags: '--rollouts' }],
+  delivery: [
+    { seed: 7, flags: '--rollouts' },
+    { seed: 17, flags: '--rollouts' },
+    { seed: 19, flags: '--rollouts' },
+    { seed: 27, flags: '--rollouts' },
+    {
+      seed: 10,
+      flags: '--instances',
+      reaches: [
+        'transaction across partitions',
+        'instance restarted without its home region',
+        'instance took the state after a loss',
+        'cluster restored from a backup',
+        'client left its home region',
+        'instance reported a lagging node',
+      ],
+    },
+    { seed: 19, flags: '--instances' },
+    { seed: 63, flags: '--instances' },
+  ],
 };
 
 export const allCiSeeds: readonly SimulatorSeed[] = Object.values(ciSeeds).flat();
