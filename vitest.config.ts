@@ -26,7 +26,7 @@ const workerFlags = [
   '--max-inlined-bytecode-size-cumulative=300',
 ];
 
-/** The commands in `infra/lib` set this after they have built. Watch mode and `npm run planted` need the sources. */
+/** The commands in `infra/lib` and `npm run planted` set this after they have built. Watch mode needs the sources. */
 const isBuilt = process.env['SKERRY_TEST_BUILT'] === '1';
 
 /** CI runs the tests without real timeouts at a low priority, where they can wait long for the CPU. */

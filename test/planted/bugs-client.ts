@@ -1,12 +1,12 @@
-import { clients, tests, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-/** Bugs of the client, which only worlds with real clients can find. */
+/** Bugs of the client. */
 export const clientBugs: readonly PlantedBug[] = [
   {
     name: 'client-leaves-at-once',
     what: 'A moment without an answer is enough for a client to give its home region up.',
     edits: [{ file: 'packages/client/src/connect.ts', find: 'regionGoneMs: 1_000,', replace: 'regionGoneMs: 10,' }],
-    bench: clients,
+    caughtBy: seed(3_270, '--users'),
   },
   {
     name: 'lock-moves',
@@ -19,7 +19,10 @@ export const clientBugs: readonly PlantedBug[] = [
           "region: region ?? (isOfHome(operation, failover ?? true) && operation.kind === 'changeMembers' ? this.#regions.home : null),",
       },
     ],
-    bench: clients,
+    caughtBy: test(
+      'packages/client/src/failover/home.test.ts',
+      'consistent calls wait for the home region (option %s)',
+    ),
   },
   {
     name: 'straight-past-own-writes',
@@ -31,7 +34,10 @@ export const clientBugs: readonly PlantedBug[] = [
         replace: 'connection ?? this.main',
       },
     ],
-    bench: tests('packages/client/src/dispatch/order.test.ts'),
+    caughtBy: test(
+      'packages/client/src/dispatch/order.test.ts',
+      'goes to the node that accepted the write, until the client learns that the write is committed',
+    ),
   },
   {
     name: 'stamp-before-what-was-answered',
@@ -43,7 +49,10 @@ export const clientBugs: readonly PlantedBug[] = [
         replace: 'if (shows)',
       },
     ],
-    bench: tests('packages/client/src/dispatch/order.test.ts'),
+    caughtBy: test(
+      'packages/client/src/dispatch/order.test.ts',
+      'a quorum-less write tells its node to catch up first with an earlier write that the client sent directly to the leader',
+    ),
   },
   {
     name: 'rights-received-twice',
@@ -55,6 +64,9 @@ export const clientBugs: readonly PlantedBug[] = [
         replace: 'received.set(dotToText(name), before);',
       },
     ],
-    bench: clients,
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/bounded.test.ts',
+      'partitioned regions can each take their share of a bounded counter, and together never more than the total',
+    ),
   },
 ];

@@ -1,9 +1,9 @@
-import { frontEnds, tests, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 const directory = 'packages/replica/src/state';
 const claims = `${directory}/lock-regions/claims.ts`;
-const model = tests(`${directory}/lock-regions/claims.test.ts`);
-const scenes = tests('packages/replica/src/scenes/regions/lock-regions.test.ts');
+const model = `${directory}/lock-regions/claims.test.ts`;
+const scenes = 'packages/replica/src/scenes/regions/lock-regions.test.ts';
 
 /** Bugs in the operations of the etcd and Consul front ends, and in lock regions. */
 export const frontEndBugs: readonly PlantedBug[] = [
@@ -18,7 +18,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
           'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, meta.compactedRevision);',
       },
     ],
-    bench: frontEnds,
+    caughtBy: seed(1_021_156_981, '--front-ends'),
   },
   {
     name: 'changes-omit-flags',
@@ -30,7 +30,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: "({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
       },
     ],
-    bench: frontEnds,
+    caughtBy: seed(1_021_156_981, '--front-ends'),
   },
   {
     name: 'lock-region-ignores-branches',
@@ -42,7 +42,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: "step.kind !== 'branch' && conditionsOf(step).length > 0",
       },
     ],
-    bench: frontEnds,
+    caughtBy: seed(1_021_156_981, '--front-ends'),
   },
   {
     name: 'lock-region-taken-while-claimed',
@@ -54,13 +54,19 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: '(isFree(claimOn(other, prefix)) || isUnanimous) &&',
       },
     ],
-    bench: frontEnds,
+    caughtBy: test(
+      model,
+      'no region accepts a key that another region owns exclusively or has leased, and every lock-region rule eventually takes effect',
+    ),
   },
   {
     name: 'lock-region-left-under-leases',
     what: 'A region gives up the keys of a longer prefix while its leases hold some of them.',
     edits: [{ file: claims, find: " && !hasLeases('all', prefix, leases)", replace: '' }],
-    bench: model,
+    caughtBy: test(
+      model,
+      'no region accepts a key that another region owns exclusively or has leased, and every lock-region rule eventually takes effect',
+    ),
   },
   {
     name: 'lock-region-trusts-old-records',
@@ -72,7 +78,10 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: "incarnationsText(other.knows, view) !== ''",
       },
     ],
-    bench: model,
+    caughtBy: test(
+      model,
+      'no region accepts a key that another region owns exclusively or has leased, and every lock-region rule eventually takes effect',
+    ),
   },
   {
     name: 'lock-region-taken-before-earlier-writes',
@@ -80,6 +89,6 @@ export const frontEndBugs: readonly PlantedBug[] = [
     edits: [
       { file: claims, find: '=> view.hasApplied(positions);', replace: '=> view.hasApplied(positions) || true;' },
     ],
-    bench: scenes,
+    caughtBy: test(scenes, 'that arrives by state exchange takes effect only when the earlier writes have arrived too'),
   },
 ];

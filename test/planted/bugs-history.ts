@@ -1,4 +1,4 @@
-import { history, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 const directory = 'packages/replica/src/state';
 
@@ -19,7 +19,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: '  #bytesBefore = 0;\n  #seen = 0;',
       },
     ],
-    bench: history,
+    caughtBy: seed(8_306, '--history'),
   },
   {
     name: 'history-omits-a-write',
@@ -32,7 +32,7 @@ export const historyBugs: readonly PlantedBug[] = [
           '(equalStamps(before.stamp, valueStamp(value)) ? equalBytes(before.value, bytes) : valueStamp(value).wallMs - before.stamp.wallMs < 100)',
       },
     ],
-    bench: history,
+    caughtBy: seed(8_306, '--history'),
   },
   {
     name: 'history-reads-one-late',
@@ -44,7 +44,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'previous.modRevision < revision || previous.changeCount === 1) return change;',
       },
     ],
-    bench: history,
+    caughtBy: seed(8_306, '--history'),
   },
   {
     name: 'history-author-stays-home',
@@ -56,7 +56,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'this.own.endCommand(null);',
       },
     ],
-    bench: history,
+    caughtBy: seed(8_306, '--history'),
   },
   {
     name: 'history-purge-stays-home',
@@ -68,7 +68,10 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: history,
+    caughtBy: test(
+      'packages/replica/src/scenes/history/regions.test.ts',
+      'a region with history disabled still relays authors and purges to other regions',
+    ),
   },
   {
     name: 'history-keeps-early-chunks',
@@ -80,7 +83,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'chunkNamePrefix(2 ** 47), to',
       },
     ],
-    bench: history,
+    caughtBy: seed(8_306, '--history'),
   },
   {
     name: 'history-trims-late',
@@ -92,6 +95,6 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'Math.max(0, meta.bytes - 2 * meta.bytesMax + slack)',
       },
     ],
-    bench: history,
+    caughtBy: seed(8_306, '--history'),
   },
 ];

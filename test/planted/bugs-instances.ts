@@ -1,71 +1,125 @@
-import { instances, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 const gate = 'packages/client/src/operations/transaction-gate.ts';
 const storedVersions = 'packages/config/src/stored-versions.ts';
 
-function bug(name: string, what: string, edit: PlantedBug['edits'][number]): PlantedBug {
-  return { name, what, edits: [edit], bench: instances };
-}
-
-/** Bugs that break I24, which the simulator's instances mode must find. */
+/** Bugs that break I24. */
 export const instanceBugs: readonly PlantedBug[] = [
-  bug('instance-runs-part', 'An instance runs the part of a transaction that one partition has applied.', {
-    file: gate,
-    find: '(missing.size > 0 ? [name] : [])',
-    replace: '(missing.size < 0 ? [name] : [])',
-  }),
-  bug('instance-trusts-first-state', 'An instance uses a state before its partitions have confirmed it.', {
-    file: gate,
-    find: 'return this.#unsynced.size === 0 && !this.#held.some(({ isRequired }) => isRequired);',
-    replace: 'return true;',
-  }),
-  bug(
-    'instance-forgets-on-restart',
-    'A restarted instance ignores its memory, and takes the values of a lagging region.',
-    {
-      file: 'packages/config/src/follow-prefix.ts',
-      find: 'this.#layers.memory = decodeMemory(memory, values);',
-      replace: '',
-    },
-  ),
-  bug('instance-forgets-deletes', 'An instance revives a deleted key that a lagging region still has.', {
-    file: 'packages/config/src/store-state.ts',
-    find: 'deleted.set(key, theirs.version);',
-    replace: '',
-  }),
-  bug('instance-loses-hotfix', 'Under a candidate, the version to return to does not follow the stored values.', {
-    file: 'packages/config/src/instance.ts',
-    find: 'this.#stepToStandby() ?? this.#stepToWanted()',
-    replace: 'this.#stepToWanted()',
-  }),
-  bug('instance-mixes-restored', 'An instance merges the values of a restored cluster into its own.', {
-    file: 'packages/config/src/store-state.ts',
-    find: '      // The versions of another cluster say nothing about ours.\n      return false;',
-    replace: '      return order > 0;',
-  }),
-  bug('instance-takes-empty-cluster', 'An instance takes the empty prefix of a replaced cluster.', {
-    file: storedVersions,
-    find: '(hasValues || !holdsValues)',
-    replace: '(hasValues || holdsValues)',
-  }),
-  bug('instance-resets-silently', 'An instance gives up lost values without saying so.', {
-    file: storedVersions,
-    find: '    if (keys.length > 0)\n',
-    replace: '    if (keys.length < 0)\n',
-  }),
-  bug('instance-gives-up-early', 'A node reports writes as lost that another region can still supply.', {
-    file: 'packages/replica/src/reads/whole-progress.ts',
-    find: 'if (missing.length === 0) return false;',
-    replace: 'if (missing.length >= 0) return false;',
-  }),
-  bug('instance-waits-for-all-partitions', 'An instance takes no changes while any partition has no quorum.', {
-    file: 'packages/config/src/follow-prefix.ts',
-    find: 'if (isDoubted) return;',
-    replace: 'if (isDoubted || isBehind) return;',
-  }),
-  bug('instance-keeps-lost-values', 'An instance never gives up the values of an evicted or rebuilt region.', {
-    file: storedVersions,
-    find: "if (batch.coverage === 'lost')",
-    replace: "if (batch.coverage === 'lost' && batch.region === '')",
-  }),
+  {
+    name: 'instance-runs-part',
+    what: 'An instance runs the part of a transaction that one partition has applied.',
+    edits: [{ file: gate, find: '(missing.size > 0 ? [name] : [])', replace: '(missing.size < 0 ? [name] : [])' }],
+    caughtBy: seed(63, '--instances'),
+  },
+  {
+    name: 'instance-trusts-first-state',
+    what: 'An instance uses a state before its partitions have confirmed it.',
+    edits: [
+      {
+        file: gate,
+        find: 'return this.#unsynced.size === 0 && !this.#held.some(({ isRequired }) => isRequired);',
+        replace: 'return true;',
+      },
+    ],
+    caughtBy: test(
+      'packages/client/src/operations/transaction-gate.test.ts',
+      'the initial snapshot of a watch on several partitions needs a sync request, and another if half a transaction arrives meanwhile',
+    ),
+  },
+  {
+    name: 'instance-forgets-on-restart',
+    what: 'A restarted instance ignores its memory, and takes the values of a lagging region.',
+    edits: [
+      {
+        file: 'packages/config/src/follow-prefix.ts',
+        find: 'this.#layers.memory = decodeMemory(memory, values);',
+        replace: '',
+      },
+    ],
+    caughtBy: seed(63, '--instances'),
+  },
+  {
+    name: 'instance-forgets-deletes',
+    what: 'An instance revives a deleted key that a lagging region still has.',
+    edits: [{ file: 'packages/config/src/store-state.ts', find: 'deleted.set(key, theirs.version);', replace: '' }],
+    caughtBy: test(
+      'packages/config/src/stored-versions.test.ts',
+      "keeps all writes of a transaction that a lagging region lacks, reports those keys, and still applies that region's newer changes",
+    ),
+  },
+  {
+    name: 'instance-loses-hotfix',
+    what: 'Under a candidate, the version to return to does not follow the stored values.',
+    edits: [
+      {
+        file: 'packages/config/src/instance.ts',
+        find: 'this.#stepToStandby() ?? this.#stepToWanted()',
+        replace: 'this.#stepToWanted()',
+      },
+    ],
+    caughtBy: seed(29, '--instances'),
+  },
+  {
+    name: 'instance-mixes-restored',
+    what: 'An instance merges the values of a restored cluster into its own.',
+    edits: [
+      {
+        file: 'packages/config/src/store-state.ts',
+        find: '      // The versions of another cluster say nothing about ours.\n      return false;',
+        replace: '      return order > 0;',
+      },
+    ],
+    caughtBy: seed(10, '--instances'),
+  },
+  {
+    name: 'instance-takes-empty-cluster',
+    what: 'An instance takes the empty prefix of a replaced cluster.',
+    edits: [{ file: storedVersions, find: '(hasValues || !holdsValues)', replace: '(hasValues || holdsValues)' }],
+    caughtBy: test(
+      'packages/config/src/stored-versions.test.ts',
+      'ignores the data of a recreated cluster until that cluster has values and acceptReplacement() is called',
+    ),
+  },
+  {
+    name: 'instance-resets-silently',
+    what: 'An instance gives up lost values without saying so.',
+    edits: [{ file: storedVersions, find: '    if (keys.length > 0)\n', replace: '    if (keys.length < 0)\n' }],
+    caughtBy: seed(63, '--instances'),
+  },
+  {
+    name: 'instance-gives-up-early',
+    what: 'A node reports writes as lost that another region can still supply.',
+    edits: [
+      {
+        file: 'packages/replica/src/reads/whole-progress.ts',
+        find: 'if (missing.length === 0) return false;',
+        replace: 'if (missing.length >= 0) return false;',
+      },
+    ],
+    caughtBy: seed(19, '--instances'),
+  },
+  {
+    name: 'instance-waits-for-all-partitions',
+    what: 'An instance takes no changes while any partition has no quorum.',
+    edits: [
+      {
+        file: 'packages/config/src/follow-prefix.ts',
+        find: 'if (isDoubted) return;',
+        replace: 'if (isDoubted || isBehind) return;',
+      },
+    ],
+    caughtBy: seed(29, '--instances'),
+  },
+  {
+    name: 'instance-keeps-lost-values',
+    what: 'An instance never gives up the values of an evicted or rebuilt region.',
+    edits: [
+      {
+        file: storedVersions,
+        find: "if (batch.coverage === 'lost')",
+        replace: "if (batch.coverage === 'lost' && batch.region === '')",
+      },
+    ],
+    caughtBy: seed(63, '--instances'),
+  },
 ];

@@ -1,4 +1,4 @@
-import { tests, votingRegions, type PlantedBug } from './lib/bug.ts';
+import { test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs that break I20. */
 export const lockBugs: readonly PlantedBug[] = [
@@ -12,7 +12,10 @@ export const lockBugs: readonly PlantedBug[] = [
         replace: "globalVoteKey.test('') ? null",
       },
     ],
-    bench: tests('packages/replica/src/scenes/regions/leases.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/leases.test.ts',
+      'I20: stays after the eviction if it is a vote for a global lock',
+    ),
   },
   {
     name: 'global-token-not-read',
@@ -24,7 +27,10 @@ export const lockBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: votingRegions,
+    caughtBy: test(
+      'packages/simulator/src/voters/lock-scenarios.test.ts',
+      'I20: continues from the stored fencing token, even if that is ahead of every clock',
+    ),
   },
   {
     name: 'global-lock-outlives-majority',
@@ -36,6 +42,9 @@ export const lockBugs: readonly PlantedBug[] = [
         replace: 'lasting.length >= (this.hasWon ? 1 : set.majority) &&',
       },
     ],
-    bench: votingRegions,
+    caughtBy: test(
+      'packages/simulator/src/voters/lock-scenarios.test.ts',
+      "moves to one of two contenders within its TTL plus 2 s after its holder's region is cut off (seed %i)",
+    ),
   },
 ];

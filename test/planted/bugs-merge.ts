@@ -1,8 +1,8 @@
-import { tests, type PlantedBug } from './lib/bug.ts';
+import { test, type PlantedBug } from './lib/bug.ts';
 
 const folder = 'packages/checkers/src/models/merge';
-const scenes = tests(`${folder}/scenes.test.ts`);
-const worlds = tests(`${folder}/worlds.test.ts`);
+const scenes = `${folder}/scenes.test.ts`;
+const worlds = `${folder}/worlds.test.ts`;
 
 /** Mistakes in the merge rule, as its model has it. */
 export const mergeBugs: readonly PlantedBug[] = [
@@ -10,13 +10,19 @@ export const mergeBugs: readonly PlantedBug[] = [
     name: 'merge-what-goes-leaves-no-name',
     what: 'A record that goes takes its name along: whoever still has it brings it back.',
     edits: [{ file: `${folder}/join.ts`, find: '  region.seen.add(name);\n', replace: '' }],
-    bench: worlds,
+    caughtBy: test(
+      worlds,
+      'in random runs of the merge model, regions converge, record every discarded write and keep deleted values deleted',
+    ),
   },
   {
     name: 'merge-losers-are-not-kept',
     what: 'What a region decides against is in no ledger.',
     edits: [{ file: `${folder}/join.ts`, find: '  region.ledger.set(name, record);\n  drop(', replace: '  drop(' }],
-    bench: worlds,
+    caughtBy: test(
+      worlds,
+      'in random runs of the merge model, regions converge, record every discarded write and keep deleted values deleted',
+    ),
   },
   {
     name: 'merge-each-copy-counts',
@@ -28,7 +34,10 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'return region.outcomes.has(write.call) && write.makes?.value === null ?',
       },
     ],
-    bench: scenes,
+    caughtBy: test(
+      scenes,
+      'a write that overwrites a duplicate of a future-dated write also wins over the values that lost to the original',
+    ),
   },
   {
     name: 'merge-reset-ends-the-total',
@@ -40,7 +49,7 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'if (cut.count > 0) gone.push(name);',
       },
     ],
-    bench: scenes,
+    caughtBy: test(scenes, 'a counter reset keeps a concurrent increment that it had not seen'),
   },
   {
     name: 'merge-names-taken-on-too-early',
@@ -52,7 +61,10 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: '  region.taking = { ...opening, id, next: 0 };\n  region.seen.addAll(opening.seen);\n',
       },
     ],
-    bench: worlds,
+    caughtBy: test(
+      worlds,
+      'in random runs of the merge model, regions converge, record every discarded write and keep deleted values deleted',
+    ),
   },
   {
     name: 'merge-entries-forget-the-pages',
@@ -64,7 +76,7 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'key < 0 && this.taking.seen.has(name)',
       },
     ],
-    bench: scenes,
+    caughtBy: test(scenes, 'an old log entry does not bring back a value that an applied page showed as deleted'),
   },
   {
     name: 'merge-pages-of-two-lives',
@@ -76,7 +88,7 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: scenes,
+    caughtBy: test(scenes, 'a page is ignored if the sender was restored from a backup after the transfer began'),
   },
   {
     name: 'merge-same-page-not-looked-at-again',
@@ -88,7 +100,10 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'page.living === null && page.digest === null',
       },
     ],
-    bench: scenes,
+    caughtBy: test(
+      scenes,
+      'an empty page is ignored if the receiver changed the key after its digest had matched that of the sender',
+    ),
   },
   {
     name: 'merge-refusal-is-not-told',
@@ -100,7 +115,10 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: scenes,
+    caughtBy: test(
+      scenes,
+      'a write that loses to a tombstone in one region is also removed from a region that has already collected that tombstone',
+    ),
   },
   {
     name: 'merge-one-name-two-stamps',
@@ -112,7 +130,10 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'slotOf(makes) !== null && final === 0 && stamp > 0',
       },
     ],
-    bench: scenes,
+    caughtBy: test(
+      scenes,
+      'a pending write gets a new ID if a region that was restored from a backup commits it again with a different timestamp',
+    ),
   },
   {
     name: 'merge-stamp-falls-below-the-forgotten',
@@ -129,7 +150,10 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'if (stamp > latestAt(now))',
       },
     ],
-    bench: scenes,
+    caughtBy: test(
+      scenes,
+      'a write that follows the delete of a future-dated value wins over that value, even after the tombstone is collected',
+    ),
   },
   {
     name: 'merge-stamp-below-what-it-replaces',
@@ -141,7 +165,10 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'return stamp;',
       },
     ],
-    bench: scenes,
+    caughtBy: test(
+      scenes,
+      'a write that overwrites a duplicate of a future-dated write also wins over the values that lost to the original',
+    ),
   },
   {
     name: 'merge-backup-goes-on-with-its-names',
@@ -153,6 +180,6 @@ export const mergeBugs: readonly PlantedBug[] = [
         replace: 'const region = new Region(backup.writer, backup);',
       },
     ],
-    bench: scenes,
+    caughtBy: test(scenes, 'a restored region does not reuse write IDs, so other regions accept its new writes'),
   },
 ];

@@ -1,4 +1,4 @@
-import { placement, splits, tests, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of partitions that move between nodes. */
 export const placementBugs: readonly PlantedBug[] = [
@@ -12,7 +12,10 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'return true;',
       },
     ],
-    bench: tests('packages/replica/src/scenes/placement/departure.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/placement/departure.test.ts',
+      'an acknowledgement that a node sent before it deleted its replica is ignored after it rejoins the group',
+    ),
   },
   {
     name: 'old-holder-leaves-unasked',
@@ -29,7 +32,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'if (this.receiver.clearStaging()) this.#events.onRemoved(this);',
       },
     ],
-    bench: placement,
+    caughtBy: seed(5_695, '--placement'),
   },
   {
     name: 'share-lost-is-not-applied',
@@ -42,7 +45,10 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'this.#parts.subRequests.send({',
       },
     ],
-    bench: tests('packages/replica/src/scenes/placement/hinted-handoff.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/placement/hinted-handoff.test.ts',
+      'reports a write as undecided if a replica committed it but the response was lost',
+    ),
   },
   {
     name: 'kept-write-forgotten-unasked',
@@ -55,7 +61,10 @@ export const placementBugs: readonly PlantedBug[] = [
     const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);`,
       },
     ],
-    bench: placement,
+    caughtBy: test(
+      'packages/replica/src/scenes/placement/hinted-handoff.test.ts',
+      'accepts and serves quorum-less writes at every other node, and promotes each once when the replicas are back',
+    ),
   },
   {
     name: 'split-copy-misses-writes',
@@ -67,7 +76,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
       },
     ],
-    bench: splits,
+    caughtBy: seed(490, '--splits'),
   },
   {
     name: 'split-leaves-pending-behind',
@@ -75,7 +84,10 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       { file: 'packages/replica/src/placement/splits.ts', find: 'half.pending.inherit(parent.pending);', replace: '' },
     ],
-    bench: splits,
+    caughtBy: test(
+      'packages/replica/src/scenes/placement/splits.test.ts',
+      'applies each concurrent write once, whether consistent or quorum-less',
+    ),
   },
   {
     name: 'split-forgets-sessions',
@@ -87,6 +99,6 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: "new Set('eytagvdw')",
       },
     ],
-    bench: splits,
+    caughtBy: test('packages/replica/src/scenes/idempotency.test.ts', 'is remembered by both halves of a split'),
   },
 ];

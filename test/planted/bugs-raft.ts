@@ -1,4 +1,4 @@
-import { raft, simulator, tests, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of consensus, and of what its owner must do for it. */
 export const raftBugs: readonly PlantedBug[] = [
@@ -12,7 +12,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: '{ term: core.term, vote: null, commit: log.commit }',
       },
     ],
-    bench: raft,
+    caughtBy: test(
+      'packages/raft/src/others-bugs.test.ts',
+      'PySyncObj #202: term and vote are persisted together before the vote is sent',
+    ),
   },
   {
     name: 'answer-before-sync',
@@ -24,7 +27,7 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'this.messages.push(message);',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(11_674),
   },
   {
     name: 'commit-old-term-by-counting',
@@ -36,7 +39,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'if (reached <= core.log.commit) return;',
       },
     ],
-    bench: raft,
+    caughtBy: test(
+      'packages/raft/src/paper-replication.test.ts',
+      'an entry from an earlier term is not committed by counting replicas, only with an entry of the current term (figure 8)',
+    ),
   },
   {
     name: 'read-index-without-quorum',
@@ -48,7 +54,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'const confirmed = core.round;',
       },
     ],
-    bench: raft,
+    caughtBy: test(
+      'packages/raft/src/random-network.test.ts',
+      'random faults never violate election safety (I1), log matching (I2), leader completeness or linearizable reads, and the group converges afterwards',
+    ),
   },
   {
     name: 'no-noop-at-term-start',
@@ -60,7 +69,7 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'core.noopIndex = core.log.commit;',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(4_177),
   },
   {
     name: 'joint-consensus-one-majority',
@@ -77,7 +86,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'const outgoing = incoming;',
       },
     ],
-    bench: tests('packages/raft/src/paper-membership.test.ts'),
+    caughtBy: test(
+      'packages/raft/src/paper-membership.test.ts',
+      'in a joint configuration, a majority of only the new voters cannot commit',
+    ),
   },
   {
     name: 'truncates-committed-suffix',
@@ -94,7 +106,10 @@ export const raftBugs: readonly PlantedBug[] = [
           '    }\n',
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/raft/src/random-network.test.ts',
+      'random faults never violate election safety (I1), log matching (I2), leader completeness or linearizable reads, and the group converges afterwards',
+    ),
   },
   {
     name: 'votes-for-a-shorter-log',
@@ -106,7 +121,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'const granted = free;',
       },
     ],
-    bench: raft,
+    caughtBy: test(
+      'packages/raft/src/random-network.test.ts',
+      'random faults never violate election safety (I1), log matching (I2), leader completeness or linearizable reads, and the group converges afterwards',
+    ),
   },
   {
     name: 'follower-commits-what-it-has',
@@ -118,7 +136,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'log.commitTo(Math.min(message.commit, log.lastIndex) as LogIndex);',
       },
     ],
-    bench: tests('packages/raft/src/paper-replication.test.ts'),
+    caughtBy: test(
+      'packages/raft/src/paper-replication.test.ts',
+      'a follower does not advance its commit index beyond the entries known to match the leader',
+    ),
   },
   {
     name: 'commits-an-entry-of-another-term',
@@ -130,7 +151,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'if (message.commit <= core.log.commit || core.log.term(message.commit) === undefined) return;',
       },
     ],
-    bench: raft,
+    caughtBy: test(
+      'packages/raft/src/random-network.test.ts',
+      'random faults never violate election safety (I1), log matching (I2), leader completeness or linearizable reads, and the group converges afterwards',
+    ),
   },
   {
     name: 'late-sync-vouches-for-replaced-entries',
@@ -142,7 +166,10 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'void persist;\n      void index;',
       },
     ],
-    bench: raft,
+    caughtBy: test(
+      'packages/raft/src/others-bugs.test.ts',
+      'when a disk write completes, entries that have since replaced the written ones are not marked as durable',
+    ),
   },
   {
     name: 'snapshot-drops-acknowledged-entries',
@@ -154,6 +181,9 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: tests('packages/raft/src/others-bugs.test.ts'),
+    caughtBy: test(
+      'packages/raft/src/others-bugs.test.ts',
+      'etcd #18055: a snapshot that races with appends neither discards them nor is acknowledged before it is durable',
+    ),
   },
 ];

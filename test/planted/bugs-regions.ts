@@ -1,6 +1,6 @@
-import { returningRegions, simulator, tests, votingRegions, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const returns = tests('packages/replica/src/scenes/regions/returns.test.ts');
+const returns = 'packages/replica/src/scenes/regions/returns.test.ts';
 
 /** Bugs of merging, and of what regions tell each other. */
 export const regionBugs: readonly PlantedBug[] = [
@@ -14,7 +14,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return voter !== undefined;',
       },
     ],
-    bench: votingRegions,
+    caughtBy: seed(2_130, '--voters'),
   },
   {
     name: 'majority-read-skips-reported-positions',
@@ -26,7 +26,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'if (!covers(applied, wanted.slice(0, 0))) continue;',
       },
     ],
-    bench: votingRegions,
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/voters.test.ts',
+      'a majority read finds a majority write after the loss of its region, with %s',
+    ),
   },
   {
     name: 'region-log-gap-accepted',
@@ -45,7 +48,10 @@ export const regionBugs: readonly PlantedBug[] = [
       },
     ],
     // Few worlds of the simulator lose one command and commit the next: it takes hundreds to meet one.
-    bench: tests('packages/replica/src/state/regions/remote-entries.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/state/regions/remote-entries.test.ts',
+      'ignores entries that come after a gap',
+    ),
   },
   {
     name: 'region-position-advanced-before-apply',
@@ -58,7 +64,7 @@ export const regionBugs: readonly PlantedBug[] = [
           '    source.received += readable.length;\n    const position = this.#partition.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(1_135),
   },
   {
     name: 'tombstone-collected-early',
@@ -70,7 +76,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'regions.length < 0 ? 0 : applied]',
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/replica/src/state/regions/stable-positions.test.ts',
+      'are ignored if %s since they were computed',
+    ),
   },
   {
     name: 'join-ignores-names',
@@ -82,7 +91,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return isRemovedByOther(part, side, other) ? [part] : [part];',
       },
     ],
-    bench: returningRegions,
+    caughtBy: test(
+      returns,
+      'I11: drops a register that was deleted in its absence, although the tombstone was collected',
+    ),
   },
   {
     name: 'join-drops-the-unseen',
@@ -94,7 +106,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: ' || other.seen.isEmpty',
       },
     ],
-    bench: returningRegions,
+    caughtBy: seed(2_184, '--returns'),
   },
   {
     name: 'join-skips-what-they-lack',
@@ -106,7 +118,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'own.keys.filter((key) => !theirs.has(key) && key === after);',
       },
     ],
-    bench: tests('packages/replica/src/scenes/regions/repair.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/join-values.test.ts',
+      'I12: an addition to a deleted bounded counter is kept or recorded as a conflict, if %s tombstone was collected',
+    ),
   },
   {
     name: 'join-lets-entries-pass',
@@ -118,7 +133,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: returns,
+    caughtBy: test(
+      returns,
+      'I11: a log entry that arrives during a state exchange does not restore a key that the sender deleted and collected',
+    ),
   },
   {
     name: 'sum-comes-back-whole',
@@ -130,7 +148,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'if (exact !== null || other.isReceiver) return exact ?? generation;',
       },
     ],
-    bench: returns,
+    caughtBy: test(
+      returns,
+      "I11, I12: goes to the conflict ledger as a whole if that region's log is gone, because a sum does not show which increments were deleted",
+    ),
   },
   {
     name: 'late-frame-brings-a-region-back',
@@ -142,7 +163,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'if (!evicted ||',
       },
     ],
-    bench: returns,
+    caughtBy: test(returns, 'is not readmitted by late frames, even those of an earlier return'),
   },
   {
     name: 'backup-keeps-its-log',
@@ -154,7 +175,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'if (this.#sentUpTo === -1) this.endLog(origin);',
       },
     ],
-    bench: tests('packages/replica/src/scenes/regions/restored.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/restored.test.ts',
+      '%i regions, %i nodes: loses no write that it acknowledges %s, and restores no deleted key (I9, I11, I12)',
+    ),
   },
   {
     name: 'join-keeps-removed-elements',
@@ -166,7 +190,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: "if ((isSeen && !isCollectable) || (part.type === 'set' && state === null)) return part;",
       },
     ],
-    bench: returningRegions,
+    caughtBy: test(returns, 'I11: drops %s that was deleted in its absence, although the tombstone was collected'),
   },
   {
     name: 'restored-region-keeps-its-log',
@@ -178,7 +202,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return origin === -1;',
       },
     ],
-    bench: returningRegions,
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/restored-flag.test.ts',
+      "I12: restoring a backup taken just after an earlier restore does not continue that restore's region log",
+    ),
   },
   {
     name: 'restored-node-keeps-its-name',
@@ -195,7 +222,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: returningRegions,
+    caughtBy: seed(4_545, '--returns'),
   },
   {
     name: 'dot-given-twice',
@@ -207,7 +234,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    bench: returningRegions,
+    caughtBy: test(
+      'packages/replica/src/scenes/dot-reuse.test.ts',
+      'I7: a node that was restored without --restored skips the dots that another region has seen since the backup',
+    ),
   },
   {
     name: 're-seeding-differs',
@@ -219,7 +249,10 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'header.context.merge(context.minus(context));',
       },
     ],
-    bench: tests('packages/replica/src/state/legacy/reseeding.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/state/legacy/reseeding.test.ts',
+      'replaying the log of a region that version 0.1 re-seeded produces the same records as 0.1 did',
+    ),
   },
   {
     name: 'set-forgets-its-context',
@@ -232,7 +265,7 @@ export const regionBugs: readonly PlantedBug[] = [
           '  const entries = seen === null ? mergeAllEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec });\n  return { entries, context: CausalContext.of(entries.values().map(({ dot }) => dot)) };',
       },
     ],
-    bench: tests('packages/crdt/src/set.test.ts'),
+    caughtBy: test('packages/crdt/src/set.test.ts', 'merging an old state does not restore a removed element'),
   },
   {
     name: 'remote-entry-applied-twice',
@@ -244,6 +277,9 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'const newEntries = known < 0 ? [] : entries.slice();',
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/replica/src/state/regions/remote-entries.test.ts',
+      'applies each entry once if two batches overlap, as those of two leaders may',
+    ),
   },
 ];

@@ -1,4 +1,4 @@
-import { simulator, tests, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of the state machine, of quorum-less writes, and of what clients are told. */
 export const replicaBugs: readonly PlantedBug[] = [
@@ -12,7 +12,10 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'earlier !== null && !mayDropRepeated(op)',
       },
     ],
-    bench: tests('packages/replica/src/scenes/idempotency.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/idempotency.test.ts',
+      'is promoted once although two nodes accepted it, and one of them twice',
+    ),
   },
   {
     name: 'idempotency-transaction-repeated',
@@ -24,7 +27,10 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'refusal === null ?',
       },
     ],
-    bench: tests('packages/replica/src/scenes/idempotency.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/idempotency.test.ts',
+      'takes effect once as a cross-partition transaction',
+    ),
   },
   {
     name: 'snapshot-forgets-sessions',
@@ -36,7 +42,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "if (key.startsWith('f/') || key.startsWith('c/')) continue;",
       },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'dedupe-forgotten-after-compaction',
@@ -59,7 +65,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    this.state.trimFeed(to);\n    this.state.sessions.forgetAll();\n',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'dot-promoted-twice',
@@ -81,7 +87,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(11_674),
   },
   {
     name: 'retried-copy-promoted-too',
@@ -93,7 +99,10 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "  if (priorOutcome === 'done') {",
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/replica/src/scenes/second-copies.test.ts',
+      'I7, I11: a set element stays removed if its add was retried at another node',
+    ),
   },
   {
     name: 'promotion-without-clock-clamp',
@@ -105,7 +114,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (stamp.wallMs > 0) return stamp;',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(11_674),
   },
   {
     name: 'fence-ignored',
@@ -118,7 +127,10 @@ export const replicaBugs: readonly PlantedBug[] = [
           "if (command.kind !== 'fence') this.sessions.finish(id.client, session, { sequence: id.sequence, result });",
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/replica/src/scenes/outcomes.test.ts',
+      'a request has no effect if it arrives after its fence (the command that cancels it)',
+    ),
   },
   {
     name: 'pending-write-dropped-at-restart',
@@ -130,7 +142,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'decodePack({ key, bytes: value.slice(), unsettledCount: 0 });',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'quorumless-answer-before-sync',
@@ -142,7 +154,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
       },
     ],
-    bench: simulator,
+    caughtBy: seed(11_674),
   },
   {
     name: 'applied-index-before-data',
@@ -154,8 +166,13 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace:
           '    if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));\n    this.store.put(this.keys.header, encodeHeader(this.header));\n',
       },
+      {
+        file: 'packages/replica/src/state/state-machine.ts',
+        find: 'import { emptyHeader, ',
+        replace: 'import { emptyHeader, encodeHeader, ',
+      },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'read-before-applied',
@@ -167,7 +184,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'next !== undefined && index >= 0;',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'consistent-call-skips-pending',
@@ -179,7 +196,10 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (held.length >= 0) {',
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/replica/src/offline/quorumless.test.ts',
+      'are promoted first if a consistent call waits for them, however many others are pending',
+    ),
   },
   {
     name: 'ledger-forgets-losers',
@@ -191,7 +211,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'void conflicts;\n    void Object(\n      encodeConflict(',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'stamp-not-above-committed',
@@ -204,7 +224,7 @@ export const replicaBugs: readonly PlantedBug[] = [
           'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs, this.#batch.replica);',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(11_674),
   },
   {
     name: 'transaction-half-done',
@@ -216,7 +236,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'for (const write of this.#writes.filter(({ value }, i) => i === 0 || value === null)) {',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'swap-ignores-the-old-value',
@@ -228,7 +248,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (registerValue(current) !== null && oldValue === null) return { kind:',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(11_674),
   },
   {
     name: 'lease-ends-early',
@@ -240,7 +260,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'const expiresMs = clusterMs + Math.floor(ttlMs / 2);',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(11_674),
   },
   {
     name: 'not-applied-though-sent',
@@ -252,7 +272,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (!write.retry && isLastWaiter) {',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(3_344),
   },
   {
     name: 'counter-adds-on-retry',
@@ -264,7 +284,10 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "if (session.done.has(id.sequence) && command.kind !== 'update') {\n      const first",
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/replica/src/scenes/bugs-of-other-systems.test.ts',
+      'Riak, Cassandra: an increment that is sent again counts once, whenever its leader is killed, and after a restart of all',
+    ),
   },
   {
     name: 'watch-loses-event-over-snapshot',
@@ -276,7 +299,10 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'void partition;',
       },
     ],
-    bench: simulator,
+    caughtBy: test(
+      'packages/replica/src/reads/watches.test.ts',
+      'I16: a watch gets a reset with the whole state when a snapshot skips changes at its node',
+    ),
   },
   {
     name: 'no-wait-stage',
@@ -288,7 +314,10 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'this.#proceed(open, open.request, ',
       },
     ],
-    bench: tests('test/integration/region/session-wait.system.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/wait-stage.test.ts',
+      'gets a later timestamp than a write that the session has seen',
+    ),
   },
   {
     name: 'local-read-goes-back-after-reconnect',
@@ -300,6 +329,6 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'positions.slice(0, 0),',
       },
     ],
-    bench: simulator,
+    caughtBy: seed(6_783),
   },
 ];

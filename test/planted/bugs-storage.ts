@@ -1,4 +1,4 @@
-import { tests, type PlantedBug } from './lib/bug.ts';
+import { test, type PlantedBug } from './lib/bug.ts';
 
 const journal = 'packages/storage-lmdb/src/journal';
 
@@ -13,7 +13,7 @@ export const storageBugs: readonly PlantedBug[] = [
         replace: "void this.#write('batch', this.#count + 1, payload);",
       },
     ],
-    bench: tests(`${journal}/crashes.test.ts`),
+    caughtBy: test(`${journal}/crashes.test.ts`, 'no acknowledged batch is lost in a crash at any step (seed %i)'),
   },
   {
     name: 'checkpoint-noted-first',
@@ -26,13 +26,16 @@ export const storageBugs: readonly PlantedBug[] = [
           '      let count = 0;\n      await this.#tree.writeJournalState({ ...this.#journal.state, first: full.file + 1 });\n',
       },
     ],
-    bench: tests(`${journal}/crashes.test.ts`),
+    caughtBy: test(`${journal}/crashes.test.ts`, 'no acknowledged batch is lost in a crash at any step (seed %i)'),
   },
   {
     name: 'journal-rot-passes-for-a-crash',
     what: 'Whatever is broken in the journal is taken for its torn end, and all behind it is dropped.',
     edits: [{ file: `${journal}/format.ts`, find: '      checkOpenEnd(content, at, name);\n', replace: '' }],
-    bench: tests(`${journal}/damage.system.test.ts`),
+    caughtBy: test(
+      `${journal}/format.test.ts`,
+      'reports corruption if the last two records are damaged, because a crash can tear only one',
+    ),
   },
   {
     name: 'runs-removed-first',
@@ -44,7 +47,10 @@ export const storageBugs: readonly PlantedBug[] = [
         replace: '  await commitGroup(environment, [encodeBatch(removals)]);\n  const writes = [...held.keys()]',
       },
     ],
-    bench: tests(`${journal}/carry-over.system.test.ts`),
+    caughtBy: test(
+      `${journal}/format-7.test.ts`,
+      'the runs of format 7 are deleted only in the last transaction, so a crash before it loses none of their changes',
+    ),
   },
   {
     name: 'durable-batch-hides-later-write',
@@ -56,6 +62,9 @@ export const storageBugs: readonly PlantedBug[] = [
         replace: 'this.#overlay.delete(staged.key);',
       },
     ],
-    bench: tests('packages/replica/src/store/staged-store.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/store/staged-store.test.ts',
+      'reads return the last write of each key, and deferred writes reach the disk only with a save (seed %i)',
+    ),
   },
 ];

@@ -1,4 +1,4 @@
-import { bank, tests, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of transactions over several partitions. */
 export const transactionBugs: readonly PlantedBug[] = [
@@ -12,7 +12,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "applyBranch(machine, one.preparation, 'neither');",
       },
     ],
-    bench: bank,
+    caughtBy: seed(1_009, '--bank'),
   },
   {
     name: 'spanning-prepare-forgotten',
@@ -24,7 +24,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "this.#readAll('l', preparedLayout).slice(0, 0)",
       },
     ],
-    bench: bank,
+    caughtBy: seed(4_177, '--bank'),
   },
   {
     name: 'spanning-decided-twice',
@@ -36,7 +36,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (session === null || (hasEnded(session, id) && localPartition !== txn.home) || (localPartition',
       },
     ],
-    bench: bank,
+    caughtBy: seed(1, '--bank'),
   },
   {
     name: 'spanning-answered-too-early',
@@ -48,7 +48,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (withheld.confirmingReads.size === 0) return tell(waiter, outcome);',
       },
     ],
-    bench: bank,
+    caughtBy: seed(1_009, '--bank'),
   },
   {
     name: 'spanning-half-replicated',
@@ -60,7 +60,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (written.key !== name) return true;',
       },
     ],
-    bench: bank,
+    caughtBy: seed(1_009, '--bank'),
   },
   {
     name: 'spanning-read-too-early',
@@ -72,6 +72,9 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (left.length >= 0) run();',
       },
     ],
-    bench: tests('packages/replica/src/scenes/spanning-others.test.ts'),
+    caughtBy: test(
+      'packages/replica/src/scenes/spanning-others.test.ts',
+      'consistent reads and lists wait for it to finish, and local reads return the previous value',
+    ),
   },
 ];

@@ -1,54 +1,56 @@
+import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { PatchError, plant, type Edit } from './lib/bug.ts';
+import { seed, type PlantedBug } from './lib/bug.ts';
 import { exitCodeOf, summaryOf } from './lib/report.ts';
 import { realFailures, type Result } from './lib/result.ts';
-import { failedTests, type VitestReport } from './lib/vitest-report.ts';
+import { switchesOf } from './lib/switches.ts';
+import { failureOf } from './lib/test-report.ts';
+import { isDeterministicCiFile, testTitles } from './lib/test-titles.ts';
 
-describe('the source edit of a mutation', () => {
-  const edit: Edit = { file: 'f.ts', find: 'a + b', replace: 'a - b' };
-
-  it('replaces the text that it targets', () => {
-    expect(plant('x = a + b;', edit)).toBe('x = a - b;');
+describe('a mutation cannot name a test', () => {
+  it('that is skipped, expected to fail or commented out', () => {
+    const source = `
+      describe.skip('a', () => { it('in a skipped group', run); });
+      it.skipIf(true)('skipped', run);
+      test.fails('failing', run);
+      // it('commented out', run);
+      describe('b', () => { it.each([1, 2])('adds %i', run); });`;
+    expect(testTitles(source)).toEqual(['adds %i']);
   });
 
-  it('throws if its text is missing or occurs twice', () => {
-    expect(() => plant('x = a * b;', edit)).toThrow(PatchError);
-    expect(() => plant('x = a + b; y = a + b;', edit)).toThrow('2 places');
+  it('that is outside CI or uses real I/O', () => {
+    const files = ['a.test.ts', 'a.core.test.ts', 'a.release.test.ts', 'a.soak.test.ts', 'a.system.test.ts'];
+    expect(files.filter(isDeterministicCiFile)).toEqual(['a.test.ts', 'a.core.test.ts']);
   });
 });
 
-describe('a vitest report', () => {
-  const reportOf = (status: string, ...tests: string[]): VitestReport => ({
-    testResults: [
-      {
-        name: '/copy/a.test.ts',
-        message: 'SyntaxError',
-        status,
-        assertionResults: tests.map((test) => ({
-          title: 'adds',
-          status: test,
-          failureMessages: ['1 is not 2\nstack'],
-        })),
-      },
+it('a test file that does not load catches no mutation', () => {
+  expect(() => failureOf({ errors: ['no such export'], tests: [] })).toThrow('outside the tests: no such export');
+});
+
+it('in a build with many mutations, only the one that is switched on changes the result', () => {
+  const source = `const base = 100;
+    const double = (a) => 2 * a;
+    function result() { const one = 1; return base + double(5) + one; }`;
+  const mutationOf = (name: string, ...edits: [find: string, replace: string][]): PlantedBug => ({
+    name,
+    what: '',
+    edits: edits.map(([find, replace]) => ({ file: 'a.ts', find, replace })),
+    caughtBy: seed(1),
+  });
+  const { names, sources } = switchesOf(
+    [
+      mutationOf('arrow', ['(a) => 2 * a', '(a) => 30 * a']),
+      mutationOf('twice', ['one = 1', 'one = 1000'], ['base + ', '']),
+      mutationOf('same function', ['+ one', '- one']),
+      mutationOf('outside', ['2 * a', 'a'], ['= 100', '= 0']),
     ],
-  });
-
-  it('yields the failed tests', () => {
-    expect(failedTests(reportOf('passed', 'passed'), ['a.test.ts'])).toEqual([]);
-    expect(failedTests(reportOf('failed', 'passed', 'failed'), ['a.test.ts'])).toEqual([
-      { by: 'adds', message: '1 is not 2' },
-    ]);
-  });
-
-  it('is rejected if a test file was not found, even when another test failed', () => {
-    expect(() => failedTests({ testResults: [] }, ['a.test.ts'])).toThrow('did not find a.test.ts');
-    expect(() => failedTests(reportOf('failed', 'failed'), ['a.test.ts', 'b.test.ts'])).toThrow('did not find b');
-  });
-
-  it('is rejected if a test file did not load or ran no test', () => {
-    expect(() => failedTests(reportOf('failed'), ['a.test.ts'])).toThrow('could not be loaded: SyntaxError');
-    expect(() => failedTests(reportOf('passed', 'skipped'), ['a.test.ts'])).toThrow('ran no test');
-  });
+    () => source,
+  );
+  const resultWith = (skerryMutation: string): unknown =>
+    runInNewContext(`${sources.get('a.ts')}; result()`, { skerryMutation });
+  expect([...names]).toEqual(['arrow', 'twice', 'same function']);
+  expect(['none', ...names].map(resultWith)).toEqual([111, 251, 1_010, 109]);
 });
 
 describe('a failure', () => {
@@ -56,6 +58,7 @@ describe('a failure', () => {
 
   it.each([
     'ReferenceError: sum is not defined',
+    'TypeError: this.sum is not a function',
     "Error: Cannot find module './sum.ts'",
     'Error: Test timed out in 120000ms.',
     'Error: listen EADDRINUSE: address already in use 127.0.0.1:7000',
@@ -67,18 +70,18 @@ describe('a failure', () => {
 });
 
 describe('a mutation testing run', () => {
-  const caught: Result = { kind: 'caught', by: 'I1', message: 'two leaders', seed: 3 };
+  const caught: Result = { kind: 'caught', by: 'I1', message: 'two leaders' };
 
   it('succeeds if every mutation was caught', () => {
     expect(exitCodeOf(new Map([['a', caught]]))).toBe(0);
   });
 
-  it.each<Result>([
-    { kind: 'survived', seeds: 10 },
-    { kind: 'error', message: 'no such test' },
-  ])('fails and prints a rerun command for the result $kind', (result) => {
-    const results = new Map<string, Result>().set('a', caught).set('b', result);
-    expect(exitCodeOf(results)).toBe(1);
-    expect(summaryOf(results)).toContain('npm run planted -- b\n1 caught');
-  });
+  it.each<Result>([{ kind: 'survived' }, { kind: 'error', message: 'no such test' }])(
+    'fails and prints the next command for the result $kind',
+    (result) => {
+      const results = new Map<string, Result>().set('a', caught).set('b', result);
+      expect(exitCodeOf(results)).toBe(1);
+      expect(summaryOf(results)).toMatch(/npm run planted -- (?:--find )?b\n1 caught/);
+    },
+  );
 });

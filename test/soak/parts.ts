@@ -38,6 +38,9 @@ const widenedTests = [
 /** A job needs about this long besides its own `--time`: to start, and to finish the seed that is running. */
 const overheadMs = 10_000;
 
+/** Enough to keep every core busy, and few enough for a short run to finish some jobs. */
+const mutationsPerJob = 10;
+
 /** In a shorter run of `churn`, the nodes are still warming up when the verdict begins. */
 const churnMinutesMin = 5;
 
@@ -73,8 +76,13 @@ export function partsOf(root: string, seed: number): Part[] {
     const soakFiles = files.filter((file) => /\.(soak|timed\.system)\.test\.ts$/.test(file));
     return shuffled([...soakFiles.map((file) => `npx vitest run --project soak ${file}`), ...widenedTests]);
   };
-  const mutations = async (): Promise<Job[]> =>
-    shuffled((await listed('planted')).map((name) => `npm run planted -- ${name}`));
+  const mutations = async (): Promise<Job[]> => {
+    const names = randomShuffle(random, await listed('planted'));
+    const jobs = [{ command: 'npm run planted -- --compile' }];
+    for (let at = 0; at < names.length; at += mutationsPerJob)
+      jobs.push({ command: `npm run planted -- ${names.slice(at, at + mutationsPerJob).join(' ')}` });
+    return jobs;
+  };
   const faults = async (): Promise<Job[]> =>
     shuffled(
       (await listed('faults'))

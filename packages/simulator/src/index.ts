@@ -1,15 +1,5 @@
 export { runSeed, type RunOptions, type RunResult } from './run-seed.ts';
 export { main } from './main.ts';
+export { adjustOfFlags } from './modes.ts';
 export { parseRegression, replay, shrinkSeed, type Regression } from './shrink.ts';
-export { withAge } from './age/plan.ts';
-export { withBank, withUsers } from './draw-users.ts';
-export { withFrontEnds } from './front-ends/plan.ts';
-export { withHistory, withThreeRegions } from './history/plan.ts';
-export { withInstances, type InstancesChoices } from './instances/plan.ts';
-export { withPlacement } from './placement.ts';
 export { EventQueue } from './event-queue.ts';
-export { withReturns } from './returns/plan.ts';
-export { withRollouts } from './rollouts/plan.ts';
-export { withSplits } from './splits.ts';
-export { withTopologies } from './topologies/plan.ts';
-export { withVoters } from './voters/plan.ts';

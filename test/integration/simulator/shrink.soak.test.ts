@@ -32,7 +32,7 @@ describe('a simulator failure caused by a mutation', () => {
     const copy = new WorkingCopy(root);
     try {
       if (bug === undefined) throw new Error('the bug is not planted any more');
-      await copy.with(bug, async () => {
+      await copy.with([bug], async () => {
         const first = await sim(copy.folder, ['--first', '1', '--seeds', '4']);
         expect(first.code).toBe(1);
         const printed = first.lines.find((line) => line.startsWith('npm run sim') && line.includes('--shrink'));

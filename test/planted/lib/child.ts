@@ -10,23 +10,16 @@ export interface ChildOptions {
   readonly cwd: string;
   /** It is taken for hung when it prints nothing for so long. */
   readonly silenceMsMax: number;
-  readonly env?: Readonly<Record<string, string>>;
-  readonly onLine?: (line: string) => void;
 }
 
 /** Runs Node with `args` until it ends, or hangs. */
-export function runChild(
-  args: readonly string[],
-  { cwd, silenceMsMax, env = {}, onLine }: ChildOptions,
-): Promise<ChildEnd> {
+export function runChild(args: readonly string[], { cwd, silenceMsMax }: ChildOptions): Promise<ChildEnd> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, args, {
       cwd,
-      env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     let output = '';
-    let rest = '';
     let hung = false;
     const end = (): void => {
       hung = true;
@@ -36,12 +29,7 @@ export function runChild(
     const heard = (data: Buffer): void => {
       clearTimeout(timer);
       timer = setTimeout(end, silenceMsMax);
-      const text = data.toString('utf8');
-      output += text;
-      if (onLine === undefined) return;
-      const lines = (rest + text).split('\n');
-      rest = lines.pop() ?? '';
-      for (const line of lines) onLine(line);
+      output += data.toString('utf8');
     };
     child.stdout.on('data', heard);
     child.stderr.on('data', heard);

@@ -6,21 +6,21 @@ export type Results = ReadonlyMap<string, Result>;
 export function describeResult(result: Result): string {
   switch (result.kind) {
     case 'caught':
-      return `caught by "${result.by}"${result.seed === null ? '' : ` at seed ${result.seed}`}: ${result.message}`;
+      return `caught by "${result.by}": ${result.message}`;
     case 'survived':
-      return result.seeds === 0 ? 'SURVIVED its tests' : `SURVIVED ${result.seeds} seeds`;
+      return 'SURVIVED';
     case 'error':
       return `ERROR: ${result.message}`;
   }
 }
 
-/** The totals, and a rerun command for each mutation that was not caught. */
+/** The totals, and the next command for each mutation that was not caught. */
 export function summaryOf(results: Results): string {
   const named = (kind: Result['kind']): string[] =>
     [...results].filter(([, result]) => result.kind === kind).map(([name]) => name);
   const [caught, survived, errors] = [named('caught'), named('survived'), named('error')];
   return [
-    ...survived.map((name) => `Survived: npm run planted -- ${name}`),
+    ...survived.map((name) => `Survived: npm run planted -- --find ${name}`),
     ...errors.map((name) => `Not tested: npm run planted -- ${name}`),
     `${caught.length} caught, ${survived.length} survived, ${errors.length} not tested`,
   ].join('\n');

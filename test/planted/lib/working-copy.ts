@@ -1,15 +1,15 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { transformSync } from 'rolldown/utils';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { plant, type PlantedBug } from './bug.ts';
-import { runChild } from './child.ts';
+import { editedFiles, plant, type PlantedBug } from './bug.ts';
 
-/** The parts of the repository that the simulator and the tests need. */
+/** The parts of the repository that the simulator, the tests and the compiler need. */
 const repositoryParts = [
+  'infra/lib',
   'packages',
-  'test/setup',
-  'test/lib',
-  'test/integration/region',
+  'regressions',
+  'test',
   'package.json',
   'tsconfig.base.json',
   'tsconfig.pure.json',
@@ -18,10 +18,7 @@ const repositoryParts = [
   'vitest.config.ts',
 ];
 
-/** The compiler prints nothing until it ends, and may have to rebuild every package on a busy machine. */
-const compileMsMax = 1_800_000;
-
-/** A copy of the sources to apply mutations to, so that the repository itself never changes. */
+/** A copy of the built repository to apply mutations to, so that the repository itself never changes. */
 export class WorkingCopy {
   readonly folder: string;
   readonly #root: string;
@@ -34,50 +31,63 @@ export class WorkingCopy {
         recursive: true,
         verbatimSymlinks: true,
         preserveTimestamps: true,
-        filter: (source) => basename(source) !== '.skerry',
+        filter: (source) => basename(source) !== '.skerry' && !source.endsWith('.js.map'),
       });
     }
     this.#linkDependencies();
   }
 
-  /** Applies the mutation, compiles it, runs `use`, and restores the sources. Throws if it does not apply or compile. */
-  async with<T>(bug: PlantedBug, use: () => Promise<T>): Promise<T> {
-    const files = [...new Set(bug.edits.map(({ file }) => file))];
+  /**
+   * Applies mutations of distinct files to the sources and their compiled modules, runs `use`, and restores both. It
+   * checks no types. Throws if a mutation does not apply or parse.
+   */
+  async with<T>(bugs: readonly PlantedBug[], use: () => Promise<T>): Promise<T> {
+    const edits = bugs.flatMap((bug) => bug.edits);
+    const files = bugs.flatMap(editedFiles);
     try {
       for (const file of files) {
         const original = readFileSync(join(this.#root, file), 'utf8');
-        const planted = bug.edits.filter((edit) => edit.file === file).reduce(plant, original);
-        writeFileSync(join(this.folder, file), planted);
+        this.write(file, edits.filter((edit) => edit.file === file).reduce(plant, original));
       }
-      await this.#compile();
       return await use();
     } finally {
-      for (const file of files) writeFileSync(join(this.folder, file), readFileSync(join(this.#root, file)));
+      for (const file of [...files, ...files.map(compiledPathOf)])
+        if (existsSync(join(this.#root, file)))
+          writeFileSync(join(this.folder, file), readFileSync(join(this.#root, file)));
     }
+  }
+
+  /** Replaces a source file and its compiled module. */
+  write(file: string, source: string): void {
+    writeFileSync(join(this.folder, file), source);
+    writeFileSync(join(this.folder, compiledPathOf(file)), transpile(file, source));
   }
 
   remove(): void {
     removeTestDirectory(this.folder);
   }
 
-  /** Shares the installed dependencies. The relative links in `@skerry` are copied, so that they lead to the mutated packages. */
+  /**
+   * Shares the installed dependencies, but not vitest's caches. The relative links in `@skerry` are copied, so that they
+   * lead to the mutated packages.
+   */
   #linkDependencies(): void {
     const [from, to] = [join(this.#root, 'node_modules'), join(this.folder, 'node_modules')];
     mkdirSync(to);
     for (const name of readdirSync(from)) {
       if (name === '@skerry') cpSync(join(from, name), join(to, name), { recursive: true, verbatimSymlinks: true });
-      else symlinkSync(join(from, name), join(to, name));
+      else if (!/^\..*vite/.test(name)) symlinkSync(join(from, name), join(to, name));
     }
   }
+}
 
-  /** Vitest ignores types, so a mutation that uses a missing name would fail its tests without containing the intended bug. */
-  async #compile(): Promise<void> {
-    const tsc = join(this.folder, 'node_modules', 'typescript', 'bin', 'tsc');
-    const projects = readdirSync(join(this.folder, 'packages'))
-      .map((name) => join('packages', name, 'tsconfig.json'))
-      .filter((project) => existsSync(join(this.folder, project)));
-    const { code, output } = await runChild([tsc, '-b', ...projects], { cwd: this.folder, silenceMsMax: compileMsMax });
-    if (code === null) throw new Error(`the compiler did not finish within ${compileMsMax} ms`);
-    if (code !== 0) throw new Error(`the mutation does not compile:\n${output.trim()}`);
-  }
+function compiledPathOf(file: string): string {
+  return file.replace(/\/src\/(.*)\.ts$/, '/dist/$1.js');
+}
+
+function transpile(file: string, source: string): string {
+  const typescript = { onlyRemoveTypeImports: true, rewriteImportExtensions: true };
+  const { code, errors } = transformSync(file, source, { typescript, tsconfig: false });
+  if (errors[0] !== undefined) throw new Error(`${file} does not parse with its mutation: ${errors[0].message}`);
+  return code;
 }
