@@ -9,12 +9,13 @@ import { isDeterministicCiFile, testTitles } from './lib/test-titles.ts';
 
 describe('a mutation cannot name a test', () => {
   it('that is skipped, expected to fail or commented out', () => {
-    const source = `
-      describe.skip('a', () => { it('in a skipped group', run); });
-      it.skipIf(true)('skipped', run);
-      test.fails('failing', run);
-      // it('commented out', run);
-      describe('b', () => { it.each([1, 2])('adds %i', run); });`;
+    const source = [
+      "describe.skip('a', () => { it('in a skipped group', run); });",
+      "it.skipIf(true)('skipped', run);",
+      "test.fails('failing', run);",
+      "// it('commented out', run);",
+      "describe('b', () => { it.each([1, 2])('adds %i', run); });",
+    ].join('\n');
     expect(testTitles(source)).toEqual(['adds %i']);
   });
 
