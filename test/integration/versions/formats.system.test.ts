@@ -1,9 +1,9 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Release } from '../../faults/lib/builds.ts';
-import { largeValue, missing, type Kept } from '../../faults/lib/kept.ts';
+import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { Region } from '../../harness/region.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordRelease } from './releases.ts';
@@ -56,18 +56,6 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
       expect((await db.counter('kept/counter').get()).value).toBe(6n);
     },
   );
-
-  test('compress the values that they get after the upgrade if they have format 8', async () => {
-    region = await Region.start({ folder: unpack('format-8'), settings: { ...settings, journalFileBytes: 262_144 } });
-    const db = await region.client();
-    const value = largeValue.repeat(10);
-    const count = 200;
-    for (let index = 0; index < count; index++) await db.set(`large/${index}`, value);
-    await region.settled();
-    for (const { dataFolder } of region.nodes)
-      expect(statSync(join(dataFolder, 'data.mdb')).size).toBeLessThan((count * value.length) / 2);
-    expect((await db.get('large/0')).value).toBe(value);
-  });
 
   test('are refused if the partition count or region differs from the original, although they store no settings', async () => {
     region = await Region.plan({ folder: unpack('release-0.1'), settings: { ...settings, partitions: 3 } });

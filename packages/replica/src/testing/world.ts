@@ -510,6 +510,11 @@ export function set(key: string, value: string, consistent = true): Operation {
   return { kind: 'set', key, value: utf8Encode(value), consistent };
 }
 
+/** A write of the largest value that the default limits allow. */
+export function largeSet(key: string, consistent: boolean): Operation {
+  return { kind: 'set', key, value: new Uint8Array(512 * 1_024).fill(7), consistent };
+}
+
 export function get(key: string, consistent = true): Operation {
   return { kind: 'get', key, consistent };
 }

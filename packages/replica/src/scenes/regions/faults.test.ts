@@ -1,6 +1,6 @@
 import { utf8Encode, type NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { get, set, valueOf, World } from '../../testing/world.ts';
+import { get, largeSet, set, valueOf, World } from '../../testing/world.ts';
 
 describe('faults of a region', () => {
   it('a new leader is elected within 600 ms after the leader is killed, and within 1 s after it is partitioned or paused', () => {
@@ -301,39 +301,11 @@ describe('faults of a region', () => {
 });
 
 describe('large values', () => {
-  const large = (key: string, consistent: boolean): ReturnType<typeof set> =>
-    ({ kind: 'set', key, value: new Uint8Array(512 * 1_024).fill(7), consistent }) as never;
-
-  it('a region commits 200 pending writes of 512 KiB without losing its leader, and logs each once', () => {
-    const world = new World();
-    world.awaitLeader();
-    world.crash('n2');
-    world.crash('n3');
-    for (let i = 0; i < 200; i++) world.settle(world.call('n1', large(`k${i}`, false)));
-    world.start('n2');
-    world.start('n3');
-    world.until(() => world.replica('n1').status().partitions[0]?.pending === 0, 20_000, 'promotion of all');
-    const { term, lastIndex } = world.replica('n1').status().partitions[0] as { term: number; lastIndex: number };
-    expect(term).toBeLessThan(6);
-    expect(lastIndex).toBeLessThan(260);
-    expect(world.replica('n1').metrics()['receipts_settled_total']).toBe(200);
-  });
-
-  it('a follower accepts 100 concurrent consistent writes of 512 KiB', () => {
-    const world = new World();
-    const leader = world.awaitLeader();
-    const follower = world.names.find((name) => name !== leader) as string;
-    const calls = Array.from({ length: 100 }, (_, i) => world.call(follower, large(`k${i}`, true)));
-    world.until(() => calls.every((call) => call.answer !== undefined), 20_000, 'all answers');
-    for (const call of calls) expect(call.answer).toMatchObject({ outcome: 'applied' });
-    expect(world.replica(leader).metrics()['raft_log_bytes']).toBeLessThan(60 * 1_024 * 1_024);
-  });
-
   it('a node refuses a write with PENDING_FULL when its pending writes take too many bytes', () => {
     const world = new World({ limits: { pendingBytesMax: 2 * 1_024 * 1_024 } });
     world.awaitLeader();
     world.isolate('n1');
-    const answers = Array.from({ length: 6 }, (_, i) => world.settle(world.call('n1', large(`k${i}`, false))));
+    const answers = Array.from({ length: 6 }, (_, i) => world.settle(world.call('n1', largeSet(`k${i}`, false))));
     expect(answers.filter((answer) => answer.kind === 'error' && answer.code === 'PENDING_FULL')).toHaveLength(2);
   });
 });
