@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { runCli } from '../program.ts';
 import type { CliContext } from '../session/command.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
@@ -167,16 +167,17 @@ test('kv set stops reading standard input at 256 MiB', async () => {
 });
 
 test('--timeout covers connecting and the call together', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
   const db = databaseOf('k');
   const given: unknown[] = [];
   const connect: CliContext['connect'] = async (_endpoints, _signal, options) => {
     given.push(options?.timeoutMs);
-    const untilMs = performance.now() + 60;
-    while (performance.now() < untilMs) await new Promise((resolve) => setImmediate(resolve));
+    vi.advanceTimersByTime(60);
     return db;
   };
   await runCli(['kv', 'get', 'k', '--timeout', '1000'], testTerminal(), connect);
   expect(given).toEqual([1_000]);
   const [, , options] = db.calls.find(([name]) => name === 'get') as [string, string, { timeoutMs: number }];
-  expect(options.timeoutMs).toBeLessThanOrEqual(940);
+  expect(options.timeoutMs).toBe(940);
 });

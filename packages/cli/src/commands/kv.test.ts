@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { runCli } from '../program.ts';
 import { batch, MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal, type TestTerminalOptions } from '../testing/test-terminal.ts';
@@ -53,6 +53,9 @@ describe('kv get', () => {
   });
 
   test('passes the consistency and timeout flags to the client', async () => {
+    // The command subtracts the time that connecting took from --timeout.
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
     const db = new MemoryDatabase();
     await skerry(db, ['get', 'a']);
     await skerry(db, ['get', 'a', '--local', '--views', '2', '--no-wait']);
