@@ -10,6 +10,8 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     forwardRetryMs: 'Delay before an uncommitted request is forwarded to the leader again.',
     storageStallMs: 'A leader steps down when its disk completes no pending write for this long.',
     maxClockSkewMs: 'Tolerated clock skew. Larger offsets are reported, and timestamps further ahead are clamped.',
+    clockJumpMsMax:
+      'A running node ignores a larger forward jump of its clock, until other clocks confirm it or it has lasted for 5 to 60 minutes.',
     promotionGraceMs: 'How long other replicas wait for the originating node to commit a pending write.',
     sessionIdleMs: 'Idle time after which a client session expires.',
     sessionIdleQuorumlessMs: 'Idle time after which a session with quorum-less writes expires.',

@@ -157,6 +157,20 @@ tests:
             exp_annotations:
               summary: 'north: south has not confirmed its writes for 3m 0s'
               runbook_url: docs/operations.md#skerryunconfirmedwrites
+  - name: timestamps in the future fire one alert for each region, but a small lead fires none
+    interval: 1m
+    input_series:
+      - { series: 'skerry_timestamps_ahead_seconds{region="north",node="a"}', values: '86400x5' }
+      - { series: 'skerry_timestamps_ahead_seconds{region="north",node="b"}', values: '86400x5' }
+      - { series: 'skerry_timestamps_ahead_seconds{region="south",node="c"}', values: '30x5' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryTimestampsAhead
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north }
+            exp_annotations:
+              summary: 'north: timestamps are 1d 0h 0m 0s in the future'
+              runbook_url: docs/operations.md#skerrytimestampsahead
   - name: an overdue lease and stalled collection fire alerts, but a lease that is late once does not
     interval: 1m
     input_series:

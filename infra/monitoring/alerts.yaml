@@ -114,6 +114,13 @@ groups:
         annotations:
           summary: '{{ $labels.node }}: clock skew exceeds timing.maxClockSkewMs'
           runbook_url: docs/operations.md#skerryclock
+      - alert: SkerryTimestampsAhead
+        expr: max by (region) (skerry_timestamps_ahead_seconds) > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: timestamps are {{ $value | humanizeDuration }} in the future'
+          runbook_url: docs/operations.md#skerrytimestampsahead
       - alert: SkerryLeaseOverdue
         expr: max by (region) (skerry_lease_overdue_seconds) > 10
         for: 1m

@@ -19,7 +19,9 @@ export const clockFaults: Scenario = {
     const folder = createTestDirectory('clocks');
     try {
       const clocks = new Clocks(folder);
-      return await withRegion({ env: (node) => clocks.env(node) }, (region) =>
+      // A node would otherwise ignore the jumps, and no wrong time would reach a timestamp.
+      const settings = { timing: { clockJumpMsMax: 2 * tenYears * 1_000 } };
+      return await withRegion({ settings, env: (node) => clocks.env(node) }, (region) =>
         hurtAgainAndAgain(
           region,
           { hurts: hurtsOf(clocks), wanted: ['another leader', 'a clock was seen to be off', 'a stamp was clamped'] },

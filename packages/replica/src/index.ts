@@ -78,3 +78,4 @@ export {
   type LeaseKeys,
 } from './writes/lease-keys.ts';
 export { dropCoveredMarks } from './offline/session-marks.ts';
+export type { ClockStatus } from './admin/clock-status.ts';

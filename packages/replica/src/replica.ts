@@ -21,6 +21,7 @@ import { PlacementReconciler } from './placement/placement-reconciler.ts';
 import { Places } from './placement/places.ts';
 import { QuorumlessWrites } from './offline/quorumless.ts';
 import type { LogBatch } from './ports/link.ts';
+import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
 import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, ReplicaOptions, RequestHandle, Seen } from './turn/replica-api.ts';
 import type { ClientRequest, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
@@ -450,6 +451,10 @@ export class Replica {
     return placementWarnings(this.#places.table, this.#admin.members);
   }
 
+  clockStatus(): ClockStatus {
+    return clockStatus(this.#turn.clocks, this.#partitions);
+  }
+
   /** The background work that is due but makes no progress, in the partitions that this node leads. */
   housekeepingStalls(): HousekeepingStall[] {
     return this.#partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
@@ -676,6 +681,7 @@ export class Replica {
       region_stamps_ahead_total: this.#stampsAhead,
       clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,
       clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
+      timestamps_ahead_seconds: this.clockStatus().stampsAheadMs / 1_000,
       storage_full: this.#turn.storageFull ? 1 : 0,
       peers_connected: this.#turn.connected.size,
       members_dead: this.#turn.dead?.size ?? 0,

@@ -156,7 +156,8 @@ export class Machine {
         adminUrl: `http://${this.name}/admin`,
       },
       random: random.fork(),
-      timing: { ...defaultTiming, ...plan.timing },
+      // Nodes follow every jump of their clocks, because the invariants must also hold when wrong times reach timestamps.
+      timing: { ...defaultTiming, clockJumpMsMax: Number.MAX_SAFE_INTEGER, ...plan.timing },
       limits: { ...defaultLimits, ...plan.limits },
     };
     this.#reads = plan.faults.has('readError') ? new FailingReads(this.storage) : null;

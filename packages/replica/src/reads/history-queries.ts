@@ -27,8 +27,18 @@ export const historyDisabled = {
   detail: 'this region records no history; turn it on with `skerry history enable`',
 } as const;
 
+interface QueryContext {
+  readonly partitionCount: number;
+  /** The node's time. Without it, every recorded time counts as right. */
+  readonly nowMs?: number;
+}
+
 /** Computes one partition's response to a `history`, `range` or `historyStatus` operation. */
-export function* answerQuery(state: StateMachine, operation: HistoryQuery, partitionCount: number): Steps<Answer> {
+export function* answerQuery(
+  state: StateMachine,
+  operation: HistoryQuery,
+  { partitionCount, nowMs = Infinity }: QueryContext,
+): Steps<Answer> {
   const { isEnabled: enabled, revision, oldestRevision, oldestMs, bytes } = state.header.history;
   if (operation.kind === 'historyStatus') {
     const status = { partition: state.partition, enabled, revision, oldestRevision, oldestMs, bytes };
@@ -36,7 +46,7 @@ export function* answerQuery(state: StateMachine, operation: HistoryQuery, parti
   }
   if (!enabled) return historyDisabled;
   return yield* operation.kind === 'range'
-    ? rangePage(state, operation)
+    ? rangePage(state, operation, nowMs)
     : historyPage(state, operation, partitionCount);
 }
 
@@ -48,7 +58,7 @@ function trimmedError({ oldestRevision, oldestMs }: HistoryMeta, what: string): 
   );
 }
 
-function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answer> {
+function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: number): Steps<Answer> {
   const { key, prefix, timeMs, limit } = operation;
   const meta = state.header.history;
   const reader = new HistoryReader(state);
@@ -58,7 +68,7 @@ function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answe
       'HISTORY_TRIMMED',
       `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${meta.oldestRevision}, from ${isoTime(meta.baseMs)}`,
     );
-  const requested = operation.revision ?? reader.revisionAt(timeMs ?? 0);
+  const requested = operation.revision ?? reader.revisionAt(timeMs ?? 0, nowMs);
   const lastKept = state.header.revisionBeforeRestore ?? meta.restoredRevision - restoreGap;
   const isLost = requested > lastKept && requested < meta.restoredRevision;
   if (isLost)

@@ -182,7 +182,9 @@ export class HistoryReads {
     const partitionCount = this.#turn.slices.all().length;
     const answers: Answer[] = [];
     for (const id of scope) {
-      const answer = yield* this.#readWithRestarts(id, ({ state }) => answerQuery(state, operation, partitionCount));
+      const answer = yield* this.#readWithRestarts(id, ({ state }) =>
+        answerQuery(state, operation, { partitionCount, nowMs: this.#turn.clocks.wallMs() }),
+      );
       if (answer.kind === 'error') return answer;
       answers.push(answer);
     }

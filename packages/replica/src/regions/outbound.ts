@@ -59,6 +59,7 @@ export class Outbound {
 
   /** A beat that acknowledges one of this leader's completes a round trip. */
   onBeat(from: RegionId, beat: Beat): void {
+    this.#partition.turn.clocks.onRegionTime(beat.wallMs);
     if (beat.ack === null || this.#partition.id !== 0 || !this.#parts.beats.isOwnAck(beat)) return;
     this.#clocks.recordSample(from, { sentMs: beat.ack.sentMs, wallMs: beat.wallMs }, this.#partition.turn.now.monoMs);
   }

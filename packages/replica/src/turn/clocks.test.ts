@@ -29,9 +29,20 @@ describe('the clocks of a region', () => {
     const world = new World({ nodeCount: 2 });
     const leader = world.awaitLeader();
     world.run(1_500);
-    world.setClock(leader, hourMs);
+    world.setClock(leader, 30_000);
     world.run(50);
     expect(world.replica(leader).metrics()).toMatchObject({ clock_skewed: 0, clock_offset_seconds: 0 });
+  });
+
+  it('a node follows a jump of its clock as soon as the median confirms it', () => {
+    const world = new World();
+    world.crash('n1');
+    world.setClock('n1', -hourMs);
+    world.start('n1');
+    world.run(1_500);
+    world.setClock('n1', 0);
+    world.run(1_100);
+    expect(world.replica('n1').clockStatus().jump).toBeNull();
   });
 
   it('a small offset is measured, but not reported as clock skew', () => {

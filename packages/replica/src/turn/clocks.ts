@@ -1,9 +1,10 @@
 import type { NodeId } from '@skerry/base';
 import type { Now } from './replica-api.ts';
+import { SteadyClock, type ClockJump } from './steady-clock.ts';
 
 /** The parts of `Turn`, the context of the current event-loop iteration, that `Clocks` uses. */
 export interface ClockTurn {
-  readonly options: { readonly timing: { readonly maxClockSkewMs: number } };
+  readonly options: { readonly timing: { readonly maxClockSkewMs: number; readonly clockJumpMsMax: number } };
   readonly now: Now;
   readonly connected: Iterable<NodeId>;
   readonly send: (to: NodeId, message: ClockMessage) => void;
@@ -33,10 +34,13 @@ const forgetAfterMs = 3_600_000;
  * node's clock differs from the median of at least three clocks by more than `maxClockSkewMs`, the node takes its
  * timestamps from the median. This limits how far in the future one faulty clock can put a timestamp, on a leader or on
  * a node that accepts quorum-less writes. With fewer than three known clocks, a node trusts its own.
+ *
+ * The median is no help if all clocks of a region jump together, so each node contributes its {@link SteadyClock}.
  */
 export class Clocks {
   readonly #turn: ClockTurn;
   readonly #samples: Map<NodeId, Sample> = new Map();
+  readonly #steady: SteadyClock = new SteadyClock();
   #probedMs = Number.NEGATIVE_INFINITY;
   /**
    * The cached median for one clock reading, as an offset from the monotonic clock. Null if the samples have changed.
@@ -47,7 +51,7 @@ export class Clocks {
     this.#turn = turn;
   }
 
-  /** This node's wall clock minus the median, or 0 if fewer than three clocks are known. */
+  /** This node's wall clock minus the median. With fewer than three known clocks, it is the size of an ignored jump, or 0. */
   offsetMs(): number {
     const { now } = this.#turn;
     return now.wallMs - now.monoMs - this.#median();
@@ -64,17 +68,32 @@ export class Clocks {
     return this.isSkewed ? now.monoMs + this.#median() : now.wallMs;
   }
 
+  /** The forward jump of this node's clock that it does not follow yet, or null. */
+  get jump(): ClockJump | null {
+    this.#steadyMs();
+    return this.#steady.jumpAt(this.#turn.now.monoMs);
+  }
+
+  /** Takes the time that another region has just reported, which can confirm a jump of this node's clock. */
+  onRegionTime(wallMs: number): void {
+    const { now, options } = this.#turn;
+    this.#steady.confirm(wallMs - now.monoMs, options.timing.clockJumpMsMax);
+    this.#cachedMedian = null;
+  }
+
   tick(): void {
-    const { now, connected } = this.#turn;
+    const { now, connected, options } = this.#turn;
+    this.#steadyMs();
     if (now.monoMs - this.#probedMs < probeEveryMs) return;
     this.#probedMs = now.monoMs;
+    this.#steady.confirm(this.#median(), options.timing.clockJumpMsMax);
     for (const peer of connected) this.#turn.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });
     for (const [peer, { atMs }] of this.#samples) if (now.monoMs - atMs > forgetAfterMs) this.#samples.delete(peer);
     this.#cachedMedian = null;
   }
 
   onRequest(from: NodeId, sentMs: number): void {
-    this.#turn.send(from, { kind: 'clock', sentMs, wallMs: Math.max(0, Math.floor(this.#turn.now.wallMs)) });
+    this.#turn.send(from, { kind: 'clock', sentMs, wallMs: Math.max(0, Math.floor(this.#steadyMs())) });
   }
 
   onResponse(from: NodeId, { sentMs, wallMs }: { readonly sentMs: number; readonly wallMs: number }): void {
@@ -96,6 +115,10 @@ export class Clocks {
     this.#cachedMedian = null;
   }
 
+  #steadyMs(): number {
+    return this.#steady.read(this.#turn.now, this.#turn.options.timing.clockJumpMsMax);
+  }
+
   /** Computes the median once per clock reading, so that all writes of a turn share it. */
   #median(): number {
     const { now } = this.#turn;
@@ -104,7 +127,7 @@ export class Clocks {
   }
 
   #medianAt(now: Now): number {
-    const own = now.wallMs - now.monoMs;
+    const own = this.#steadyMs() - now.monoMs;
     const all = [own, ...Array.from(this.#samples.values(), ({ wallOffsetMs }) => wallOffsetMs)].sort((a, b) => a - b);
     if (all.length < 3) return own;
     const low = all[Math.ceil(all.length / 2) - 1] as number;

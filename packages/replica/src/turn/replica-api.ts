@@ -150,6 +150,8 @@ export interface ReplicaTiming {
   /** A leader steps down if batches are waiting and none has become durable for this long. */
   readonly storageStallMs: number;
   readonly maxClockSkewMs: number;
+  /** A running node does not follow a larger forward jump of its wall clock immediately. */
+  readonly clockJumpMsMax: number;
   /**
    * How long a node that stores another node's pending write waits for that node to promote it, before it does so
    * itself.
@@ -226,6 +228,7 @@ export const defaultTiming: ReplicaTiming = {
   forwardRetryMs: 1_000,
   storageStallMs: 800,
   maxClockSkewMs: 500,
+  clockJumpMsMax: 60_000,
   promotionGraceMs: 1_000,
   sessionIdleMs: 24 * 3_600_000,
   sessionIdleQuorumlessMs: 30 * 24 * 3_600_000,

@@ -45,8 +45,10 @@ export const metricGroups: readonly MetricGroup[] = [
       load: 'Event-loop or disk utilization, whichever is higher, over 15 seconds (0 to 1).',
       log_lines_dropped_total: 'Log lines dropped because standard output failed or was not read.',
       loop_turns_total: 'Event-loop iterations.',
-      clock_offset_seconds: "Offset from the region's median clock; 0 with fewer than three nodes.",
+      clock_offset_seconds:
+        "Offset from the region's median clock. With fewer than three nodes, the size of an ignored jump, or 0.",
       clock_skewed: '1 if the clock offset exceeds timing.maxClockSkewMs.',
+      timestamps_ahead_seconds: "How far the newest stored timestamp is ahead of the node's time, or 0.",
       certificate_expiry_timestamp_seconds: 'When the node certificate or one of its CAs expires; absent without TLS.',
       serving: '1 if the node serves requests; 0 while it waits for its peers or its data.',
       voters_missing: 'Voting members that this node is not connected to; NaN if it knows no members.',

@@ -1,6 +1,7 @@
 import type { UpgradeStatus } from '@skerry/replica';
 import type { NodeAccess } from '../rules/node-access.ts';
 import { keyWarnings } from '../access/warnings.ts';
+import { clockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
@@ -27,6 +28,7 @@ export function nodeWarnings(
   return [
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
+    ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
     ...upgradeWarnings(upgrade, config.clusterVersion),

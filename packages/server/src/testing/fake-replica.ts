@@ -236,6 +236,10 @@ export class FakeReplica implements ReplicaLike {
     return { kind: 'voters', version: 0, voters: [], mayVote: false, incarnation: 0, lockTtlMsMax: 0, pending: null };
   }
 
+  clockStatus(): ReturnType<ReplicaLike['clockStatus']> {
+    return { nowMs: 0, stampsAheadMs: 0, jump: null };
+  }
+
   housekeepingStalls(): ReturnType<ReplicaLike['housekeepingStalls']> {
     return [];
   }

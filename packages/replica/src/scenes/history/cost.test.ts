@@ -83,7 +83,7 @@ class Counted {
         for (const record of storage.scan(range)) yield (records++, record);
       },
     };
-    const steps = answerQuery(new StateMachine(new StagedStore(source), options), query, 1);
+    const steps = answerQuery(new StateMachine(new StagedStore(source), options), query, { partitionCount: 1 });
     records = 0;
     for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return { answer: step.value, records };
   }

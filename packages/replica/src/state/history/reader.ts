@@ -25,6 +25,8 @@ export class TrimmedMeanwhile extends Error {
 }
 
 const keysPerStep = 128;
+/** A recorded time counts as wrong if it is further in the future than this. */
+const futureMarginMs = 60_000;
 
 /** Reads one partition's history. Every revision passed to it must lie between the oldest one kept and the latest one. */
 export class HistoryReader {
@@ -97,14 +99,23 @@ export class HistoryReader {
     }
   }
 
-  /** The latest revision that was committed at or before `timeMs`. */
-  revisionAt(timeMs: number): number {
+  /**
+   * The latest revision that was committed at or before `timeMs`. A time in the future comes from a clock that was wrong,
+   * and would send the search to the revisions before it, so the search steps over such revisions.
+   */
+  revisionAt(timeMs: number, nowMs: number): number {
     const { meta, log } = this.#history;
+    const futureMs = Math.max(timeMs, nowMs) + futureMarginMs;
     let [low, high] = [meta.oldestRevision, meta.revision];
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
-      if (log.timeOf(middle) <= timeMs) low = middle;
-      else high = middle - 1;
+      let [probe, probeMs] = [middle, log.timeOf(middle)];
+      for (let step = 1; probeMs > futureMs && probe < high; step *= 2) {
+        probe = Math.min(middle + step, high);
+        probeMs = log.timeOf(probe);
+      }
+      if (probeMs <= timeMs) low = probe;
+      else high = (probeMs > futureMs ? middle : probe) - 1;
     }
     return low;
   }

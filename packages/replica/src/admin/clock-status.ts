@@ -1,0 +1,17 @@
+import type { Partition } from '../partition.ts';
+import type { Clocks } from '../turn/clocks.ts';
+import type { ClockJump } from '../turn/steady-clock.ts';
+
+export interface ClockStatus {
+  /** The time that the node gives to new timestamps. */
+  readonly nowMs: number;
+  /** How far the newest timestamp of any hosted partition is ahead of `nowMs`, or 0. */
+  readonly stampsAheadMs: number;
+  readonly jump: ClockJump | null;
+}
+
+export function clockStatus(clocks: Clocks, partitions: readonly Partition[]): ClockStatus {
+  const nowMs = clocks.wallMs();
+  const newestMs = partitions.reduce((latest, { state }) => Math.max(latest, state.header.clock.wallMs), nowMs);
+  return { nowMs, stampsAheadMs: newestMs - nowMs, jump: clocks.jump };
+}

@@ -1,0 +1,63 @@
+import { renameSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { Clocks, hasFaketime } from '../../faults/lib/clocks.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { skerry } from '../../harness/in-process.ts';
+import type { RegionNode } from '../../harness/node.ts';
+
+const yearSeconds = 365 * 24 * 3_600;
+const patience = { timeout: 30_000 };
+
+const run = (node: RegionNode, line: string, input = ''): ReturnType<typeof skerry> =>
+  skerry(node.clientUrl, line.split(' '), { input });
+const warnings = async (node: RegionNode): Promise<string> => (await run(node, 'status')).err;
+
+/** Writes a key, and returns how many years its version is ahead. */
+async function yearsAhead(node: RegionNode): Promise<number> {
+  const { version } = JSON.parse((await run(node, 'set k v -o json')).out) as { version: string };
+  return Math.abs(Math.round((Number.parseInt(version.slice(0, 12), 16) - Date.now()) / 1_000 / yearSeconds));
+}
+
+// Skipped where faketime is not installed.
+test.skipIf(!hasFaketime)(
+  'a jump of a clock is ignored, a start with a wrong clock is reported, and a restore resets the timestamps (skipped without faketime)',
+  async () => {
+    const clocks = new Clocks(temporaryDirectory());
+    const cluster = await Cluster.start({ sizes: [1, 1], env: (node) => clocks.env(node) });
+    onTestFinished(() => cluster.stop().then(() => cluster.remove()));
+    const [north, south] = cluster.nodes as [RegionNode, RegionNode];
+    clocks.set(north.name, yearSeconds);
+    await expect.poll(() => warnings(north), patience).toContain('has jumped ahead');
+    expect(await yearsAhead(north)).toBe(0);
+
+    await north.stop();
+    north.start();
+    await cluster.joined();
+    expect(await yearsAhead(north)).toBe(1);
+    clocks.set(north.name, 0);
+    for (const node of [north, south]) {
+      await expect.poll(() => warnings(node), patience).toContain('Timestamps are in the future');
+      expect(await node.metric('skerry_timestamps_ahead_seconds')).toBeGreaterThan(yearSeconds - 600);
+    }
+
+    // The steps of the runbook SkerryTimestampsAhead.
+    await expect.poll(async () => (await run(north, 'check convergence')).out, patience).toContain('equal');
+    const { out: backup } = await run(north, 'backup save -');
+    for (const node of cluster.nodes) await node.stop();
+    for (const { dataFolder } of cluster.nodes) renameSync(dataFolder, `${dataFolder}.old`);
+    north.start({ args: ['--bootstrap', north.name, '--regions', ''] });
+    await cluster.region(0).ready();
+    expect(await run(north, 'backup restore - --as new', backup)).toMatchObject({ code: 0 });
+    await north.stop();
+    north.start();
+    cluster.region(1).found();
+    await cluster.joined();
+    await expect.poll(async () => (await run(south, 'get k')).out, patience).toContain('v');
+    for (const node of [north, south]) {
+      expect(await yearsAhead(node)).toBe(0);
+      expect(await warnings(node)).not.toContain('Timestamps');
+    }
+  },
+  120_000,
+);
