@@ -21,6 +21,7 @@ import { TypedValues } from './crdts/typed-values.ts';
 import type { TypedCalls } from './crdts/typed.ts';
 import { SkerryError } from './errors.ts';
 import type { Regions } from './failover/regions.ts';
+import { listenForWrongCluster } from './failover/wrong-cluster.ts';
 import type { Host, Runtime } from './host.ts';
 import { CallRunner, itself, type CallDefaults, type ReadOfKey } from './operations/call-runner.ts';
 import { deletePrefix } from './operations/delete-prefix.ts';
@@ -555,6 +556,19 @@ export class Client extends TypedValues {
     return endpoint === null || welcome === null
       ? null
       : { cluster: welcome.cluster, region: welcome.region, node: welcome.node, url: endpoint };
+  }
+
+  /** The name of the client's cluster. It never changes, because the client rejects the nodes of any other cluster. */
+  get cluster(): string {
+    return this.#regions.clusterName;
+  }
+
+  /**
+   * Calls `listener` with a `WRONG_CLUSTER` error when the client has lost its connection and finds another cluster at an
+   * endpoint, and with null once it is connected again. Calls wait meanwhile, as in any outage. Returns a function that removes the listener.
+   */
+  onWrongCluster(listener: (error: SkerryError | null) => void): () => void {
+    return listenForWrongCluster(this.#regions, listener);
   }
 
   /** The limits of the connected node, or null while there is none. */

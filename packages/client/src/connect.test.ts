@@ -42,6 +42,30 @@ describe('connecting', () => {
     },
   );
 
+  it('names another cluster as the cause of NO_ENDPOINT if the remaining endpoints are down', async () => {
+    const cluster = new FakeCluster();
+    cluster.dead.add('b');
+    const options = { endpoints: ['ws://a', 'ws://b'], cluster: 'prod', connectTimeoutMs: 1_000 };
+    const connecting = track(connectWith(cluster.host, options));
+    await cluster.host.advance(1_000);
+    const detail = 'ws://a/: the node belongs to cluster test';
+    expect(connecting.error).toMatchObject({ code: 'NO_ENDPOINT', detail, cause: { code: 'WRONG_CLUSTER' } });
+  });
+
+  it('reports once that another cluster has taken over its endpoint, and again when its own is back', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect({ endpoints: ['ws://a'] });
+    const reports: unknown[] = [];
+    db.onWrongCluster((error) => reports.push(error?.code));
+    cluster.welcome = (node) => cluster.welcomeOf(node, { cluster: 'other' });
+    cluster.cut('a');
+    await cluster.host.advance(5_000);
+    expect([db.cluster, reports]).toEqual(['test', ['WRONG_CLUSTER']]);
+    cluster.welcome = (node) => cluster.welcomeOf(node);
+    await cluster.host.advance(5_000);
+    expect(reports).toEqual(['WRONG_CLUSTER', undefined]);
+  });
+
   it('rejects a node of another cluster or protocol version', async () => {
     for (const change of [{ cluster: 'other' }, { protocolVersion: 99 }]) {
       const cluster = new FakeCluster();

@@ -153,7 +153,8 @@ export const defaultTiming: ClientTiming = {
  * Connects to a cluster, through a node of the home region or, if that is unreachable, of another region.
  *
  * Rejects with `NO_ENDPOINT` if no node accepts the connection within `connectTimeoutMs`. Rejects with `WRONG_CLUSTER`,
- * `PROTOCOL_VERSION` or `UNAUTHENTICATED` if every endpoint rejects the client for such a reason.
+ * `PROTOCOL_VERSION` or `UNAUTHENTICATED` if every endpoint rejects the client for such a reason. If only some endpoints
+ * belong to another cluster, that error is the `cause` of `NO_ENDPOINT`.
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
   checkKinds(options);
@@ -200,6 +201,7 @@ function firstWelcome(
 ): Promise<void> {
   const refusals = new Set<string>();
   let lastDetail = '';
+  let wrongCluster: SkerryError | null = null;
   return new Promise<void>((resolve, reject) => {
     const end = (error: SkerryError | null): void => {
       cancel();
@@ -213,13 +215,15 @@ function firstWelcome(
       end(new SkerryError({ code: 'ABORTED', definite: true }));
     };
     const cancel = host.setTimer(connectTimeoutMs, () => {
-      end(new SkerryError({ code: 'NO_ENDPOINT', detail: lastDetail }));
+      const error = new SkerryError({ code: 'NO_ENDPOINT', detail: wrongCluster?.detail ?? lastDetail });
+      end(wrongCluster === null ? error : Object.assign(error, { cause: wrongCluster }));
     });
     regions.onWelcome.add(() => {
       end(null);
     });
     regions.onFailure.add(({ goodbye, detail }, url) => {
       lastDetail = `${url}: ${detail}`;
+      if (goodbye?.code === 'WRONG_CLUSTER') wrongCluster = new SkerryError({ code: goodbye.code, detail: lastDetail });
       // A node that is only starting may be reachable later; one that refuses this client will not change its mind.
       if (goodbye === null || !lastingRefusals.has(goodbye.code)) refusals.delete(url);
       else refusals.add(url);

@@ -6,7 +6,7 @@ import type { Decrypt } from './secrets.ts';
 
 /** The parts of a client that {@link bindConfig} uses. `home` is needed only for `{region}`. */
 export type ConfigClient = Pick<Client, 'watch' | 'close'> &
-  Partial<Pick<Client, 'watchWhole'>> & { readonly home?: string };
+  Partial<Pick<Client, 'watchWhole' | 'cluster' | 'onWrongCluster'>> & { readonly home?: string };
 /**
  * A client, or a function that connects one. You remain responsible for closing a client that you pass. A function is
  * retried until it succeeds, and {@link Config.close} closes its client.
@@ -58,8 +58,10 @@ export interface ConfigProblem {
    * - `behind`: the cluster returned older values than were read before, by this process or the one that wrote the cache,
    *   for example after the loss of a region. The newer values stay in effect. At startup also: the region may lack data.
    * - `reset`: such values are lost for good, for example after a restore from a backup, so the stored ones took their place.
+   *   It also reports that the values now come from a cluster with another name.
    * - `empty`: all keys under the prefix were deleted.
    * - `unreachable`: the cluster is unreachable, rejects the access token, or did not respond in time at startup.
+   *   `code` is `WRONG_CLUSTER` if another cluster responds in its place.
    * - `cache`: the cache file cannot be read or written.
    */
   readonly kind: 'invalid' | 'behind' | 'reset' | 'empty' | 'unreachable' | 'cache';

@@ -206,7 +206,7 @@ export class Config<T> {
   async #follow(source: ConfigSource, settled: () => void): Promise<void> {
     const { signal } = this.#ended;
     const instance = this.#instance;
-    const follow = (client: ConfigClient, succeeded: () => void): Promise<void> => {
+    const follow = async (client: ConfigClient, succeeded: () => void): Promise<void> => {
       const watch = (register?: () => void): Promise<void> =>
         this.#layers.follow(client, {
           signal,
@@ -217,12 +217,28 @@ export class Config<T> {
             if (isUsed && (state.isTrusted || this.#hasSeenAll)) register?.();
           },
         });
-      return instance === null ? watch() : instance.during(asInstanceClient(client), watch);
+      const stopListening = this.#reportWrongCluster(client);
+      try {
+        await (instance === null ? watch() : instance.during(asInstanceClient(client), watch));
+      } finally {
+        stopListening?.();
+      }
     };
     const onError = (error: unknown): void => this.#report({ kind: 'unreachable', issues: [], ...causeOf(error) });
     await followSource(source, { runtime: this.#runtime, signal, follow, onError });
     await Promise.all([instance?.close(), this.#judging]);
     this.#cancelRetry();
+  }
+
+  /** A watch resumes without a new state, so the earlier problem, if any, returns when the client has reconnected. */
+  #reportWrongCluster(client: ConfigClient): (() => void) | undefined {
+    let earlier: ConfigProblem | null = null;
+    return client.onWrongCluster?.((error) => {
+      if (error !== null) {
+        earlier = this.#problem;
+        this.#report({ kind: 'unreachable', issues: [], ...causeOf(error) });
+      } else if (this.#problem?.code === 'WRONG_CLUSTER') this.#problem = earlier;
+    });
   }
 
   #enqueue(state: Layered, retries: number): Promise<boolean> {

@@ -1,7 +1,8 @@
 import type { Client, Coverage, WatchedChange, WholeBatch } from '@skerry/client';
 
 /** The parts of a client that an instance reads through. A client of 0.4 has no `watchWhole`, and `home` is needed only for `{region}`. */
-export type Watcher = Pick<Client, 'watch'> & Partial<Pick<Client, 'watchWhole'>> & { readonly home?: string };
+export type Watcher = Pick<Client, 'watch'> &
+  Partial<Pick<Client, 'watchWhole' | 'cluster'>> & { readonly home?: string };
 
 /** A batch from `watchWhole` or from a plain `watch`. A plain watch has no session token, so its coverage is `unknown`. */
 export interface FeedBatch extends Omit<WholeBatch, 'coverage' | 'isWhole'> {

@@ -45,6 +45,8 @@ class Follower implements PrefixFollower {
   /** True once the instance has the stored values, or knows how the values that it holds differ from them. */
   #mayRegister = false;
   #behindMessage: string | null = null;
+  /** The refusal of another cluster that responds at the endpoints. Null once the instance's own cluster has responded. */
+  #wrongCluster: string | null = null;
 
   constructor(source: Source<InstanceClient>, options: FollowPrefixOptions) {
     const { prefix, initial, memory = '', check, activate, keep, verify, verifyIntervalMs, onStatus } = options;
@@ -56,6 +58,7 @@ class Follower implements PrefixFollower {
     this.#layers = new Layers(bindingOfLayers(prefix, options.layers), {
       runtime,
       decrypts: versions.formats,
+      keepsCluster: options.keepCluster === true,
       onNotice: (notice) => this.#tell(notice),
     });
     this.#instance = new Instance<Secrets>(
@@ -79,7 +82,7 @@ class Follower implements PrefixFollower {
         verifyIntervalMs,
         isCheckFinal: () => false,
         isStopAlwaysClean: false,
-        onStatus,
+        onStatus: (status) => onStatus?.(this.#withWrongCluster(status)),
         onProblem: (problem) => this.#tell(problem),
       },
     );
@@ -99,13 +102,13 @@ class Follower implements PrefixFollower {
       runtime,
       signal: this.#ended.signal,
       follow: (client, succeeded) => this.#follow(client, succeeded),
-      onError: (error) => this.#tell({ kind: 'unreachable', ...causeOf(error) }),
+      onError: (error) => this.#noteUnreachable(error),
     });
     this.#following = Promise.all([following.then(() => this.#stop()), this.#noteContacts()]);
   }
 
   get status(): InstanceStatus {
-    return this.#instance.status;
+    return this.#withWrongCluster(this.#instance.status);
   }
 
   get sinceContactMs(): number | null {
@@ -128,9 +131,13 @@ class Follower implements PrefixFollower {
     const onResponse = (): void => {
       this.#client = client;
       this.#noteContact();
+      this.#setWrongCluster(null);
       succeeded();
     };
     await this.#instance.during(client, async (register) => {
+      const stopListening = client.onWrongCluster?.((error) =>
+        error === null ? this.#setWrongCluster(null) : this.#noteUnreachable(error),
+      );
       try {
         await this.#layers.follow(client, {
           signal: this.#ended.signal,
@@ -146,6 +153,7 @@ class Follower implements PrefixFollower {
           },
         });
       } finally {
+        stopListening?.();
         this.#client = null;
       }
     });
@@ -161,6 +169,26 @@ class Follower implements PrefixFollower {
     this.#mayRegister ||= isTrusted || !isBehind;
     await this.#instance.take(state);
     if (gap === null) this.#onSynced(this.#instance.failure);
+  }
+
+  #noteUnreachable(error: unknown): void {
+    const cause = causeOf(error);
+    // Each retry may name another endpoint of the same wrong cluster.
+    if (cause.code === 'WRONG_CLUSTER' && this.#wrongCluster !== null) return;
+    this.#tell({ kind: 'unreachable', ...cause });
+    if (cause.code === 'WRONG_CLUSTER') this.#setWrongCluster(cause.message);
+  }
+
+  #setWrongCluster(refusal: string | null): void {
+    if (refusal === this.#wrongCluster) return;
+    this.#wrongCluster = refusal;
+    const { status } = this;
+    queueMicrotask(() => this.#options.onStatus?.(status));
+  }
+
+  /** An outage ends by itself, but wrong endpoints do not, so they count as a failure. */
+  #withWrongCluster(status: InstanceStatus): InstanceStatus {
+    return this.#wrongCluster === null ? status : { ...status, state: 'unhealthy', reason: this.#wrongCluster };
   }
 
   #noteBehind(message: string | null): void {

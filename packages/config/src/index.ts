@@ -10,4 +10,5 @@ export type { Decrypt, EncryptedValue } from './secrets.ts';
 export type { Format } from './entries.ts';
 export { followPrefix } from './follow-prefix.ts';
 export type * from './instance-types.ts';
+export { clusterOfMemory } from './memory.ts';
 export type { ConfigIssue, SchemaIssue, SchemaResult, StandardSchema } from './schema.ts';

@@ -4,7 +4,7 @@ import type { Decrypt } from './secrets.ts';
 
 /** The parts of a client that an instance uses. */
 export type InstanceClient = Pick<Client, 'watch' | 'close' | 'home' | 'lease' | 'set' | 'runtime' | 'connection'> &
-  Partial<Pick<Client, 'watchWhole' | 'inRegion' | 'failover'>>;
+  Partial<Pick<Client, 'watchWhole' | 'inRegion' | 'failover' | 'cluster' | 'onWrongCluster'>>;
 
 /** Makes a binding an instance, which reports its state and takes part in staged rollouts. */
 export interface RolloutOptions {
@@ -41,7 +41,7 @@ export interface PrefixVersion {
   /** The rollout if this is a candidate, which must not outlast the process. It is null for stored values. */
   readonly rollout: string | null;
   /**
-   * What the instance knows about stored values: its session token, and the versions of its keys and recent deletes. Save this
+   * What the instance knows about stored values: their cluster, its session token, and the versions of its keys and recent deletes. Save this
    * opaque text atomically with the values, and pass it to the next process as `memory`. It is empty for a candidate.
    */
   readonly memory: string;
@@ -68,7 +68,8 @@ export interface InstanceStatus {
 export interface InstanceProblem {
   /**
    * The kind of problem.
-   * - `unreachable`: the prefix cannot be followed. `code` is `FORBIDDEN` if the token does not cover all of it.
+   * - `unreachable`: the prefix cannot be followed. `code` is `FORBIDDEN` if the token does not cover all of it, and
+   *   `WRONG_CLUSTER` if another cluster responds. The latter makes the instance unhealthy until its own cluster is back.
    * - `behind`: the node may lack data, or lacks values that the instance holds.
    * - `reset`: the instance gave up values that are lost for good, for example after a restore from a backup.
    * - `empty`: all keys were deleted, and the instance follows.
@@ -116,6 +117,11 @@ export interface FollowPrefixOptions extends RolloutOptions {
    * restart. Pass it even if the values are lost or damaged.
    */
   readonly memory?: string | undefined;
+  /**
+   * If true, the follower rejects a cluster with another name than the one that its values come from. If `memory` has no name,
+   * because release 0.5 wrote it, the follower rejects a cluster that knows nothing of those values. The default is false.
+   */
+  readonly keepCluster?: boolean | undefined;
   /**
    * Decrypts the values named `NAME.age` and `NAME.sops.EXT` before the check, for {@link PrefixVersion.decrypted}. Layers are then
    * merged by the decrypted names. A value that the instance already holds is not decrypted again. A failure counts as a failed

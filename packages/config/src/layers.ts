@@ -1,4 +1,4 @@
-import type { Runtime } from '@skerry/client';
+import { SkerryError, type Runtime } from '@skerry/client';
 import type { Binding } from './entries.ts';
 import { plainFeed, type Feed, type Watcher } from './feed.ts';
 import type { Memory } from './memory.ts';
@@ -27,6 +27,8 @@ export interface LayersOwner {
   readonly runtime: Runtime;
   /** The encryption formats that the owner decrypts. */
   readonly decrypts: readonly string[];
+  /** If true, a watch of another cluster than that of the held values fails with `WRONG_CLUSTER`. */
+  readonly keepsCluster?: boolean;
   readonly onNotice: (notice: Notice) => void;
 }
 
@@ -116,7 +118,12 @@ export class Layers {
     const feedOf = (targets: readonly string[]): Feed =>
       client.watchWhole?.(targets, { ...options, tokens: versions.tokens }) ??
       plainFeed(client, targets[0] ?? '', options);
-    const views = groups.map((targets): FeedView => ({ feed: feedOf(targets), targets, latest: null }));
+    const views = groups.map((targets): FeedView => ({
+      feed: feedOf(targets),
+      targets,
+      cluster: client.cluster,
+      latest: null,
+    }));
     versions.setFeeds(views);
     let cancelSettle = (): void => {};
     let replacedSinceMs: number | null = null;
@@ -140,6 +147,8 @@ export class Layers {
       }));
     const watch = async (view: FeedView): Promise<void> => {
       for await (const batch of view.feed) {
+        const detail = this.#owner.keepsCluster === true ? versions.otherCluster(view, batch) : null;
+        if (detail !== null) throw new SkerryError({ code: 'WRONG_CLUSTER', detail });
         if (batch.isState) await following.verify?.(view.targets, options.signal);
         await update(() => versions.take(view, batch));
       }

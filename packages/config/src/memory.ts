@@ -12,6 +12,8 @@ import { entriesOf, versionOf, type Version } from './version.ts';
  */
 
 export interface Memory {
+  /** The name of the cluster that the values come from. Release 0.5 neither writes nor reads it. */
+  readonly cluster?: string | undefined;
   /** The session tokens of the watches. */
   readonly tokens: readonly string[];
   /** By key or prefix, in the order of the layers. */
@@ -31,6 +33,7 @@ interface SavedLayer {
 
 interface Saved {
   readonly format: 1;
+  readonly cluster?: string | undefined;
   readonly tokens: readonly string[];
   /** The digest of the values that belong to this memory. */
   readonly digest: string;
@@ -40,7 +43,11 @@ interface Saved {
 }
 
 /** Encodes a memory. `version` has the values that are saved with it, which are the layers merged according to `decrypts`. */
-export function encodeMemory({ tokens, layers }: Memory, version: Version, decrypts: readonly string[]): string {
+export function encodeMemory(
+  { cluster, tokens, layers }: Memory,
+  version: Version,
+  decrypts: readonly string[],
+): string {
   const savedLayers = layers.map(([target, { held, deleted, forgotten }]): SavedLayer => {
     const entries = Array.from(held, ([key, entry]) => ({ name: key.slice(target.length), ...entry }));
     const values = entries
@@ -53,6 +60,7 @@ export function encodeMemory({ tokens, layers }: Memory, version: Version, decry
   });
   const saved: Saved = {
     format: 1,
+    cluster,
     tokens,
     digest: version.digest,
     layers: savedLayers,
@@ -70,10 +78,16 @@ export function decodeMemory(text: string, values: ReadonlyMap<string, Raw>): Me
       saved.layers.map((layer) => [layer.target, knowledgeOf(layer, given)]);
     const layers = layersWith(values);
     const isIntact = versionOf(entriesOf(layers, saved.decrypts)).digest === saved.digest;
-    return { tokens: [...saved.tokens], layers: isIntact ? layers : layersWith(new Map()) };
+    const named = typeof saved.cluster === 'string' && { cluster: saved.cluster };
+    return { ...named, tokens: [...saved.tokens], layers: isIntact ? layers : layersWith(new Map()) };
   } catch {
     return null;
   }
+}
+
+/** Returns the name of the cluster whose values were saved with this `PrefixVersion.memory`, or null if it has none. */
+export function clusterOfMemory(text: string): string | null {
+  return decodeMemory(text, new Map())?.cluster ?? null;
 }
 
 /** The values with the types that they had before they were saved as bytes. */

@@ -65,5 +65,7 @@ export function messageOf(error: unknown): string {
 
 /** The fields of a problem that an error caused. */
 export function causeOf(error: unknown): { readonly message: string; readonly code?: SkerryError['code'] } {
+  // Some endpoints are down, and the others belong to another cluster.
+  if (error instanceof SkerryError && error.cause instanceof SkerryError) return causeOf(error.cause);
   return { message: messageOf(error), ...(error instanceof SkerryError ? { code: error.code } : {}) };
 }

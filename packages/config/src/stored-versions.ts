@@ -44,6 +44,8 @@ export interface Notice {
 export interface FeedView {
   readonly feed: Feed;
   readonly targets: readonly string[];
+  /** The name of the watched cluster. A client older than 0.6 does not report it. */
+  readonly cluster?: string | undefined;
   latest: FeedBatch | null;
 }
 
@@ -63,6 +65,8 @@ export class StoredVersions {
   readonly #states: Map<string, StoreState>;
   /** The tokens of earlier watches. */
   #tokens: readonly string[];
+  /** The name of the cluster that the held values come from, if it is known. */
+  #cluster: string | undefined;
   #views: readonly FeedView[] = [];
   #isTrusted: boolean;
   #wasEmpty: boolean;
@@ -83,6 +87,7 @@ export class StoredVersions {
     this.#onNotice = onNotice;
     this.#states = new Map(targets.map((target) => [target, new StoreState(known.get(target))]));
     this.#tokens = isOwn ? (memory?.tokens ?? []) : [];
+    this.#cluster = isOwn ? memory?.cluster : undefined;
     this.#isTrusted = isOwn;
     this.#wasEmpty = entriesOf(this.#layers()).size === 0;
   }
@@ -96,14 +101,27 @@ export class StoredVersions {
   /** All watches are on a cluster that replaced the earlier one, and it has values. */
   get isReplaced(): boolean {
     const hasValues = [...this.#states.values()].some((state) => !state.isShownEmpty);
-    const holdsValues = this.#layers().some(([, { held }]) => held.size > 0);
-    return this.#views.every(({ latest }) => latest?.coverage === 'replaced') && (hasValues || !holdsValues);
+    return this.#views.every(({ latest }) => latest?.coverage === 'replaced') && (hasValues || !this.#holdsValues);
+  }
+
+  get #holdsValues(): boolean {
+    return this.#layers().some(([, { held }]) => held.size > 0);
+  }
+
+  /** Explains why the batch may come from another cluster than the held values do, or returns null. */
+  otherCluster({ cluster }: FeedView, batch: FeedBatch): string | null {
+    if (cluster === undefined || cluster === this.#cluster) return null;
+    if (this.#cluster !== undefined)
+      return `the values come from cluster ${this.#cluster}, but the node is in cluster ${cluster}`;
+    return isUnrelated(batch) && this.#holdsValues
+      ? `the values were saved without the name of their cluster, and cluster ${cluster} knows nothing of them`
+      : null;
   }
 
   /** Returns the memory for `targets` after the home region has changed. Targets that were already watched keep their state. */
   memoryFor(targets: readonly string[]): Memory {
     const known = (target: string): Knowledge => this.#states.get(target)?.state ?? noKnowledge;
-    return { tokens: this.tokens, layers: targets.map((target) => [target, known(target)]) };
+    return { cluster: this.#cluster, tokens: this.tokens, layers: targets.map((target) => [target, known(target)]) };
   }
 
   /** The watches must have been started with {@link tokens}. */
@@ -119,6 +137,7 @@ export class StoredVersions {
       await this.#states.get(target)?.take(batch, events);
     }
     view.latest = batch;
+    if (!isUnrelated(batch)) this.#setCluster(view);
     if (batch.coverage === 'lost')
       this.#giveUp(
         [view],
@@ -128,7 +147,16 @@ export class StoredVersions {
 
   /** Takes the state of the cluster that replaced the earlier one. */
   acceptReplacement(): void {
+    for (const view of this.#views) this.#setCluster(view);
     this.#giveUp(this.#views, 'the cluster was replaced, or restored from a backup');
+  }
+
+  #setCluster({ cluster = this.#cluster }: FeedView): void {
+    if (this.#cluster !== undefined && cluster !== this.#cluster) {
+      const message = `the values now come from cluster ${cluster} instead of ${this.#cluster}; to prevent that, connect with the option cluster`;
+      this.#onNotice({ kind: 'reset', message });
+    }
+    this.#cluster = cluster;
   }
 
   /** Null while there is no complete version. */
@@ -147,7 +175,8 @@ export class StoredVersions {
     if (entries.size === 0 && !this.#wasEmpty && this.#isPrefix)
       this.#onNotice({ kind: 'empty', message: `all keys under ${this.targets.join(', ')} were deleted` });
     this.#wasEmpty = entries.size === 0;
-    const revision = JSON.stringify([this.targets, ...[...this.#states.values()].map((state) => state.revision)]);
+    const revisions = Array.from(this.#states.values(), (state) => state.revision);
+    const revision = JSON.stringify([this.targets, this.#cluster, ...revisions]);
     if (this.#last?.revision !== revision) this.#last = { revision, version: this.#versionOf(entries, layers) };
     const { version } = this.#last;
     const gap = this.gap();
@@ -178,11 +207,12 @@ export class StoredVersions {
 
   #versionOf(entries: Version['entries'], layers: Layered['layers']): Version {
     const stored = versionOf(entries);
+    const cluster = this.#cluster;
     let memory: string | undefined;
     // The session tokens are read only when the memory is saved, because later tokens cover these values too.
     return {
       ...stored,
-      memory: () => (memory ??= encodeMemory({ tokens: this.tokens, layers }, stored, this.#decrypts)),
+      memory: () => (memory ??= encodeMemory({ cluster, tokens: this.tokens, layers }, stored, this.#decrypts)),
     };
   }
 
@@ -206,6 +236,11 @@ export class StoredVersions {
   #layers(): Layered['layers'] {
     return this.targets.map((target) => [target, (this.#states.get(target) as StoreState).state]);
   }
+}
+
+/** True if the batch's node knows nothing of the data that was read before. */
+function isUnrelated({ coverage }: FeedBatch): boolean {
+  return coverage === 'replaced' || coverage === 'unrelated';
 }
 
 function named(keys: readonly string[]): string {

@@ -7,6 +7,7 @@ import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
 import type { ServerConfig } from './config/config.ts';
 import { intervalKeysMax } from './runtime/heap.ts';
 import type { Fatal } from './runtime/fatal.ts';
+import { defaultNameWarning } from './lifecycle/cluster-name.ts';
 import { claimDataDirectory, DataDirectoryMismatchError } from './lifecycle/owner.ts';
 import {
   hasJoined,
@@ -162,13 +163,21 @@ export async function startServer(
       if (isSoleVoter) void server.recoverAsSoleSurvivor();
       log.info({ ...urls, replica: storage.identity.replica }, 'node started');
     };
+    const warnOfName = (): void => {
+      const warning = defaultNameWarning(config.cluster);
+      if (warning !== null) log.warn(warning);
+    };
+    if (recovery === 'newRegion') warnOfName();
     if (startState.kind === 'member' || startState.kind === 'joins') startReplica(startState.kind === 'joins');
     else {
       const failStart = (error: unknown): void => server.failBeforeStart(error);
       const startAfter = (written: Promise<void>, isJoining: boolean): void =>
         void written.then(() => startReplica(isJoining)).catch(failStart);
       server.checkBootstrap(startState.kind === 'lost' ? startState.knownBy : null, {
-        agreed: () => startAfter(markBootstrapped(storage), false),
+        agreed: () => {
+          warnOfName();
+          startAfter(markBootstrapped(storage), false);
+        },
         lost: (by) => {
           if (config.autoJoin) startAfter(markJoining(storage), true);
           else markDataLost(storage, by).catch(failStart);

@@ -4,6 +4,7 @@ import { connect, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectDatabase } from '../../../packages/cli/src/client/client-database.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
+import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 
 /** Serves the port under `/skerry`, and nothing else. */
@@ -100,4 +101,32 @@ test('commands reach every node through a proxy with a path, and only with a tok
     expect(await statusOf(`${node}/metrics`, bootstrapToken)).toBe(404);
   }
   expect(await statusOf('unknown/status', bootstrapToken)).toBe(404);
+});
+
+test('commands reject a cluster that --cluster or SKERRY_CLUSTER does not name, over WebSocket and HTTP', async () => {
+  const region = await startRegion(['a'], { cluster: 'test' });
+  const endpoint = endpointOf(region, 'a');
+  await untilAnnounced(endpoint);
+  for (const line of ['set k v', 'status', 'backup save -', 'upgrade status', 'schema ls', 'access ls', 'login']) {
+    const refused = { code: 1, out: '', err: expect.stringMatching(/WRONG_CLUSTER.*is in cluster test/) };
+    expect(
+      await skerry(endpoint, ['--cluster', 'prod', ...line.split(' ')], { env: { HOME: temporaryDirectory() } }),
+      line,
+    ).toEqual(refused);
+  }
+  const env = { SKERRY_CLUSTER: 'prod' };
+  expect((await skerry(endpoint, ['get', 'k'], { env })).err).toContain('WRONG_CLUSTER');
+  expect((await skerry(endpoint, ['chaos', 'heal'], { env })).err).toContain('only on the dev cluster');
+  expect((await skerry(endpoint, ['get', 'k', '--cluster', ''])).err).toContain('not a cluster name');
+  expect(await region.get('a', 'k')).toBeNull();
+  for (const line of ['set k v', 'schema ls'])
+    expect(await skerry(endpoint, [...line.split(' '), '--cluster', 'test'], { env }), line).toMatchObject({ code: 0 });
+  expect(region.logLines.join()).not.toContain('default cluster name');
+});
+
+test('a node warns of the default cluster name when it creates a region, but not when it restarts', async () => {
+  const region = await startRegion(['a'], { cluster: 'skerry' });
+  await region.kill('a');
+  await region.startNode('a', { bootstrap: ['a'] });
+  expect(region.logLines.filter((line) => line.includes('default cluster name'))).toHaveLength(1);
 });

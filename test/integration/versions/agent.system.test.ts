@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { startAgent } from '../../harness/cli.ts';
+import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 import { outputOf } from '../../harness/program.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { layouts } from './agent-directories.ts';
@@ -55,3 +56,17 @@ test.each(fixtures)(
     expect(readFileSync(join(root, dir, 'token'), 'utf8')).toBe('example');
   },
 );
+
+/** A commit before the release wrote `agent-0.6-volume`. */
+test.each([
+  ['release-0.5-agent-volume', 'saved without the name of their cluster'],
+  ['agent-0.6-volume', 'expects cluster skerry-faults'],
+])('an agent keeps the files of the directory %s when another cluster responds', async (fixture, cause) => {
+  const root = temporaryDirectory();
+  const dir = unpackAgent(fixture, root);
+  const endpoint = endpointOf(await startRegion(['a'], { cluster: 'test' }), 'a');
+  await skerry(endpoint, ['set', 'shop/app.json', '{}']);
+  const flags = ['--prefix', 'shop/', '--dir', dir, '--once', '--endpoint', endpoint];
+  expect(await outputOf(startAgent(flags, { cwd: root }))).toMatch(new RegExp(`unhealthy: WRONG_CLUSTER.*${cause}`));
+  expect(readFileSync(join(root, dir, 'app.json'), 'utf8')).toBe('{"release":1}');
+});

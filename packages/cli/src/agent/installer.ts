@@ -1,4 +1,4 @@
-import type { FollowPrefixOptions, PrefixVersion } from '@skerry/config';
+import { clusterOfMemory, type FollowPrefixOptions, type PrefixVersion } from '@skerry/config';
 import { decryptedName, encryptionOf } from '@skerry/protocol';
 import type { CommandOutput } from './command-output.ts';
 import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
@@ -15,6 +15,8 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly layers: readonly string[];
   /** The home region, if the user named one. */
   readonly home: string | null;
+  /** The cluster, if the user named one. */
+  readonly cluster: string | null;
   /** The encryption formats that the agent decrypts. */
   readonly decrypts: readonly string[];
   readonly output: CommandOutput;
@@ -99,6 +101,11 @@ export class Installer {
     // Nothing is activated until Skerry responds, and the link must not stay on a candidate that long.
     await this.#returnToRecorded();
     return { memory };
+  }
+
+  /** The cluster to connect to: the one that the user named, or else that of the recorded files. Null accepts any. */
+  get cluster(): string | null {
+    return this.#options.cluster ?? this.#recordedCluster();
   }
 
   /** Removes decrypted files that belong to neither the version in use nor the one to return to. */
@@ -248,12 +255,18 @@ export class Installer {
     const { record } = this.#directory;
     if (record === null) return null;
     const [recorded, own] = [record, { ...this.#options, home: this.home }].map((one) => prefixesOf(one).join(', '));
-    return recorded === own ? null : `the keys of ${recorded}`;
+    if (recorded !== own) return `the keys of ${recorded}`;
+    const cluster = this.#recordedCluster();
+    return cluster === null || cluster === (this.#options.cluster ?? cluster) ? null : `the keys of cluster ${cluster}`;
+  }
+
+  #recordedCluster(): string | null {
+    return clusterOfMemory(this.#directory.record?.memory ?? '');
   }
 
   #originOf({ memory }: PrefixVersion): Origin {
     const { prefix, layers } = this.#options;
-    const saved = this.#foreignSource() === null ? this.#directory.record?.memory : undefined;
+    const saved = memory === '' && this.#foreignSource() === null ? this.#directory.record?.memory : undefined;
     return { prefix, layers, home: this.home, memory: memory || (saved ?? '') };
   }
 

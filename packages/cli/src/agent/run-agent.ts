@@ -33,8 +33,8 @@ export interface AgentOptions
   readonly metrics: MetricsAddress | null;
   /** With `--once`, how long to wait for Skerry. Otherwise null. */
   readonly onceTimeoutMs: number | null;
-  /** Connects with this home region, or with the default one if it is null. */
-  readonly connect: (home: string | null) => Promise<Client>;
+  /** Connects with this home region, and only to this cluster. Null selects the default. */
+  readonly connect: (home: string | null, cluster: string | null) => Promise<Client>;
   readonly signal: AbortSignal;
 }
 
@@ -45,6 +45,8 @@ export interface AgentOptions
 const eventKinds: ReadonlySet<InstanceProblem['kind']> = new Set(['candidate', 'repair', 'reset', 'empty']);
 const withoutInit =
   'warning: as process 1, the agent cannot reap the children of commands that time out; start it with an init, as in: tini -s -- skerry agent';
+const wrongClusterRemedy =
+  'The files stay as they are. Correct the endpoints, or restart the agent with --cluster NAME to take the values of that cluster';
 const pollMs = 50;
 /** A node's restart or an election interrupts the contact for less than this. */
 const silenceMsMax = 3_000;
@@ -142,7 +144,7 @@ class Agent {
 
   async #connect(): Promise<Client> {
     const { connect, layers, home } = this.#options;
-    const client = await connect(this.#installer.home ?? home);
+    const client = await connect(this.#installer.home ?? home, this.#installer.cluster);
     if (needsHome(layers)) this.#installer.home ??= client.home;
     return client;
   }
@@ -185,6 +187,8 @@ class Agent {
     const { prefix, layers, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
     return {
       ...inherited,
+      // With --cluster, the client rejects every other cluster.
+      keepCluster: this.#options.cluster === null,
       decrypt: decrypterOf({ ...this.#options, onOutput: this.#output.onOutput }),
       decryptFormats: formatsOf(this.#options),
       prefix,
@@ -208,7 +212,12 @@ class Agent {
         const remark = reason ?? note;
         log('state', `${describeVersion(version, rollout)}: ${state}${remark === null ? '' : `: ${remark}`}`, status);
       },
-      onProblem: (problem) => this.#onProblem(problem),
+      onProblem: (problem) =>
+        this.#onProblem(
+          problem.code === 'WRONG_CLUSTER'
+            ? { ...problem, message: `${problem.message}. ${wrongClusterRemedy}` }
+            : problem,
+        ),
     };
   }
 
@@ -263,7 +272,8 @@ class Agent {
   async #syncOnce(follower: PrefixFollower, timeoutMs: number): Promise<void> {
     const { signal, log } = this.#options;
     const deadlineMs = performance.now() + timeoutMs;
-    const isDenied = (): boolean => /^(FORBIDDEN|UNAUTHENTICATED)$/.test(this.#problems.get('unreachable')?.code ?? '');
+    const isDenied = (): boolean =>
+      /^(FORBIDDEN|UNAUTHENTICATED|WRONG_CLUSTER)$/.test(this.#problems.get('unreachable')?.code ?? '');
     do {
       const reason = await Promise.race([follower.synced, delay(pollMs, undefined, { signal, ref: false })]);
       if (reason === null) return;

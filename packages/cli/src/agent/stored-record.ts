@@ -14,7 +14,7 @@ export interface StoredRecord {
   readonly home: string | null;
   /** The paths are listed, because a check or the application may add files to a version. */
   readonly paths: readonly string[];
-  /** The `PrefixVersion.memory` of these values: their key versions and session tokens. Empty if 0.4 wrote the record. */
+  /** The `PrefixVersion.memory` of these values: their cluster, key versions and session tokens. Empty if 0.4 wrote the record. */
   readonly memory: string;
   /** The latest modification time that a file had, in seconds. */
   readonly mtime: number;

@@ -3,6 +3,7 @@ export const commonFlags: Readonly<Record<string, boolean>> = {
   '-o': true,
   '--output': true,
   '--endpoint': true,
+  '--cluster': true,
   '--home': true,
   '--failover': false,
   '--no-failover': false,

@@ -36,7 +36,17 @@ export const connectDatabase: CliContext['connect'] = async (given, signal, opti
   // A copy would lose the getters that read renewed certificates.
   const tls = options.tls === undefined ? {} : { tls: options.tls as ClientTls };
   const token = options.accessToken === undefined ? {} : { accessToken: options.accessToken };
-  const common = { endpoints, connectTimeoutMs, discover: node === undefined, failover, ...region, ...tls, ...token };
+  const named = options.cluster === undefined ? {} : { cluster: options.cluster };
+  const common = {
+    ...named,
+    endpoints,
+    connectTimeoutMs,
+    discover: node === undefined,
+    failover,
+    ...region,
+    ...tls,
+    ...token,
+  };
   const open = async (until: AbortSignal): Promise<Database> => {
     const client = await connect({ ...common, signal: until });
     if (!common.discover || !isTunneled(client, endpoints)) return databaseOf(client, options);

@@ -2,8 +2,10 @@ import { readFileSync, statSync } from 'node:fs';
 import type { AccessToken, CallerTls } from '@skerry/sockets';
 import { CliError } from '../base/exit-code.ts';
 
-/** The caller's certificates and token, and the CA that it trusts. */
+/** The caller's certificates and token, and the CA and cluster that it trusts. */
 export interface Credentials {
+  /** Nodes of a cluster with another name are rejected. If absent, any cluster is accepted. */
+  readonly cluster?: string | undefined;
   readonly tls?: CallerTls | undefined;
   /** A function if the token can change while the command runs. */
   readonly accessToken?: AccessToken | undefined;

@@ -18,7 +18,13 @@ import {
   type CliContext,
 } from '../session/command.ts';
 import { groupOptions } from '../session/help.ts';
-import { resolveOutput, resolveHome, resolveSettings, type ConnectionFlags } from '../session/settings.ts';
+import {
+  resolveCluster,
+  resolveOutput,
+  resolveHome,
+  resolveSettings,
+  type ConnectionFlags,
+} from '../session/settings.ts';
 
 interface AgentFlags extends ConnectionFlags {
   readonly prefix: string;
@@ -59,6 +65,9 @@ symbolic link, and its parent directory must be writable.
 
 --layers merges directories of the prefix, and a later one replaces files of the same name. {region} stands for --home,
 or else for the home region of the first connection, which the agent saves.
+
+The agent saves the name of its cluster with the files. If another cluster responds, it keeps the files and reports
+unhealthy, until its own cluster is back or --cluster names the other one.
 
 With --age-identity or --sops, layers are merged by the decrypted names, and a version that cannot be decrypted fails
 like a check. sops gets the identity as SOPS_AGE_KEY_FILE, and finds other keys as usual. While a version has secrets,
@@ -130,9 +139,10 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
   terminal.ignoreOutputErrors();
   const { runAgent } = await import('../agent/run-agent.ts');
   const ended = new AbortController();
-  const connectClient = async (home: string | null): Promise<Client> => {
+  const connectClient = async (home: string | null, cluster: string | null): Promise<Client> => {
     // The files are read again, because a certificate or the settings may have been replaced.
-    const settings = resolveSettings({ ...flags, ...(home !== null && { home }) }, terminal.env, ended.signal);
+    const named = { ...(home !== null && { home }), ...(cluster !== null && { cluster }) };
+    const settings = resolveSettings({ ...flags, ...named }, terminal.env, ended.signal);
     const { endpoints, ...route } = routeOf(settings);
     return clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) });
   };
@@ -142,6 +152,7 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
     layout: flags.layout,
     layers: flags.layers ?? [],
     home: resolveHome(flags, terminal.env),
+    cluster: resolveCluster(flags, terminal.env),
     fileMode: flags.mode ?? fileModeDefault,
     executable: flags.executable ?? [],
     ageIdentity: flags.ageIdentity === undefined ? null : resolve(flags.ageIdentity),

@@ -6,6 +6,7 @@ import { readCredentials, type Credentials } from '../cluster/credentials.ts';
 import type { CallOptions, Database } from '../cluster/database.ts';
 import { readRunningDevState, requireRunningDevState, type DevNodeState, type DevState } from '../cluster/dev-state.ts';
 import { sendControlRequest } from '../dev/control.ts';
+import { devCluster } from '../dev/layout.ts';
 import { isRunning, untilSettled } from '../dev/settled.ts';
 import { nodeActions, type NodeAction } from '../dev/supervisor.ts';
 import { withLogin } from '../login/login-token.ts';
@@ -13,9 +14,10 @@ import { formatJson, visible } from '../output/format.ts';
 import type { OutputFormat } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { onRun, withOutput, type CliContext } from '../session/command.ts';
-import { credentialsFor, credentialsIn, dataDirOf, resolveOutput } from '../session/settings.ts';
+import { credentialsFor, credentialsIn, dataDirOf, resolveCluster, resolveOutput } from '../session/settings.ts';
 
 interface ChaosFlags {
+  readonly cluster?: string;
   readonly data?: string;
   readonly output?: OutputFormat;
   readonly wait: boolean;
@@ -272,11 +274,17 @@ function findRegion(state: DevState, name: string): readonly DevNodeState[] {
 function withData(command: Command): Command {
   return withOutput(command)
     .option('--no-wait', 'return immediately instead of waiting for nodes and links to recover')
+    .option('--cluster <name>', 'fail unless the dev cluster has this name (environment: SKERRY_CLUSTER)')
     .option('--data <dir>', 'data directory of the dev cluster (environment: SKERRY_DATA; default: .skerry)');
 }
 
 function requireRunning(flags: ChaosFlags, context: CliContext): DevState {
   const { env } = context.terminal;
+  const cluster = resolveCluster(flags, env) ?? devCluster;
+  if (cluster !== devCluster)
+    throw new CliError(
+      `skerry chaos works only on the dev cluster, ${devCluster}, not on ${cluster}; remove --cluster and SKERRY_CLUSTER`,
+    );
   const state = requireRunningDevState(dataDirOf(flags.data, env));
   const endpoints = state.regions[0]?.nodes.map(({ client }) => client) ?? [];
   context.credentials = withLogin(

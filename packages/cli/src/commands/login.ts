@@ -51,13 +51,13 @@ async function login(context: CliContext, flags: LoginFlags): Promise<number> {
   const { endpoints, dev, output, credentials } = settingsOf(context, flags);
   const directory = loginDirectory(terminal.env);
   if (directory === null) throw new CliError('there is nowhere to store the login: set HOME or XDG_CONFIG_HOME');
-  const { tls } = credentials;
-  const { cluster, issuers } = await loginOptions({ endpoints, credentials: { tls } }, context);
+  const { tls, cluster: named } = credentials;
+  const { cluster, issuers } = await loginOptions({ endpoints, credentials: { tls, cluster: named } }, context);
   const issuer = chooseIssuer(issuers, flags.issuer);
   terminal.err(`Signing in to cluster ${visible(cluster)} with ${visible(issuer.url)}\n`);
   const requests = { env: terminal.env, interrupted: terminal.interrupted, retryForMs: loginRetryForMs };
   const accept = async (tokens: LoginTokens): Promise<Self> => {
-    const api = { endpoints, credentials: { tls, accessToken: tokens.token } };
+    const api = { endpoints, credentials: { tls, cluster: named, accessToken: tokens.token } };
     const readSelf = (): Promise<Self> => callApi<Self>(api, context, { path: '/v1/access/self' });
     // The person has already approved the login, and would have to do so again.
     const isOutage = (error: unknown): boolean => !(error instanceof ApiError) || error.status >= 500;

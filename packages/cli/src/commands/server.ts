@@ -176,7 +176,7 @@ function peersOf(config: ServerConfig, flags: ServerFlags, context: CliContext):
     accessTokenIn(context.terminal.env),
     { accessToken: config.bootstrapToken ?? '' },
   ]);
-  context.credentials = credentials;
+  context.credentials = { ...credentials, cluster: config.cluster };
   return { connect: (signal) => context.connect(endpoints, signal, { failover: false }) };
 }
 

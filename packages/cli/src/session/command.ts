@@ -87,6 +87,10 @@ function addConnectionOptions(command: Command): void {
       collectList,
     )
     .option(
+      '--cluster <name>',
+      'reject nodes of a cluster with another name (environment: SKERRY_CLUSTER; default: accept any cluster)',
+    )
+    .option(
       '--home <region>',
       'home region, which serves consistent calls (environment: SKERRY_HOME; default: the region of the endpoints)',
     )

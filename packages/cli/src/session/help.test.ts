@@ -57,7 +57,17 @@ describe('the help of every command', () => {
     for (const { path, groups } of connecting) {
       expect(groups.at(-1), path).toEqual([
         'Connection options:',
-        ['--endpoint', '--home', '--no-failover', '--tls-ca', '--tls-cert', '--tls-key', '--access-token', '--config'],
+        [
+          '--endpoint',
+          '--cluster',
+          '--home',
+          '--no-failover',
+          '--tls-ca',
+          '--tls-cert',
+          '--tls-key',
+          '--access-token',
+          '--config',
+        ],
       ]);
     }
   });

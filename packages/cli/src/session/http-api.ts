@@ -1,4 +1,4 @@
-import type { HttpViolation } from '@skerry/protocol';
+import { loginPath, type HttpViolation, type LoginOptions } from '@skerry/protocol';
 import { currentToken, request, urlUnder } from '@skerry/sockets';
 import { CliError, exitCode } from '../base/exit-code.ts';
 import { visible } from '../output/format.ts';
@@ -65,6 +65,11 @@ export async function callApi<Body>(
   let mayHaveChanged = false;
   for (const endpoint of endpoints) {
     const signal = AbortSignal.any([terminal.interrupted, AbortSignal.timeout(timeoutMs)]);
+    const doubt = await whyNotInCluster(endpoint, credentials, signal);
+    if (doubt !== null) {
+      problems.push(`${endpoint}: ${doubt}`);
+      continue;
+    }
     let response: Response;
     try {
       response = await request(urlUnder(endpoint, path), {
@@ -75,8 +80,7 @@ export async function callApi<Body>(
         ...(body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
       });
     } catch (error) {
-      const { cause, message } = error as Error;
-      const why = (cause as NodeJS.ErrnoException | undefined)?.code ?? message;
+      const why = reasonOf(error);
       problems.push(`${endpoint}: ${why}`);
       mayHaveChanged ||= !isQuery && (signal.aborted || /ECONNRESET|EPIPE|UND_ERR_SOCKET/.test(why));
       continue;
@@ -88,5 +92,33 @@ export async function callApi<Body>(
     return answer;
   }
   const effect = mayHaveChanged ? 'the change may have been applied' : 'nothing was changed';
-  throw new CliError(`no node responded; ${effect}. ${problems.join('; ')}`);
+  const nodes = credentials.cluster === undefined ? 'node' : `node of cluster ${credentials.cluster}`;
+  throw new CliError(`no ${nodes} responded; ${effect}. ${problems.join('; ')}`);
+}
+
+/**
+ * Returns null if the endpoint belongs to the named cluster, or if none is named. HTTP has no handshake, so this reads
+ * the name from a public route, and sends no token.
+ */
+async function whyNotInCluster(
+  endpoint: string,
+  { cluster, tls }: Api['credentials'],
+  signal: AbortSignal,
+): Promise<string | null> {
+  if (cluster === undefined) return null;
+  try {
+    const response = await request(urlUnder(endpoint, loginPath), { tls, signal });
+    const found = ((await response.json().catch(() => null)) as Partial<LoginOptions> | null)?.cluster;
+    if (found === cluster) return null;
+    return typeof found === 'string'
+      ? `WRONG_CLUSTER: the node is in cluster ${found}; correct --endpoint or --cluster`
+      : `the node's cluster is unknown, because ${loginPath} returned HTTP ${response.status}`;
+  } catch (error) {
+    return reasonOf(error);
+  }
+}
+
+function reasonOf(error: unknown): string {
+  const { cause, message } = error as Error;
+  return (cause as NodeJS.ErrnoException | undefined)?.code ?? message;
 }

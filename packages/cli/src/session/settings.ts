@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { isName } from '@skerry/base';
 import { CliError } from '../base/exit-code.ts';
 import { readSettingsFile } from '../base/text-file.ts';
 import {
@@ -17,6 +18,7 @@ export interface ConnectionFlags extends CredentialSettings {
   readonly endpoint?: readonly string[];
   readonly output?: OutputFormat;
   readonly config?: string;
+  readonly cluster?: string;
   readonly home?: string;
   readonly failover?: boolean;
 }
@@ -57,7 +59,11 @@ export function resolveSettings(flags: ConnectionFlags, env: Environment, interr
   const otherEndpoints = clientsOf(dev).filter((client) => !endpoints.includes(client));
   for (const endpoint of endpoints) requireEndpoint(endpoint);
   const failover = flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true;
-  const credentials = readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]);
+  const cluster = clusterOf(flags, env, file);
+  const credentials = {
+    ...readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]),
+    ...(cluster !== null && { cluster }),
+  };
   return {
     endpoints,
     dev: firstRegion === undefined ? null : { firstRegion, otherEndpoints },
@@ -78,6 +84,19 @@ export function resolveHome(flags: ConnectionFlags, env: Environment): string | 
   return homeOf(flags, env, configOf(flags, env));
 }
 
+/** Resolves only the cluster that the user named. */
+export function resolveCluster(flags: ConnectionFlags, env: Environment): string | null {
+  return clusterOf(flags, env, configOf(flags, env));
+}
+
+function clusterOf(flags: ConnectionFlags, env: Environment, file: ConfigFile): string | null {
+  const name = flags.cluster ?? (env['SKERRY_CLUSTER'] || (file.cluster ?? null));
+  if (name === null || isName(name)) return name;
+  throw new CliError(
+    `${JSON.stringify(name)} is not a cluster name; give --cluster the value of the nodes' setting cluster`,
+  );
+}
+
 function homeOf(flags: ConnectionFlags, env: Environment, file: ConfigFile): string | null {
   return flags.home ?? (env['SKERRY_HOME'] || (file.home ?? null));
 }
@@ -96,7 +115,9 @@ export function dataDirOf(flag: string | undefined, env: Environment): string {
   return flag ?? (env['SKERRY_DATA'] || defaultDataDir);
 }
 
-type ConfigFile = Partial<Omit<Settings, 'credentials' | 'dev'>> & CredentialSettings;
+type ConfigFile = Partial<Omit<Settings, 'credentials' | 'dev'>> &
+  CredentialSettings &
+  Pick<ConnectionFlags, 'cluster'>;
 
 export function credentialsIn(env: Environment): CredentialSettings {
   return {
@@ -115,6 +136,7 @@ export function credentialsFor(dev: DevState | null): CredentialSettings {
 
 const fileFields: ReadonlySet<string> = new Set<keyof ConfigFile>([
   'endpoints',
+  'cluster',
   'home',
   'failover',
   'output',
@@ -135,7 +157,7 @@ function readConfigFile(path: string): ConfigFile {
   if (failover !== undefined && typeof failover !== 'boolean')
     throw new CliError(`${path}: failover must be true or false`);
   const format = parseOutput(output, `${path}: output`);
-  const texts = credentialFields.filter((field) => raw[field] !== undefined);
+  const texts = [...credentialFields, 'cluster'].filter((field) => raw[field] !== undefined);
   const wrong = texts.find((field) => typeof raw[field] !== 'string');
   if (wrong !== undefined) throw new CliError(`${path}: ${wrong} must be a string`);
   return {

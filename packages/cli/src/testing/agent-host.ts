@@ -103,6 +103,7 @@ export class AgentHost {
       prefix: 'shop/',
       layers: [],
       home: null,
+      cluster: null,
       fileMode: 0o600,
       executable: [],
       decrypts: [],

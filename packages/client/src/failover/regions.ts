@@ -122,6 +122,11 @@ export class Regions {
     return this.#current.welcome ?? this.#options.pinned?.parent.welcome ?? null;
   }
 
+  /** The name of the cluster, or `''` before the first handshake. */
+  get clusterName(): string {
+    return this.#options.cluster.name ?? '';
+  }
+
   get endpoint(): string | null {
     return this.#current.endpoint;
   }

@@ -166,14 +166,16 @@ function reloadable(field: ConfigField): ConfigField {
   return { ...field, reloads: true };
 }
 
+export const defaultClusterName = 'skerry';
+
 export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   node: required('text', name, 'Name of this node, unique within its region.'),
   region: required('text', name, 'Name of the region (datacenter) that this node belongs to.'),
   cluster: optional(
     'text',
     name,
-    'skerry',
-    'Name of the cluster. Nodes and clients that specify another name are rejected.',
+    defaultClusterName,
+    'Name of the cluster, which should be unique. Nodes and clients that specify another name are rejected.',
   ),
   dataFolder: required('text', z.string().min(1), 'Data directory of this node, created if it does not exist.'),
   partitions: optional(
