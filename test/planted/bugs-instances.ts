@@ -74,7 +74,9 @@ export const instanceBugs: readonly PlantedBug[] = [
   {
     name: 'instance-takes-empty-cluster',
     what: 'An instance takes the empty prefix of a replaced cluster.',
-    edits: [{ file: storedVersions, find: '(hasValues || !holdsValues)', replace: '(hasValues || holdsValues)' }],
+    edits: [
+      { file: storedVersions, find: '(hasValues || !this.#holdsValues)', replace: '(hasValues || this.#holdsValues)' },
+    ],
     caughtBy: test(
       'packages/config/src/stored-versions.test.ts',
       'ignores the data of a recreated cluster until that cluster has values and acceptReplacement() is called',
