@@ -26,6 +26,7 @@ export async function bundleProgram(repository: string, folder: string, bundled:
         separatePrograms({ repository, folder, programs }),
         ...(name === 'command' ? [serverApart] : []),
         bundled.plugin(),
+        asciiOnly,
       ],
     });
     await bundle.write({
@@ -71,6 +72,22 @@ const serverApart: Plugin = {
       : null;
   },
 };
+
+/** One character beyond Latin-1 makes V8 keep a whole file with two bytes per character, and decoding it delays every start. */
+const asciiOnly: Plugin = {
+  name: 'ascii-only',
+  generateBundle: (_options, files) => {
+    for (const file of Object.values(files)) if (file.type === 'chunk') file.code = escaped(file.code, file.fileName);
+  },
+};
+
+function escaped(code: string, fileName: string): string {
+  // An escape stands for its character everywhere, except after a backslash and in a raw template.
+  const [unsafe] = /\\[\u0080-\uffff]|String\.raw`[^`]*[\u0080-\uffff]/.exec(code) ?? [];
+  if (unsafe !== undefined)
+    throw new Error(`${fileName} contains ${unsafe}, which has no ASCII form: rewrite its source`);
+  return code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}
 
 interface Programs {
   readonly repository: string;

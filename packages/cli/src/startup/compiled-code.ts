@@ -1,3 +1,4 @@
+import { isAscii } from 'node:buffer';
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
@@ -78,13 +79,10 @@ export class CompiledCode {
     const bytes = readFileSync(file);
     const sourceCrc = crc32(bytes);
     const known = this.#cached.get(name);
-    const script = new Script(
-      `(function (exports, require, module, __filename, __dirname) {${bytes.toString('utf8')}\n})`,
-      {
-        filename: file,
-        ...(known?.sourceCrc === sourceCrc ? { cachedData: known.code } : {}),
-      },
-    );
+    const script = new Script(moduleFunctionOf(bytes), {
+      filename: file,
+      ...(known?.sourceCrc === sourceCrc ? { cachedData: known.code } : {}),
+    });
     if (script.cachedDataRejected !== false) this.#isComplete = false;
     this.#loaded.set(name, { script, sourceCrc });
     const run = script.runInThisContext() as ModuleFunction;
@@ -133,6 +131,12 @@ export class CompiledCode {
     const body = Buffer.concat(codes);
     return Buffer.concat([Buffer.from(`${JSON.stringify({ parts, crc: crc32(body) } satisfies Header)}\n`), body]);
   }
+}
+
+/** The bundle is ASCII. Node keeps a long Latin-1 string outside the heap, with one byte per character and without decoding it. */
+function moduleFunctionOf(source: Buffer): string {
+  const head = Buffer.from('(function (exports, require, module, __filename, __dirname) {');
+  return Buffer.concat([head, source, Buffer.from('\n})')]).toString(isAscii(source) ? 'latin1' : 'utf8');
 }
 
 /**

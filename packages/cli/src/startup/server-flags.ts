@@ -32,7 +32,22 @@ const interruptBudget = { usual: 67_584, duringBurst: 400_000 };
 /** A burst starts with this many connections in one window, and ends with the first window that has fewer. */
 const burst = { connectionsMin: 20, windowMs: 1_000 };
 
+/** The large built-in modules that every node loads. Node ships their compiled code, which V8 rejects once a flag has changed. */
+const builtInModules = [
+  'assert',
+  'child_process',
+  'crypto',
+  'dns/promises',
+  'fs/promises',
+  'http2',
+  'https',
+  'perf_hooks',
+  'stream/promises',
+  'worker_threads',
+];
+
 export function setServerFlags(): void {
+  for (const name of builtInModules) process.getBuiltinModule(name);
   for (const flag of serverFlags) setFlagsFromString(flag);
   // Later versions of V8 have no interrupt budget.
   if (process.versions.node.startsWith('20.')) subscribe('net.server.socket', budgetForBursts(setFlagsFromString));

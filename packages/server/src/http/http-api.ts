@@ -95,8 +95,9 @@ export class HttpApi {
       addAccessRoutes(this.app, dispatcher, access);
       new SchemaRoutes({ ...limits, dispatcher, access, schemas: access.schemas, valueBytesMax }).addTo(this.app);
     }
-    const document = openApiDocument({ version: options.version });
-    this.app.get('/openapi.json', async () => document);
+    // Few nodes are ever asked for the description, and building it would delay every start.
+    let document: object | undefined;
+    this.app.get('/openapi.json', async () => (document ??= openApiDocument({ version: options.version })));
     this.app.get('/v1/watch', (request, reply) => {
       countRequest('watch');
       this.#watches.start(request, reply);
