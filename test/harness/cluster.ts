@@ -11,7 +11,7 @@ export type LinkKind = 'direct' | 'nats';
 
 export interface ClusterOptions extends Pick<
   RegionOptions,
-  'bin' | 'connect' | 'folder' | 'settings' | 'frontEnds' | 'env' | 'nodeArgs' | 'onMessage'
+  'bin' | 'connect' | 'folder' | 'settings' | 'frontEnds' | 'env' | 'nodeArgs' | 'onMessage' | 'launcher'
 > {
   /** Nodes of each region; default three regions of three. */
   readonly sizes?: readonly number[];

@@ -19,6 +19,37 @@ export function spawnNode(flags: readonly string[], options: Launch & SpawnOptio
   return spawnChild(nodeCommand(flags, options), { ...options, env: { ...inheritedEnv(), ...options.env } });
 }
 
+/** One start of a {@link RegionNode}. */
+export interface NodeStart extends Launch {
+  readonly configFile: string;
+  readonly logFile: string;
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly onMessage?: ((message: unknown) => void) | undefined;
+}
+
+export interface NodeRun {
+  readonly pid: number | null;
+  /** Resolves to the exit code, or to the signal that ended the node. */
+  readonly ended: Promise<number | NodeJS.Signals>;
+  signal(signal: NodeJS.Signals): void;
+}
+
+export type Launcher = (start: NodeStart) => NodeRun;
+
+/** The node stops when its IPC channel closes, so it does not outlive a killed test run. */
+function inOwnProcess({ configFile, logFile, args, onMessage, ...options }: NodeStart): NodeRun {
+  const log = openSync(logFile, 'a');
+  const child = spawnNode(['--config', configFile, ...args], { ...options, stdio: ['ignore', log, log, 'ipc'] });
+  closeSync(log);
+  if (onMessage !== undefined) child.on('message', onMessage);
+  return {
+    pid: child.pid ?? null,
+    ended: new Promise((resolve) => child.once('exit', (code, signal) => resolve(code ?? signal ?? 'SIGKILL'))),
+    signal: (signal) => void child.kill(signal),
+  };
+}
+
 export type FrontEnd = 'etcd' | 'consul';
 
 export interface RegionNodeOptions {
@@ -41,6 +72,7 @@ export interface RegionNodeOptions {
   readonly nodeArgs: readonly string[];
   /** What the process sends over its IPC channel. */
   readonly onMessage?: (message: unknown) => void;
+  readonly launcher?: Launcher | undefined;
 }
 
 /** What `/status` says; more is in it. */
@@ -80,7 +112,7 @@ export interface Status {
 /** The timeout for commands to a node. It is long because a busy machine may deny the node a CPU for seconds. */
 const orderTimeoutMs = 30_000;
 
-/** One node of a region, as a process. It stops when its IPC channel closes, so it does not outlive a killed test run. */
+/** One node of a region. By default, it is a process. */
 export class RegionNode {
   readonly name: string;
   readonly clientUrl: string;
@@ -89,7 +121,7 @@ export class RegionNode {
   readonly frontEndPorts: RegionNodeOptions['frontEndPorts'];
   readonly dataFolder: string;
   readonly #options: RegionNodeOptions;
-  #child: ChildProcess | null = null;
+  #run: NodeRun | null = null;
   #ended: Promise<number | null> = Promise.resolve(null);
   /** It ended although nobody asked it to. */
   #crashed: string | null = null;
@@ -106,11 +138,11 @@ export class RegionNode {
   }
 
   get isRunning(): boolean {
-    return this.#child !== null;
+    return this.#run !== null;
   }
 
   get pid(): number | null {
-    return this.#child?.pid ?? null;
+    return this.#run?.pid ?? null;
   }
 
   /** Why it ended by itself; null if it did not. */
@@ -141,27 +173,24 @@ export class RegionNode {
       readonly bin?: string;
     } = {},
   ): void {
-    if (this.#child !== null) throw new Error(`${this.name} runs already`);
-    const { configFile, logFile, bin, env, runner, onMessage } = this.#options;
-    const log = openSync(logFile, 'a');
-    const child = spawnNode(['--config', configFile, ...(extra.args ?? [])], {
+    if (this.#run !== null) throw new Error(`${this.name} runs already`);
+    const { configFile, logFile, bin, env, runner, onMessage, launcher = inOwnProcess } = this.#options;
+    this.#run = launcher({
+      configFile,
+      logFile,
+      onMessage,
+      args: extra.args ?? [],
       bin: extra.bin ?? bin,
       wrapper: runner,
       nodeArgs: [...this.#options.nodeArgs, ...(extra.nodeArgs ?? [])],
-      stdio: ['ignore', log, log, 'ipc'],
       env: { ...env, ...extra.env },
     });
-    closeSync(log);
-    if (onMessage !== undefined) child.on('message', onMessage);
-    this.#child = child;
     this.#asked = false;
     this.#crashed = null;
-    this.#ended = new Promise((resolve) => {
-      child.once('exit', (code, signal) => {
-        this.#child = null;
-        if (!this.#asked) this.#crashed = `${this.name} ended by itself: ${code ?? signal}`;
-        resolve(code);
-      });
+    this.#ended = this.#run.ended.then((end) => {
+      this.#run = null;
+      if (!this.#asked) this.#crashed = `${this.name} ended by itself: ${end}`;
+      return typeof end === 'number' ? end : null;
     });
   }
 
@@ -175,23 +204,23 @@ export class RegionNode {
   /** SIGKILL; returns once the process is told, {@link ended} when it is gone. */
   kill(): Promise<number | null> {
     this.#asked = true;
-    this.#child?.kill('SIGKILL');
+    this.#run?.signal('SIGKILL');
     return this.#ended;
   }
 
   /** SIGTERM: a planned stop. Resolves to the exit code. */
   stop(): Promise<number | null> {
     this.#asked = true;
-    this.#child?.kill('SIGTERM');
+    this.#run?.signal('SIGTERM');
     return this.#ended;
   }
 
   pause(): void {
-    this.#child?.kill('SIGSTOP');
+    this.#run?.signal('SIGSTOP');
   }
 
   resume(): void {
-    this.#child?.kill('SIGCONT');
+    this.#run?.signal('SIGCONT');
   }
 
   /** Resolves to null if the node does not respond. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 import { freePorts } from '../lib/ports.ts';
-import { RegionNode, type FrontEnd, type Status } from './node.ts';
+import { RegionNode, type FrontEnd, type Launcher, type Status } from './node.ts';
 import { untilReady, type Readiness } from './readiness.ts';
 import { nodeSettings, placeNode, portsPerNode, type Settings } from './settings.ts';
 import { until } from './until.ts';
@@ -41,6 +41,8 @@ export interface RegionOptions {
   readonly nodeArgs?: readonly string[];
   /** What the processes send over their IPC channels. */
   readonly onMessage?: (node: string, message: unknown) => void;
+  /** With `inThisProcess`, the nodes start several times as fast. Default: each node has its own process. */
+  readonly launcher?: Launcher;
 }
 
 export interface Addresses {
@@ -79,6 +81,7 @@ export class Region {
     advertise,
     nodeArgs = [],
     onMessage,
+    launcher,
   }: RegionOptions = {}): Promise<Region> {
     const home = folder ?? createTestDirectory('faults');
     mkdirSync(home, { recursive: true });
@@ -120,6 +123,7 @@ export class Region {
         env: { ...Object.fromEntries(frontEndEnv), ...env?.(name) },
         runner: runner?.(name) ?? [],
         nodeArgs,
+        launcher,
         ...(typeof settings['bootstrapToken'] === 'string' && { accessToken: settings['bootstrapToken'] }),
         ...(bin === undefined ? {} : { bin }),
         ...(onMessage === undefined ? {} : { onMessage: (message) => onMessage(name, message) }),

@@ -3,14 +3,15 @@ import { describe, expect, test } from 'vitest';
 import { releases } from '../../faults/lib/builds.ts';
 import { leaseProblems } from '../../faults/lib/kept-extras.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
-import { skerryBin } from '../../harness/cli.ts';
+import { outputIn } from '../../harness/in-process.ts';
+import { inThisProcess } from '../../harness/in-this-process.ts';
 import type { Region, RegionOptions } from '../../harness/region.ts';
-import { fixturePath, readJson, runCli, settings, unpack } from './folders.ts';
+import { fixturePath, readJson, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 import { accessRegion, contentsOf, type Contents, type Tokens } from './releases.ts';
 
 const open = (fixture: string, options: RegionOptions): Promise<Region> =>
-  startRegion({ ...options, folder: unpack(fixture) });
+  startRegion({ ...options, folder: unpack(fixture), launcher: inThisProcess });
 
 /** Compatibility: the stored data of every release keeps working. `formats.system.test.ts` explains how to add a release. */
 describe('stored data', { timeout: 120_000 }, () => {
@@ -51,7 +52,7 @@ describe('stored data', { timeout: 120_000 }, () => {
       const tokens = readJson<Tokens>(fixture, 'tokens.json');
       const region = await open(fixture, accessRegion);
       const asAdmin = (...args: string[]): Promise<string> =>
-        runCli(skerryBin, region, [...args, '--access-token', tokens.admin, '--output', 'json']);
+        outputIn(region, [...args, '--access-token', tokens.admin, '--output', 'json']);
       const connect = (accessToken: string) => region.client(region.nodes, { accessToken });
       expect(JSON.parse(await asAdmin('access', 'ls'))).toMatchObject(readJson<object>(fixture, 'access.json'));
 

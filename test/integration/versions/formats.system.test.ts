@@ -4,6 +4,7 @@ import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Release } from '../../faults/lib/builds.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
+import { inThisProcess } from '../../harness/in-this-process.ts';
 import { Region } from '../../harness/region.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordRelease } from './releases.ts';
@@ -40,7 +41,7 @@ describe('data directories of earlier formats', { timeout: 120_000 }, () => {
   test.each([formatWithoutJournal, 8, formatVersion])(
     'open with all their data if they have format %i',
     async (format) => {
-      region = await Region.plan({ folder: unpack(`format-${format}`), settings });
+      region = await Region.plan({ folder: unpack(`format-${format}`), settings, launcher: inThisProcess });
       for (const node of region.nodes) node.start();
       await region.ready();
       const lost = await missing(region, readJson<Kept>(`format-${format}`, 'kept.json')).catch((error: unknown) => [

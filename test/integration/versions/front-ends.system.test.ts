@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { inThisProcess } from '../../harness/in-this-process.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
@@ -9,7 +10,12 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 async function start() {
   const [etcdPort, consulPort] = await freePorts(2);
   const settings = { etcdPort, consulPort, journalFileBytes: 65_536 };
-  const region = await startRegion({ nodes: 1, settings, folder: unpack('format-9-front-ends') });
+  const region = await startRegion({
+    nodes: 1,
+    settings,
+    folder: unpack('format-9-front-ends'),
+    launcher: inThisProcess,
+  });
   const send = async (url: string, init: RequestInit): Promise<string> => (await fetch(url, init)).text();
   return {
     region,

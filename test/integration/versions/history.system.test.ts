@@ -1,6 +1,7 @@
 import type { Client, HistoryPage } from '@skerry/client';
 import { describe, expect, test } from 'vitest';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
+import { inThisProcess } from '../../harness/in-this-process.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 
@@ -17,7 +18,7 @@ async function valuesOf(db: Client, key: string): Promise<(string | null)[]> {
 describe('history', { timeout: 120_000 }, () => {
   test.each(['0.1', '0.2'])('can be enabled under load on the data of version %s', async (release) => {
     const fixture = `release-${release}`;
-    const region = await startRegion({ folder: unpack(fixture), settings });
+    const region = await startRegion({ folder: unpack(fixture), settings, launcher: inThisProcess });
     const db = await region.client();
     expect((await db.historyStatus()).enabled).toBe(false);
     const written: string[] = [];
@@ -50,6 +51,7 @@ describe('history', { timeout: 120_000 }, () => {
       nodes: 1,
       settings: { partitions: 1, journalFileBytes: 65_536 },
       folder: unpack('format-9-history'),
+      launcher: inThisProcess,
     });
     const db = await region.client();
     const counted = Array.from({ length: 200 }, (_, i) => `${i}`);

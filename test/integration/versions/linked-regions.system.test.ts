@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { askOnce } from '../../faults/lib/kept-extras.ts';
 import { cleanedUp } from '../../harness/cleanup.ts';
 import { Cluster } from '../../harness/cluster.ts';
-import { skerry } from '../../harness/in-process.ts';
-import type { Region } from '../../harness/region.ts';
+import { outputIn } from '../../harness/in-process.ts';
+import { inThisProcess } from '../../harness/in-this-process.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken, leases, linkedRegions, listingsOf, type Recorded } from './linked-regions.ts';
 import { startRegion } from './regions.ts';
@@ -22,25 +22,18 @@ const fixtures = [
   { fixture: 'release-0.5-regions', hasRoles: true },
 ];
 
-/** Runs this version's CLI in this process, and resolves to its standard output. */
-async function run({ nodes }: Region, args: readonly string[]): Promise<string> {
-  const { code, out, err } = await skerry(nodes[0]!.clientUrl, args);
-  expect(code, err).toBe(0);
-  return out;
-}
-
 describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
   const { tokens, fencingToken, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const options = linkedRegions(hasRoles);
 
   test('keep their history, authors, voters, leases, lock regions and access rules, which continue to work', async () => {
     // The settings still name the removed region, so the listings show whether its removal is remembered.
-    const cluster = cleanedUp(await Cluster.plan({ ...options, folder: unpack(fixture) }));
+    const cluster = cleanedUp(await Cluster.plan({ ...options, folder: unpack(fixture), launcher: inThisProcess }));
     const regions = cluster.regions.slice(0, listings.length);
     for (const { nodes } of regions) nodes[0]!.start();
     for (const [index, region] of regions.entries()) {
       await region.ready();
-      expect(await listingsOf((args) => run(region, args))).toMatchObject(listings[index]!);
+      expect(await listingsOf((args) => outputIn(region, args))).toMatchObject(listings[index]!);
     }
     const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
     // All regions have other ports than when they were recorded.
@@ -63,9 +56,9 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
     expect((await operator.history('shop/password')).entries).toMatchObject([{ value: 'rotated' }, { purged: true }]);
 
     // Finalizing needs a recent announcement from every region.
-    const status = () => run(third, ['upgrade', 'status', '--access-token', bootstrapToken]);
+    const status = () => outputIn(third, ['upgrade', 'status', '--access-token', bootstrapToken]);
     await expect.poll(status, eventually).toContain('all nodes run');
-    await run(third, ['upgrade', 'finalize', '--access-token', bootstrapToken]);
+    await outputIn(third, ['upgrade', 'finalize', '--access-token', bootstrapToken]);
     expect((await operator.history('shop/mode')).entries).toHaveLength(3);
     const hold = await lock(await third.client(third.nodes, asOperator), 'shop/job', { scope: 'global' });
     expect(hold.token > fencingToken).toBe(true);
@@ -83,9 +76,18 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
   });
 
   test('have a backup that restores values, flags, roles and tokens', async () => {
-    const region = await startRegion({ nodes: 1, settings: options.settings ?? {} });
+    const region = await startRegion({ nodes: 1, settings: options.settings ?? {}, launcher: inThisProcess });
     const backup = join(fixturePath(fixture), 'backup.jsonl');
-    await run(region, ['backup', 'restore', backup, '--as', 'new', '--with-access', '--access-token', bootstrapToken]);
+    await outputIn(region, [
+      'backup',
+      'restore',
+      backup,
+      '--as',
+      'new',
+      '--with-access',
+      '--access-token',
+      bootstrapToken,
+    ]);
     const deploy = await region.client(region.nodes, { accessToken: tokens.deploy });
     const { entries } = await deploy.list('shop/');
     expect(entries.filter(({ key }) => !key.startsWith('shop/leased-'))).toMatchObject([

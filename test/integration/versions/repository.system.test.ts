@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { recordKey } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
+import { inThisProcess } from '../../harness/in-this-process.ts';
 import { outputOf } from '../../harness/program.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { startRepository, withSchemas } from './repository.ts';
@@ -11,9 +12,10 @@ describe.each(['release-0.5-manifest'])('the repository of %s', (fixture) => {
   test.each(['data directory', 'backup'])(
     'keeps its commit, its schemas and the right to change them in its %s',
     async (source) => {
-      const { db, run, commit, required } = await startRepository(
-        source === 'backup' ? {} : { folder: unpack(fixture) },
-      );
+      const { db, run, commit, required } = await startRepository({
+        launcher: inThisProcess,
+        ...(source !== 'backup' && { folder: unpack(fixture) }),
+      });
       commit(withSchemas, 'old');
       if (source === 'backup')
         await outputOf(

@@ -6,5 +6,10 @@ export function silentLog(): Logger {
 
 /** A logger that appends its JSON lines to `lines`. */
 export function capturingLog(lines: string[]): Logger {
-  return pino({ level: 'info' }, { write: (line: string) => void lines.push(line) });
+  return logTo((line) => void lines.push(line));
+}
+
+/** A logger that passes each JSON line to `write`. */
+export function logTo(write: (line: string) => void): Logger {
+  return pino({ level: 'info' }, { write });
 }
