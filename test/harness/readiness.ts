@@ -1,4 +1,4 @@
-import { pause } from './until.ts';
+import { pauseToPoll } from './until.ts';
 
 export interface Readiness {
   /** The HTTP status, or 0 if the node did not respond. */
@@ -8,7 +8,7 @@ export interface Readiness {
 }
 
 /** Faster polling takes the CPU time that a starting node needs. */
-const pollMs = 20;
+const pollMsMin = 20;
 
 /** Queries a node's `/readyz`. */
 export async function readinessOf(adminUrl: string, mode = 'consistent', init: RequestInit = {}): Promise<Readiness> {
@@ -23,10 +23,10 @@ export async function readinessOf(adminUrl: string, mode = 'consistent', init: R
 
 /** Polls until a node is ready. After `timeoutMs`, throws an error with the node's last reason. */
 export async function untilReady(name: string, query: () => Promise<Readiness>, timeoutMs = 60_000): Promise<void> {
-  const deadlineMs = performance.now() + timeoutMs;
+  const startMs = performance.now();
   for (let readiness = await query(); readiness.status !== 200; readiness = await query()) {
-    if (performance.now() > deadlineMs)
+    if (performance.now() > startMs + timeoutMs)
       throw new Error(`${name} is not ready after ${timeoutMs} ms: ${readiness.detail}`);
-    await pause(pollMs);
+    await pauseToPoll(startMs, pollMsMin);
   }
 }

@@ -10,6 +10,7 @@ import {
 } from '@skerry/base';
 import { NatsLink, type NatsLinkOptions } from '@skerry/link-nats';
 import type { LogBatch } from '@skerry/replica';
+import { pauseToPoll } from '../../harness/until.ts';
 
 export const partition0: PartitionId = partitionId(0);
 const parties = new Set<Party>();
@@ -128,10 +129,10 @@ export async function twoRegions(options: PartyOptions): Promise<[Party, Party]>
 
 /** Waits for a fact; fails with `what` after `timeoutMs`. */
 export async function until(what: string, fact: () => boolean, timeoutMs = 20_000): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
+  const startMs = performance.now();
   while (!fact()) {
-    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 2));
+    if (performance.now() > startMs + timeoutMs) throw new Error(`waited ${timeoutMs} ms in vain: ${what}`);
+    await pauseToPoll(startMs, 2);
   }
 }
 
