@@ -76,8 +76,12 @@ const virtual: Options = {
   setupFiles: './test/setup/no-io.ts',
   // Files share a process, because loading and optimizing the modules for each would double the time.
   isolate: false,
+  // Each test discards its nodes. V8 would then forget the shapes of their classes, and compile their code again for the next test.
+  execArgv: [...workerFlags, '--retain-maps-for-n-gc=1000000', '--no-flush-bytecode', '--heap-growing-percent=200'],
 };
-const system: Options = { setupFiles: './test/setup/system.ts' };
+const system: Options = {
+  setupFiles: ['./test/setup/system.ts', ...(isBuilt ? ['./test/setup/bundled-workers.ts'] : [])],
+};
 /** Loading and optimizing the server and the CLI takes longer than most of these files, so they share their processes. */
 const sharing = [
   'packages/server/src/**/*.system.test.ts',

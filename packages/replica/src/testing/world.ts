@@ -410,10 +410,11 @@ export class World {
   }
 
   leader(partition = 0): NodeId | null {
-    const leaders = this.names.filter(
-      (name) => this.isUp(name) && this.replica(name).status().partitions[partition]?.role === 'leader',
-    );
-    return leaders.find((name) => this.replica(name).status().partitions[partition]?.quorum === true) ?? null;
+    for (const { name, replica } of this.#machines.values()) {
+      const status = replica?.status().partitions[partition];
+      if (status?.role === 'leader' && status.quorum) return name;
+    }
+    return null;
   }
 
   awaitLeader(partition = 0): NodeId {
