@@ -10,8 +10,6 @@ import type { Program } from '../../harness/program.ts';
 type Files = Readonly<Record<string, string>>;
 
 export interface HostOptions {
-  /** The home region, counted from 1. */
-  readonly region?: number;
   /** They follow the usual flags, and so replace them. */
   readonly flags?: readonly string[];
 }
@@ -24,25 +22,19 @@ export class Host {
   agent: Program;
   readonly #flags: readonly string[];
   readonly #endpoints: string;
-  readonly #home: string;
 
-  constructor(
-    name: string,
-    flags: readonly string[],
-    { endpoints, home }: { readonly endpoints: string; readonly home: string },
-  ) {
+  constructor(name: string, flags: readonly string[], endpoints: string) {
     const files = ['--instance', name, '--dir', 'files', '--layout', 'volume'];
     const health = ['--health', '! grep -q bad files/main', '--health-interval', '250ms', '--health-timeout', '10s'];
     const reload = ['--reload', 'cat files/main >> loaded && echo >> loaded'];
     this.name = name;
     this.#flags = [...files, ...health, ...reload, ...flags];
     this.#endpoints = endpoints;
-    this.#home = home;
     this.agent = this.start();
   }
 
-  start({ hasHome = true } = {}): Program {
-    const env = { SKERRY_ENDPOINTS: this.#endpoints, ...(hasHome && { SKERRY_HOME: this.#home }) };
+  start(): Program {
+    const env = { SKERRY_ENDPOINTS: this.#endpoints, SKERRY_HOME: 'region-1' };
     return (this.agent = killedAtEnd(startAgent(this.#flags, { cwd: this.root, env })));
   }
 
@@ -65,7 +57,7 @@ export class Host {
   }
 }
 
-/** The agents and the pipeline of one prefix. The pipeline uses the first region. */
+/** The agents and the pipeline of one prefix, all at home in the first region. */
 export class Fleet {
   readonly prefix: string;
   readonly #cluster: Cluster;
@@ -79,9 +71,9 @@ export class Fleet {
   }
 
   /** Starts an agent that knows the endpoints of all regions. */
-  add(name: string, { region = 1, flags = [] }: HostOptions = {}): Host {
+  add(name: string, { flags = [] }: HostOptions = {}): Host {
     const endpoints = this.#cluster.nodes.map(({ clientUrl }) => clientUrl).join(',');
-    return new Host(name, ['--prefix', this.prefix, ...flags], { endpoints, home: `region-${region}` });
+    return new Host(name, ['--prefix', this.prefix, ...flags], endpoints);
   }
 
   /** Changes these files of the repository, and applies it. */
