@@ -37,12 +37,15 @@ export class ReleaseProgress {
   }
 
   /**
-   * The items that have failed or have not run. An item with a skipped test counts as passed.
+   * The items that have failed, have not run, or have skipped a test, for example because a program was missing.
    * @param {string} part
    * @param {readonly string[]} items
    */
   pending(part, items) {
-    return items.filter((item) => this.#parts[part]?.items[item]?.counts.failed !== 0);
+    return items.filter((item) => {
+      const counts = this.#parts[part]?.items[item]?.counts;
+      return counts === undefined || counts.failed + counts.skipped > 0;
+    });
   }
 
   /**
@@ -75,7 +78,7 @@ export class ReleaseProgress {
     const results = items.flatMap((item) => this.#parts[part]?.items[item] ?? []);
     if (results.length === 0) return 'not run';
     const total = results.map(({ counts }) => counts).reduce(addCounts, noTests);
-    const state = total.failed > 0 ? 'FAILED' : results.length < items.length ? 'incomplete' : 'passed';
+    const state = total.failed > 0 ? 'FAILED' : this.pending(part, items).length > 0 ? 'incomplete' : 'passed';
     const commits = [...new Set(results.map(({ commit }) => commit))].join(', ');
     return `${state}: ${summaryLine(total)} in ${Math.round(this.#parts[part]?.seconds ?? 0)} s, at ${commits}`;
   }

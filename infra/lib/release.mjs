@@ -22,7 +22,7 @@ function usageOf(parts) {
 Runs the tests that a release must pass in addition to CI, and reports each part. They need root, the git history, go,
 micromamba, python3 and an idle machine. Missing programs are installed into .cache, except for Debian packages.
 
-  --resume      keep the results of the earlier run, and run only the test files that failed or did not run
+  --resume      keep the results of the earlier run, and run only the test files that failed, skipped a test or did not run
   --install     also install the missing Debian packages with apt-get; without them, their tests are skipped
   --only PART   run only these parts:
 

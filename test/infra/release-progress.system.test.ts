@@ -35,6 +35,13 @@ test('a resumed release run repeats only what has not passed, and names the comm
   expect(new ReleaseProgress(file, 'third').pending('faults', items)).toEqual(items);
 });
 
+test('a resumed release run repeats a file that skipped a test, and its part is incomplete until then', () => {
+  const progress = new ReleaseProgress(progressFile(), 'first');
+  progress.record('fleet', new Map([['d', { ...passed, skipped: 1 }]]), 1);
+  expect(progress.pending('fleet', ['d'])).toEqual(['d']);
+  expect(progress.table(parts)[1]).toContain('incomplete: 2 passed, 0 failed, 1 skipped');
+});
+
 test('a damaged record of a release run is refused', () => {
   const file = progressFile();
   writeFileSync(file, '{');
