@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { alone } from './alone.mjs';
 import { buildConsole } from './console.mjs';
 import { install } from './install.mjs';
-import { CommandError, root, run, runTool } from './process.mjs';
+import { CommandError, root, run } from './process.mjs';
+import { runTsc } from './typescript.mjs';
 
 const stamp = join(root, 'node_modules', '.skerry-build');
 const packing = join(root, 'infra', 'pack', 'dist');
@@ -14,13 +15,12 @@ export async function installAndBuild() {
 }
 
 /**
- * Compiles the program in `test/NAME`, and resolves to the path of its script `entry`.
+ * Compiles the program in `test/NAME`, and resolves to the path of its script `entry`. `npm run check` checks its types.
  * @param {string} name
  */
 export async function compileTestProgram(name, entry = 'main') {
   const directory = join(root, 'test', name);
-  if ((await runTool('typescript/bin/tsc', ['-p', directory])) !== 0)
-    throw new CommandError(`test/${name} does not compile`);
+  if ((await runTsc(['-p', directory, '--noCheck'])) !== 0) throw new CommandError(`test/${name} does not compile`);
   return join(directory, 'dist', name, `${entry}.js`);
 }
 
@@ -32,8 +32,7 @@ async function compile() {
   // The first one takes half a minute, the others a second.
   if (!existsSync(stamp)) console.error('Building…');
   const begun = new Date();
-  const code =
-    (await runTool('typescript/bin/tsc', ['-b'])) || (await buildConsole()) || (isBundled() ? 0 : await bundle());
+  const code = (await runTsc(['-b'])) || (await buildConsole()) || (isBundled() ? 0 : await bundle());
   // What is saved while the compiler runs counts as newer.
   if (code === 0) {
     writeFileSync(stamp, '');

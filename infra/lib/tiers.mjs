@@ -6,6 +6,7 @@ import { run, runTool } from './process.mjs';
 import { asOneTest, runSteps } from './steps.mjs';
 import { extendPath, missingPrograms, printMissing, programsOfTier } from './system-programs.mjs';
 import { coreFiles, remainingFiles } from './test-files.mjs';
+import { runTsc, runTypeAwareLint } from './typescript.mjs';
 import { vitestReport } from './vitest.mjs';
 
 /**
@@ -37,8 +38,8 @@ export async function testTier(args) {
 
 export function checkTier() {
   return runSteps([
-    ['types', () => asOneTest(runTool('typescript/bin/tsc', ['-p', 'tsconfig.test.json']))],
-    ['lint', () => asOneTest(runTool('oxlint/bin/oxlint', ['--type-aware', '--deny-warnings']))],
+    ['types', () => asOneTest(runTsc(['-p', 'tsconfig.test.json']))],
+    ['lint', () => asOneTest(runTypeAwareLint(['--deny-warnings']))],
     ['format', () => asOneTest(runTool('oxfmt/bin/oxfmt', ['--check', '.']))],
     ['generated pages', () => asOneTest(run(process.execPath, ['infra/generate/run.mjs', '--check']))],
     ['repository rules', () => vitest(['--project=check'])],
@@ -50,7 +51,7 @@ export function virtualTier() {
   return runSteps([virtualStep]);
 }
 
-/** The system tests that `npm test` leaves to CI. A missing program is a failure. */
+/** The system tests that `npm test` leaves to CI. A missing program or git history is a failure. */
 export function systemTier() {
   extendPath();
   return runSteps(systemSteps({ needsPrograms: true }));
@@ -87,7 +88,7 @@ function systemSteps({ needsPrograms }) {
     },
   ];
   return [
-    ['build of the previous release', () => buildReleases(['previous'])],
+    ['build of the previous release', () => buildReleases(['previous'], { isRequired: needsPrograms })],
     ['system tests', () => vitest([...ciProjects, ...remainingFiles('system')])],
     ...(missing.length > 0 ? [missingStep] : []),
   ];
@@ -96,10 +97,12 @@ function systemSteps({ needsPrograms }) {
 /**
  * Builds earlier releases from the git history before the tests need them, so that no compiler runs beside a cluster.
  * @param {readonly string[]} names An empty list builds all.
+ * @param {{ isRequired?: boolean }} [options] Whether a release that is not in the history is a failure.
  * @returns {Promise<Counts>}
  */
-export async function buildReleases(names) {
-  const code = await run(process.execPath, [await compileTestProgram('faults', 'build-releases'), ...names]);
+export async function buildReleases(names, { isRequired = false } = {}) {
+  const program = await compileTestProgram('faults', 'build-releases');
+  const code = await run(process.execPath, [program, ...(isRequired ? ['--required'] : []), ...names]);
   return { ...noTests, failed: code === 0 ? 0 : 1 };
 }
 

@@ -90,6 +90,8 @@ async function compile(release: Release, cwd: string): Promise<void> {
     XDG_CACHE_HOME: downloads,
     XDG_DATA_HOME: downloads,
     XDG_STATE_HOME: downloads,
+    // The compiler is a Go program that frees little.
+    GOGC: '400',
   };
   const node = (...args: string[]): Promise<unknown> => run(process.execPath, args, { cwd, env });
   await node('-e', "import('./infra/lib/install.mjs').then(({ install }) => install())");
