@@ -1,5 +1,6 @@
 import type { PartitionId, RegionId } from '@skerry/base';
 import { stampWallMsMax } from '@skerry/crdt';
+import type { PartitionCore } from '../group/core.ts';
 import { remoteTxnFeature } from '../state/features.ts';
 import { isReplaced } from '../state/regions/ended-logs.ts';
 import { idAt, planOf, type CrossPartitionTxn } from '../state/transactions/cross-partition-txn.ts';
@@ -22,12 +23,10 @@ const fallbackAfterMs = 1_000;
  * After this long, a missing key counts as deleted, because the value that the transaction deleted would have arrived.
  */
 const lateAfterMs = 10_000;
-/**
- * The retry backoff when some partitions are on other nodes, so that this node cannot see whether their parts have
- * arrived.
- */
-const retryMsMin = 20;
+/** The longest interval between attempts, unless the network is slow. */
 const retryMsMax = 2_000;
+/** How long a partition remembers that it has refused an attempt. A later attempt renews that. */
+const refusalKeepMs = 2 * retryMsMax;
 
 /** The latest attempt to apply a transaction. */
 interface Attempt {
@@ -41,12 +40,19 @@ interface HeldTransaction {
   readonly writeSet: TxnWriteSet;
   readonly sinceMs: number;
   attempt: Attempt | null;
+  /** True once this partition has repeated an attempt that it had refused. */
+  hasMadeUp: boolean;
 }
 
 /**
  * Applies the cross-partition transactions of other regions atomically. Their parts arrive in separate region logs, and
  * each partition holds back its part (see `Arrivals`). Once all parts have arrived, the leader of the first of these
  * partitions applies them in one local transaction, so no reader sees only some of them.
+ *
+ * That leader cannot see the partitions on other nodes, so its attempt may be too early. The first partition that
+ * refuses an attempt then starts the next one, as soon as its own part is ready. A timer repeats only attempts that were
+ * lost: a short one would supersede attempts that are about to succeed, and transactions that share a key would each
+ * add its backoff to the delay of the next.
  */
 export class RemoteTransactions {
   readonly #partitions: readonly Participant[];
@@ -54,6 +60,10 @@ export class RemoteTransactions {
   readonly #places: PartitionLocator;
   /** Keyed by a partition that this node leads, and then by the transaction's name. */
   readonly #waiting: Map<PartitionId, Map<string, HeldTransaction>> = new Map();
+  /** When a partition that this node leads was the first to refuse an attempt, by {@link refusalKey}. */
+  readonly #refusedMs: Map<string, number> = new Map();
+  /** The transactions that were refused since the last flush. Their parts may have become ready in the meantime. */
+  readonly #newlyRefused: { readonly partition: PartitionId; readonly name: string }[] = [];
   /** Supplies the client ID. The sequence numbers continue when it changes. */
   readonly #ids: InternalCommandIds;
   #sequence = 0;
@@ -66,6 +76,18 @@ export class RemoteTransactions {
     this.#ids = new InternalCommandIds(partitions[0] as Participant);
   }
 
+  /** Records the attempts that the partition has refused because its part was not ready. */
+  onApplied({ id, isLeader, state, turn }: PartitionCore): void {
+    if (!isLeader || state.crossPartition.prepared.size === 0) return;
+    for (const { preparation } of state.crossPartition.prepared.values()) {
+      const [first] = preparation.txn.then;
+      if (first?.kind !== 'letIn' || preparation.votes.find(({ holds }) => !holds)?.partition !== id) continue;
+      const key = refusalKey(id, first.name);
+      if (!this.#refusedMs.has(key)) this.#newlyRefused.push({ partition: id, name: first.name });
+      this.#refusedMs.set(key, turn.now.monoMs);
+    }
+  }
+
   flush(): void {
     const { schedule, now } = (this.#partitions[0] as Participant).turn;
     const { monoMs } = now;
@@ -75,9 +97,16 @@ export class RemoteTransactions {
       for (const writeSet of (this.#partitions[id] as Participant).state.regions.arrivals.takeNewlyUnblocked())
         this.#onPartReady(writeSet);
     }
+    for (const { partition, name } of this.#newlyRefused.splice(0)) {
+      const writeSet = this.#partitions[partition]?.state.regions.arrivals.writeSetOf(name);
+      if (writeSet !== undefined) this.#onPartReady(writeSet);
+    }
     if (monoMs - this.#checkedMs < checkEveryMs && this.#waiting.size === 0) return;
     const isFullCheck = monoMs - this.#checkedMs >= checkEveryMs;
-    if (isFullCheck) this.#checkedMs = monoMs;
+    if (isFullCheck) {
+      this.#checkedMs = monoMs;
+      for (const [key, atMs] of this.#refusedMs) if (monoMs - atMs > refusalKeepMs) this.#refusedMs.delete(key);
+    }
     for (const id of this.#waiting.keys()) if (!this.#leadsWithHeldParts(id)) this.#waiting.delete(id);
     for (const id of schedule.active) {
       if (!schedule.isAwake(id) || !this.#leadsWithHeldParts(id)) continue;
@@ -100,9 +129,13 @@ export class RemoteTransactions {
 
   /** Called when a part has arrived, or is no longer blocked by earlier entries. */
   #onPartReady(writeSet: TxnWriteSet): void {
-    const first = this.#partitions[this.#initiatorOf(writeSet) ?? -1];
-    if (first?.isLeader === true && first.state.regions.arrivals.isHeldBack(writeSet.name))
-      this.#tryApply(first, writeSet);
+    const initiator = this.#initiatorOf(writeSet);
+    for (const id of new Set(this.#partitionsOf(writeSet))) {
+      if (id !== initiator && !this.#refusedMs.has(refusalKey(id, writeSet.name))) continue;
+      const partition = this.#partitions[id];
+      if (partition?.isLeader === true && partition.state.regions.arrivals.isHeldBack(writeSet.name))
+        this.#tryApply(partition, writeSet);
+    }
   }
 
   #retryDue(partition: Participant): void {
@@ -118,25 +151,20 @@ export class RemoteTransactions {
     const { monoMs } = partition.turn.now;
     const all = this.#waiting.get(partition.id) ?? new Map<string, HeldTransaction>();
     this.#waiting.set(partition.id, all);
-    const waiting = all.get(writeSet.name) ?? { writeSet: received, sinceMs: monoMs, attempt: null };
+    const waiting = all.get(writeSet.name) ?? { writeSet: received, sinceMs: monoMs, attempt: null, hasMadeUp: false };
     all.set(writeSet.name, waiting);
     const places = this.#partitionsOf(writeSet);
-    if (
-      (this.#initiatorOf(writeSet) !== partition.id && monoMs - waiting.sinceMs < fallbackAfterMs) ||
-      monoMs < (waiting.attempt?.retryAtMs ?? 0)
-    )
-      return;
-    const areAllLocal = places.every((id) => !this.#places.isRemote(id));
+    const makesUp = !waiting.hasMadeUp && this.#refusedMs.has(refusalKey(partition.id, writeSet.name));
+    const isItsTurn = this.#initiatorOf(writeSet) === partition.id || monoMs - waiting.sinceMs >= fallbackAfterMs;
+    if (!makesUp && (!isItsTurn || monoMs < (waiting.attempt?.retryAtMs ?? 0))) return;
     const isLate = monoMs - waiting.sinceMs > lateAfterMs;
     if (!writeSet.writes.every((written) => this.#mayHaveArrived(writeSet.name, written, isLate))) return;
     const { forwardRetryMs } = partition.turn.options.timing;
     // A new attempt supersedes the previous one, so allow that one a commit and a network hop for each partition.
     const backoffMsMax = Math.max(retryMsMax, new Set(places).size * partition.turn.roundTrips.attemptTimeoutMs(0));
-    const backoffMs = Math.min(
-      backoffMsMax,
-      2 * (waiting.attempt?.backoffMs ?? (areAllLocal ? forwardRetryMs : retryMsMin)),
-    );
+    const backoffMs = Math.min(backoffMsMax, 2 * (waiting.attempt?.backoffMs ?? forwardRetryMs));
     waiting.attempt = { sequence: ++this.#sequence, backoffMs, retryAtMs: monoMs + backoffMs };
+    waiting.hasMadeUp ||= makesUp;
     this.#begin(writeSet, places, isLate);
   }
 
@@ -190,6 +218,10 @@ export class RemoteTransactions {
   #partitionsOf({ writes }: TxnWriteSet): readonly PartitionId[] {
     return writes.map(({ key }) => this.#slices.partitionOf(key));
   }
+}
+
+function refusalKey(partition: PartitionId, name: string): string {
+  return `${partition} ${name}`;
 }
 
 /** True if the sender is lost, and no reachable region has applied the transaction. A region applies it only when it has all parts. */

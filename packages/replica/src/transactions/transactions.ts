@@ -60,6 +60,7 @@ export class Transactions {
 
   onApplied(partition: PartitionCore, batch: AppliedBatch): void {
     this.#relay.onApplied(partition, batch);
+    this.#remote.onApplied(partition);
   }
 
   /** Called in each turn before the partitions do their work. */

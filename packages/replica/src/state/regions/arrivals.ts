@@ -69,6 +69,11 @@ export class Arrivals {
     return this.#logs.size === 0;
   }
 
+  /** The number of held-back entries of a log. */
+  countOf(origin: ReplicaId): number {
+    return this.#logs.get(origin)?.size ?? 0;
+  }
+
   /**
    * Returns the transactions whose part has reached the front of its keys' queues since the last call. These wait only
    * for their other parts.
@@ -89,6 +94,11 @@ export class Arrivals {
   /** The log position of this transaction's held-back part, or null. */
   positionOf(name: string): EntryPosition | null {
     return this.#byTxnName.get(name) ?? null;
+  }
+
+  /** The write set of a transaction whose part is held back. */
+  writeSetOf(name: string): TxnWriteSet | undefined {
+    return this.#byTxnName.get(name)?.whole;
   }
 
   isHeldBack(name: string): boolean {
