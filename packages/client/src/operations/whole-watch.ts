@@ -132,7 +132,7 @@ export class WholeWatcher implements WholeWatch {
     const awaited = new SessionToken();
     awaited.merge(this.#token);
     if (this.#joinsSession) awaited.add(after.partitions);
-    // A node's positions include entries that it holds back, so only the node can tell whether its state covers the token.
+    // The positions of a node of 0.5 include entries that it holds back, so only the node can tell whether its state covers the token.
     const partitions = this.#isForeign
       ? []
       : awaited.lackedBy(operation.cursor === '' || this.#coverage !== 'complete' ? null : node);

@@ -35,7 +35,7 @@ interface NodePartition {
   readonly confirmed: Set<string>;
   /**
    * The positions that a read has shown this node to have, although it does not report them. They belong to retired
-   * logs, or to a state that was ahead of its logs.
+   * logs, or to a state that was ahead of its logs. For such a position, a node waits for the writes of all keys.
    */
   readonly confirmedPositions: Map<ReplicaId, number>;
   /**

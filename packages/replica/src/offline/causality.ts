@@ -14,6 +14,8 @@ import { neededPositions } from './session-marks.ts';
 interface CausalWait {
   readonly after: Causality;
   readonly operation: ClientRequest['operation'];
+  /** True if the caller sends its whole token with every request, as over HTTP. */
+  readonly isStateless: boolean;
   readonly isOpen: () => boolean;
   readonly run: () => void;
 }
@@ -41,15 +43,29 @@ export class CausalityWaits {
   }
 
   /** True if this replica has all the writes that the request must observe. */
-  isSatisfied({ after, operation }: CausalWait): boolean {
+  isSatisfied(request: CausalWait): boolean {
+    const { after, operation } = request;
     const { state } = this.#partition;
     const own = this.#forThisPartition(after);
     if (own === null || state.regions.isReplacing()) return false;
-    // Held-back entries delay a request for one key only if they affect that key. Null stands for any key.
-    const isInterval = 'end' in operation || (operation.kind === 'watch' && operation.prefix);
-    const key = 'key' in operation && !isInterval ? operation.key : null;
     const { positions, dots } = this.#missingFrom(own, showsPending(operation));
-    return positions.length + dots.length === 0 && !state.regions.arrivals.holdsBack(key, own.positions);
+    return positions.length + dots.length === 0 && !this.#holdsBack(request, own);
+  }
+
+  /** True if the request must wait for a held-back entry. A request for one key usually waits only for that key's entries. */
+  #holdsBack({ after, operation, isStateless }: CausalWait, own: Causality): boolean {
+    const { state, slice, turn } = this.#partition;
+    const { arrivals } = state.regions;
+    if (!arrivals.holdsBack(null, own.positions)) return false;
+    const isInterval = 'end' in operation || (operation.kind === 'watch' && operation.prefix);
+    if (!('key' in operation) || isInterval || arrivals.holdsBack(operation.key, own.positions)) return true;
+    if (isStateless) return false;
+    // A client concludes from a key read that the node has the positions which it does not report, and omits them from
+    // its reads of other keys. These can be marks, positions in a log that is still at 0, and those of a split partition.
+    const positions = after.positions.filter(
+      ({ origin }) => slice.modulus > turn.slices.roots || state.regions.applied(origin) === 0,
+    );
+    return arrivals.holdsBack(null, this.#forThisPartition({ positions, dots: [] })?.positions ?? []);
   }
 
   /** The positions of `after` whose entries have not all been applied. Null while that cannot be told, as before a split. */
@@ -57,9 +73,7 @@ export class CausalityWaits {
     const { regions } = this.#partition.state;
     const own = this.#forThisPartition(after);
     if (own === null || regions.isReplacing()) return null;
-    return own.positions.filter(
-      ({ origin, sequence }) => regions.arrivals.appliedUpTo(origin, regions.taken(origin)) < sequence,
-    );
+    return own.positions.filter((position) => !regions.hasApplied(position));
   }
 
   wait(request: CausalWait): void {
@@ -87,7 +101,7 @@ export class CausalityWaits {
   recordTimeout(after: Causality): void {
     if (this.#missedPositions.size > missesMax) this.#missedPositions.clear();
     if (this.#missedDots.size > missesMax) this.#missedDots.clear();
-    const { positions, dots } = this.#missingFrom(this.#forThisPartition(after) ?? after, true);
+    const { positions, dots } = this.#unappliedIn(after);
     for (const { origin, sequence } of positions)
       if (!this.#isMissed({ origin, sequence })) this.#missedPositions.set(origin, sequence);
     for (const dot of dots) this.#missedDots.add(dotToText(dot));
@@ -102,13 +116,22 @@ export class CausalityWaits {
 
   /** True if `after` includes a write that an earlier wait timed out on, and that is still missing. */
   hasTimedOutBefore(after: Causality): boolean {
-    const { positions, dots } = this.#missingFrom(this.#forThisPartition(after) ?? after, true);
+    const { positions, dots } = this.#unappliedIn(after);
     return positions.some((one) => this.#isMissed(one)) || dots.some((dot) => this.#missedDots.has(dotToText(dot)));
   }
 
   #isMissed({ origin, sequence }: Causality['positions'][number]): boolean {
     const missed = this.#missedPositions.get(origin) ?? Infinity;
-    return missed <= sequence && missed > this.#partition.state.regions.taken(origin);
+    if (missed > sequence) return false;
+    const needed = neededPositions(this.#partition, [{ origin, sequence: missed }]);
+    return needed.some((position) => !this.#partition.state.regions.hasApplied(position));
+  }
+
+  /** The writes of `after` that are missing or held back. */
+  #unappliedIn(after: Causality): Causality {
+    const own = this.#forThisPartition(after) ?? after;
+    const positions = own.positions.filter((position) => !this.#partition.state.regions.hasApplied(position));
+    return { positions, dots: this.#missingFrom(own, true).dots };
   }
 
   /** The part of `after` that concerns this partition's hash range. */

@@ -5,34 +5,42 @@ import { fromClientForm, type Position } from '../state/slice.ts';
 import type { OfflineCore } from './core.ts';
 
 /*
- * A replica can show values that are ahead of its log positions: its region has merged some pages of another region's
- * state, or a read has repaired some of its keys. A session that reads there may have seen the later positions (I13),
- * but the replica cannot report them as its own, because it lacks their other writes. It reports *marks* instead.
+ * A client does not ask a node to wait for a position that the node has reported, so a replica reports a position only
+ * when it has applied all entries up to it (I13).
+ *
+ * A replica can show values that are ahead of these positions: its region has merged some pages of another region's
+ * state, entries have overtaken a held-back one, or a read has repaired some of its keys. A session that reads there may
+ * have seen the later positions, so the replica reports them as *marks*.
  *
  * Clients of all releases keep a map from origins to sequences, so a mark has that form. Its origin is the log's, with
- * the high 16 bits changed by a *scope*: the region's incarnation for merged pages, and the process for repairs. Within
- * its scope, a mark is satisfied as long as the replica has those values. Elsewhere it means the log position itself.
+ * the high 16 bits changed by a *scope*: the region's incarnation for merged pages, another one of the incarnation for
+ * held-back entries, and the process for repairs. Within its scope, a mark is satisfied as long as the replica has those
+ * values. Elsewhere it means the log position itself.
  */
 
 type ReplicaView = Pick<OfflineCore, 'state' | 'newerRemoteValues'>;
 
 const logIdModulus = 2 ** 32;
-/** The mark with this origin holds the Raft index of the last merged page, because all pages can have the same positions. */
-const lastPageOrigin = replicaId(0);
+/**
+ * The mark with this origin orders the states of a region that have the same positions. It holds the Raft index of the
+ * last merged page, or counts the applied entries while some are held back.
+ */
+const orderOrigin = replicaId(0);
 
 /** The positions that a session has seen after a read at this replica. The position in its own log implies the retired logs. */
 export function sessionPositions(replica: ReplicaView): Position[] {
-  const { header } = replica.state;
+  const { header, regions } = replica.state;
   const own: Position[] = [];
-  for (const [origin, { applied }] of header.origins)
-    if (!isRetired(header, origin)) own.push({ origin, sequence: applied });
-  if (header.ahead === undefined && replica.newerRemoteValues.positions.size === 0) return own;
+  for (const origin of header.origins.keys())
+    if (!isRetired(header, origin)) own.push({ origin, sequence: regions.applied(origin) });
+  if (header.ahead === undefined && regions.arrivals.isEmpty && replica.newerRemoteValues.positions.size === 0)
+    return own;
   const marks = scopesOf(replica).flatMap(({ scope, positions }) =>
     [...positions].flatMap(([origin, sequence]) => {
       const mark = { origin: toggleScope(origin, scope), sequence };
       // Always report the log's own position too, or `dropCoveredMarks` would mistake the mark for it.
       const isReported = header.origins.has(origin) && !isRetired(header, origin);
-      return origin === lastPageOrigin || isReported ? [mark] : [mark, { origin, sequence: 0 }];
+      return origin === orderOrigin || isReported ? [mark] : [mark, { origin, sequence: 0 }];
     }),
   );
   return [...own, ...marks];
@@ -47,16 +55,21 @@ export function neededPositions(replica: ReplicaView, seen: readonly Position[])
     if (origins.has(mark.origin)) return [mark];
     const known = scopes.flatMap(({ scope, positions }) => positions.get(toggleScope(mark.origin, scope)) ?? []);
     if (known.some((sequence) => sequence >= mark.sequence)) return [];
-    // The order of pages matters only in a region that is still merging them.
-    if (isOfLog(mark.origin, lastPageOrigin)) return known.length === 0 ? [] : [mark];
+    // The order of states matters only in a region that is still merging pages or holding back entries.
+    if (isOrderMark(mark.origin)) return known.length === 0 ? [] : [mark];
     const log = [...origins.keys()].find((origin) => isOfLog(mark.origin, origin));
     return [log === undefined ? mark : { origin: log, sequence: mark.sequence }];
   });
 }
 
+/** True for a mark that orders the states of one region, and so names no log. */
+export function isOrderMark(origin: ReplicaId): boolean {
+  return isOfLog(origin, orderOrigin);
+}
+
 /** Deletes the marks from `known` once a replica reports positions that cover them all. Both hold positions as clients see them. */
 export function dropCoveredMarks(known: Map<ReplicaId, number>, reported: readonly Position[]): void {
-  if (reported.some(({ origin }) => isOfLog(origin, lastPageOrigin))) return;
+  if (reported.some(({ origin }) => isOrderMark(origin))) return;
   const ranks = new Set(reported.map((one) => fromClientForm.rank(one)));
   const absent = Array.from(known, ([origin, sequence]) => ({ origin, sequence })).filter(
     (mark) => ranks.has(fromClientForm.rank(mark)) && !reported.some(({ origin }) => origin === mark.origin),
@@ -65,9 +78,7 @@ export function dropCoveredMarks(known: Map<ReplicaId, number>, reported: readon
     const ofLog = reported.filter(
       (one) => isOfLog(one.origin, mark.origin) && fromClientForm.rank(one) === fromClientForm.rank(mark),
     );
-    return (
-      isOfLog(mark.origin, lastPageOrigin) || (ofLog.length > 0 && ofLog.every((one) => one.sequence >= mark.sequence))
-    );
+    return isOrderMark(mark.origin) || (ofLog.length > 0 && ofLog.every((one) => one.sequence >= mark.sequence));
   };
   if (absent.every(isCovered)) for (const { origin } of absent) known.delete(origin);
 }
@@ -80,7 +91,7 @@ export function dropRetiredLogs(known: Map<ReplicaId, number>, reported: readonl
   const isLater = ({ origin, sequence }: Position): boolean => sequence > (known.get(origin) ?? Infinity);
   // Marks advance independently of the Raft log.
   const isMark = (log: ReplicaId): boolean =>
-    isOfLog(log, lastPageOrigin) || reported.some(({ origin }) => origin !== log && isOfLog(log, origin));
+    isOrderMark(log) || reported.some(({ origin }) => origin !== log && isOfLog(log, origin));
   const ranks = new Set(
     reported.filter((one) => isLater(one) && !isMark(one.origin)).map((one) => fromClientForm.rank(one)),
   );
@@ -95,11 +106,25 @@ function scopesOf({
 }: ReplicaView): { readonly scope: number; readonly positions: Positions }[] {
   const { header, regions } = state;
   const merged = regions.unreached(header.ahead?.positions ?? new Map());
-  if (merged.size > 0) merged.set(lastPageOrigin, header.ahead?.index ?? 0);
+  if (merged.size > 0) merged.set(orderOrigin, header.ahead?.index ?? 0);
   return [
     { scope: scopeOf(`${header.origin}`), positions: merged },
-    { scope: scopeOf(newerRemoteValues.instanceId), positions: regions.unreached(newerRemoteValues.positions) },
+    { scope: scopeOf(`${header.origin} held back`), positions: heldBackPositions(state) },
+    { scope: scopeOf(newerRemoteValues.instanceId), positions: regions.unapplied(newerRemoteValues.positions) },
   ];
+}
+
+/** The received positions of the logs that have held-back entries, and the order mark. */
+function heldBackPositions({ header, regions }: ReplicaView['state']): Positions {
+  const positions = new Map<ReplicaId, number>();
+  // The count starts at 1, because a position of 0 is not always reported.
+  let appliedCount = 1;
+  for (const origin of header.origins.keys()) {
+    const heldCount = regions.arrivals.countOf(origin);
+    if (heldCount > 0) positions.set(origin, regions.received(origin));
+    if (origin !== header.origin) appliedCount += regions.received(origin) - heldCount;
+  }
+  return positions.size === 0 ? positions : positions.set(orderOrigin, appliedCount);
 }
 
 /** Never 0, so that a mark differs from its log's origin. */

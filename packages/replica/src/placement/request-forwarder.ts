@@ -136,28 +136,49 @@ export class RequestForwarder {
    */
   withMonotonicReads(request: ClientRequest, partitions: readonly PartitionId[]): ClientRequest {
     const { operation } = request;
-    if ((operation.kind !== 'list' && !isKeyRead(operation)) || operation.consistent) return request;
+    if (operation.kind === 'list' || isKeyRead(operation))
+      return operation.consistent ? request : this.#withReported(request, partitions);
+    const isHistory = operation.kind === 'history' || operation.kind === 'range';
+    const mayBeStale = operation.kind === 'watch' ? operation.cursor === '' : isHistory && !operation.consistent;
+    if (!mayBeStale) return request;
+    // These show only committed writes, which the leader has. Asking it first would cost a watch a round trip.
+    const { places } = this.#parts;
+    const atFollowers = partitions.filter(
+      (id) => places.isRemote(id) && ![null, places.leaderOf(id)].includes(places.reachableReplicaOf(id)),
+    );
+    return atFollowers.length === 0 ? request : this.#withReported(request, atFollowers);
+  }
+
+  /** Adds to the request's `after` what this node has reported of the remote ones among `partitions`. */
+  #withReported(request: ClientRequest, partitions: readonly PartitionId[]): ClientRequest {
     const { slices } = this.#turn;
     const given = afterOf(request, (partitions[0] ?? 0) % slices.roots);
     const byRoot = new Map(given?.partitions.map((part) => [part.partition, part]));
     for (const id of partitions) {
-      const pending = this.#parts.partitions[id]?.pending;
-      if (pending === undefined || !this.#parts.places.isRemote(id)) continue;
-      const keys = operation.kind === 'list' ? pending.keysWithPrefix(operation.prefix) : [operation.key];
-      const held = keys.flatMap((key) => pending.ofKey(key)).sort((a, b) => a.heldSinceMs - b.heldSinceMs);
-      const pendingDots = held
-        .slice(-dotsMax)
-        .map(({ write }) => toClientForm.dot(write.op.dot, rankOf(slices.of(id), slices.roots)));
+      if (!this.#parts.places.isRemote(id)) continue;
       const partition = id % slices.roots;
       const { positions = [], dots = [] } = byRoot.get(partition) ?? {};
       byRoot.set(partition, {
         partition,
         positions: [...positions, ...this.#seenPositions(id)],
-        dots: [...dots, ...(this.#recentDots.get(id) ?? []), ...pendingDots],
+        dots: [...dots, ...this.#acceptedDots(request.operation, id)],
       });
     }
     const waitMs = request.after !== undefined && 'waitMs' in request.after ? request.after.waitMs : monotonicWaitMsMax;
     return { ...request, after: { ...given, partitions: [...byRoot.values()], waitMs } };
+  }
+
+  /** The latest quorum-less writes through this node that the operation could show. */
+  #acceptedDots(operation: ClientRequest['operation'], id: PartitionId): Causality['dots'] {
+    const { slices } = this.#turn;
+    const pending = this.#parts.partitions[id]?.pending;
+    if (pending === undefined || (operation.kind !== 'list' && !isKeyRead(operation))) return [];
+    const keys = operation.kind === 'list' ? pending.keysWithPrefix(operation.prefix) : [operation.key];
+    const held = keys.flatMap((key) => pending.ofKey(key)).sort((a, b) => a.heldSinceMs - b.heldSinceMs);
+    const pendingDots = held
+      .slice(-dotsMax)
+      .map(({ write }) => toClientForm.dot(write.op.dot, rankOf(slices.of(id), slices.roots)));
+    return [...(this.#recentDots.get(id) ?? []), ...pendingDots];
   }
 
   /** `half` has split off `parent`. */

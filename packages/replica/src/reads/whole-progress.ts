@@ -1,4 +1,5 @@
 import type { After, Causality, WholeRequest } from '@skerry/api';
+import { isOrderMark } from '../offline/session-marks.ts';
 import type { Partition } from '../partition.ts';
 import { isGone } from '../state/regions/ended-logs.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
@@ -67,6 +68,8 @@ export class PartitionProgress {
 export function mayBeLost(partition: Partition, seen: After['partitions']): boolean {
   const { header, regions } = partition.state;
   return (missingOf(partition, seen) ?? []).some(({ origin }) => {
+    // This replica only lags behind its leader.
+    if (isOrderMark(origin)) return false;
     const region = header.origins.get(origin)?.region;
     return region === undefined || region === regions.own || isGone(origin, { header, region: regions.own });
   });

@@ -240,7 +240,7 @@ export class RequestRouter {
   }
 
   #waitForWatch(open: OpenRequest, isOpen: () => boolean, done: () => void): void {
-    const { request } = open;
+    const request = this.#forwarder.withMonotonicReads(open.request, partitionsOf(open, this.#turn));
     const { partitions = [] } = afterOf(request, 0) ?? {};
     const condition = { request, after: { partitions, waitMs: null }, limitMs: null, isOpen };
     this.#waitStage.waitUntilApplied({ ...condition, partitions: partitionsOf(open, this.#turn) }, (isReached) => {

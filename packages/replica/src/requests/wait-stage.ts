@@ -119,7 +119,13 @@ export class WaitStage {
       if (positions === undefined || !isSeenIn(positions, slices.of(id), slices.roots)) continue;
       missing.set(id, positions);
       const causality = places.isRemote(id) ? undefined : this.#parts.partitions[id]?.causality;
-      const wanted = { after: positions, operation: request.operation, isOpen: isWanted, run: () => report(id, true) };
+      const wanted = {
+        after: positions,
+        operation: request.operation,
+        isStateless: after.once === true,
+        isOpen: isWanted,
+        run: () => report(id, true),
+      };
       if (causality === undefined)
         forwarder.waitAt(
           id,

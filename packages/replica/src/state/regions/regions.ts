@@ -107,6 +107,16 @@ export class Regions {
     return new Map([...positions].filter(([origin, sequence]) => this.taken(origin) < sequence));
   }
 
+  /** Like {@link unreached}, and also the positions up to which some entry is held back. */
+  unapplied(positions: Positions): Map<ReplicaId, number> {
+    return new Map([...positions].filter(([origin, sequence]) => !this.hasApplied({ origin, sequence })));
+  }
+
+  /** True if this region has reached the position, and holds back no entry up to it. */
+  hasApplied({ origin, sequence }: { readonly origin: ReplicaId; readonly sequence: number }): boolean {
+    return this.arrivals.appliedUpTo(origin, this.taken(origin)) >= sequence;
+  }
+
   /**
    * The positions that some values reflect although {@link positions} is lower. Such values came by anti-entropy, or
    * overtook a held-back entry.
