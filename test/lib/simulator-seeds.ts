@@ -65,6 +65,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 2_184, flags: '--returns' },
     { seed: 7_946, flags: '--survivors', reaches: ['sole survivor', 'sole survivor behind another region'] },
     { seed: 2_130, flags: '--voters' },
+    { seed: 39, flags: '--sessions', reaches: ['session read while entries were held back'] },
     { seed: 1_021_156_981, flags: '--front-ends' },
     {
       seed: 157,

@@ -63,6 +63,45 @@ export const transactionBugs: readonly PlantedBug[] = [
     caughtBy: seed(1_009, '--bank'),
   },
   {
+    name: 'held-back-reported-as-applied',
+    what: 'A node reports the entries that it holds back as applied, so a client stops asking it to wait for them.',
+    edits: [
+      {
+        file: 'packages/replica/src/offline/session-marks.ts',
+        find: 'sequence: regions.applied(origin)',
+        replace: 'sequence: regions.received(origin)',
+      },
+    ],
+    caughtBy: seed(39, '--sessions'),
+  },
+  {
+    name: 'held-back-not-awaited',
+    what: 'A node serves a session as soon as it has received its writes, although it holds them back.',
+    edits: [
+      {
+        file: 'packages/replica/src/offline/causality.ts',
+        find: 'if (!arrivals.holdsBack(null, own.positions)) return false;',
+        replace: 'if (!arrivals.holdsBack(null, own.positions.slice(0, 0))) return false;',
+      },
+    ],
+    caughtBy: seed(39, '--sessions'),
+  },
+  {
+    name: 'overtaking-write-not-marked',
+    what: 'A session does not record the writes that it has read ahead of a held-back entry.',
+    edits: [
+      {
+        file: 'packages/replica/src/offline/session-marks.ts',
+        find: 'if (heldCount > 0) positions.set(',
+        replace: 'if (heldCount < 0) positions.set(',
+      },
+    ],
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/held-back-sessions.test.ts',
+      'does not lose a write that overtook them when it moves to another region',
+    ),
+  },
+  {
     name: 'spanning-read-too-early',
     what: 'A consistent read does not wait for the end of a transaction whose caller may have been answered.',
     edits: [

@@ -18,6 +18,7 @@ const simulatorModes = [
   '--front-ends',
   '--rollouts',
   '--instances',
+  '--sessions',
   '--age',
   '--topologies',
   '--placement',

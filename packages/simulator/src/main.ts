@@ -63,6 +63,7 @@ interface Settings {
   readonly 'front-ends': boolean;
   readonly rollouts: boolean;
   readonly instances: boolean;
+  readonly sessions: boolean;
   readonly age: boolean;
   readonly topologies: boolean;
   readonly upgrade: boolean;
@@ -70,7 +71,7 @@ interface Settings {
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--age] [--topologies] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
 
@@ -100,6 +101,7 @@ Modes:
   --front-ends  clients use the operations behind the etcd and Consul APIs (program, range, changes), while operators move lock regions
   --rollouts    controllers and instances run staged rollouts, with layers, deployments, crashes, failovers, concurrent starts and hotfixes
   --instances   instances must run complete versions and never revert to an older one, through failovers, restarts and cluster restores
+  --sessions    sessions write cross-partition transactions, and continue in another region while that still holds them back
   --age         bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
   --topologies  up to eight regions run with permanently broken links, non-voters, evictions, rebuilds, removals and reused names
   --upgrade     every run starts as an upgraded cluster that an operator finalizes at a random time; combines with any mode`;
@@ -274,6 +276,7 @@ function parse(argv: readonly string[]): Settings | null {
     'front-ends': false,
     rollouts: false,
     instances: false,
+    sessions: false,
     age: false,
     topologies: false,
     upgrade: false,

@@ -9,6 +9,7 @@ import { withEvictions } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
 import { withReturns, withSoleSurvivor } from './returns/plan.ts';
 import { withRollouts } from './rollouts/plan.ts';
+import { withSessions } from './sessions/plan.ts';
 import { withSplits } from './splits.ts';
 import { withTopologies } from './topologies/plan.ts';
 import { withVoters } from './voters/plan.ts';
@@ -29,6 +30,7 @@ export const modeNames = [
   'front-ends',
   'rollouts',
   'instances',
+  'sessions',
   'age',
   'topologies',
   'upgrade',
@@ -64,6 +66,7 @@ function shapeOf({
   'front-ends': frontEnds,
   rollouts,
   instances,
+  sessions,
   age,
   topologies,
 }: Modes): (plan: Plan) => Plan {
@@ -72,6 +75,7 @@ function shapeOf({
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;
   if (instances) return withInstances;
+  if (sessions) return withSessions;
   const adjust = (drawn: Plan): Plan => {
     if (voters) return withVoters(drawn);
     if (survivors) return withSoleSurvivor(drawn);

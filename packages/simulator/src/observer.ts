@@ -94,7 +94,11 @@ export class Observer {
     this.#position = position;
     this.#explains = explains;
     this.#states = new StateChecker({ explains });
-    this.#reservesStamps = (plan.accounts ?? 0) > 0 || plan.splits !== undefined || plan.instances !== undefined;
+    this.#reservesStamps =
+      (plan.accounts ?? 0) > 0 ||
+      plan.splits !== undefined ||
+      plan.instances !== undefined ||
+      plan.sessions !== undefined;
     this.#clamps = new ClampChecker({ promises: this.#reservesStamps });
     this.#regionLogs = regionLogs;
   }

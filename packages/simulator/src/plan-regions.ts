@@ -45,6 +45,8 @@ export interface RegionsPlan {
   readonly rollouts?: RolloutsPlan;
   /** Present in the `--instances` mode, which has its own workload and checker. */
   readonly instances?: InstancesPlan;
+  /** Present in the `--sessions` mode, which has its own workload and checker. */
+  readonly sessions?: { readonly txnCount: number; readonly stopsNode: boolean };
   /** Present in the `--topologies` mode, which has its own operator and checkers. */
   readonly topologies?: TopologiesPlan;
 }

@@ -131,6 +131,8 @@ async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnW
   if (voters !== undefined) return new (await import('./voters/run.ts')).VotersRun(system, voters, random);
   if (rollouts !== undefined) return new (await import('./rollouts/run.ts')).RolloutsRun(system, rollouts, random);
   if (instances !== undefined) return new (await import('./instances/run.ts')).InstancesRun(system, instances, random);
+  if (system.plan.sessions !== undefined)
+    return new (await import('./sessions/run.ts')).SessionsRun(system, system.plan.sessions, random);
   return frontEnds === undefined ? null : new FrontEndsRun(system, frontEnds, random);
 }
 

@@ -16,6 +16,7 @@ export const sometimesNames = [
   'superseded',
   'rejected',
   'two copies of a retried write',
+  'session read while entries were held back',
   'clamped',
   'promotion racing a consistent write',
   'storage full',
