@@ -231,6 +231,8 @@ export type ControlOperation =
       readonly kind: 'changeMembers';
       readonly add: readonly MemberSpec[];
       readonly remove: readonly NodeId[];
+      /** Makes the change even if it leaves a partition without a majority of live voters. */
+      readonly force?: true;
     }
   /**
    * Splits every partition in two, repeatedly, until there are `count`. The node responds once its own region has that

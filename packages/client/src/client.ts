@@ -389,14 +389,22 @@ export class Client extends TypedValues {
     );
   }
 
-  /** Adds and removes nodes of the home region. If the connection is lost, the client retries what remains. */
+  /**
+   * Adds and removes nodes of the home region. If the connection is lost, the client retries what remains. A change that would
+   * leave a partition without a majority of live voters fails with `BAD_REQUEST`, unless `force` is set.
+   */
   async changeMembers({
     add = [],
     remove = [],
+    force = false,
     ...options
-  }: { readonly add?: readonly MemberSpec[]; readonly remove?: readonly string[] } & CallOptions): Promise<void> {
+  }: {
+    readonly add?: readonly MemberSpec[];
+    readonly remove?: readonly string[];
+    readonly force?: boolean;
+  } & CallOptions): Promise<void> {
     const ask = async (change: MemberChange): Promise<void> => {
-      answerOf(await this.#calls.ask({ kind: 'changeMembers', ...change }, options), 'done');
+      answerOf(await this.#calls.ask({ kind: 'changeMembers', ...change, ...(force && { force }) }, options), 'done');
     };
     await untilChanged({ add, remove: remove as readonly NodeId[] }, ask);
   }

@@ -21,6 +21,9 @@ export const historyFeature = 'history';
 /** The node accepts `whole` on a watch. Responses have that field only in reply to it. */
 export const wholeFeature = 'whole';
 
+/** The node refuses a change of members that would cost a quorum, and accepts `force` to override that. */
+export const forceFeature = 'force';
+
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write, so that a client that only reads sends nothing. */
 export const schemasFeature = 'schemas';
 
@@ -45,7 +48,7 @@ export function renewalTimeIn(features: readonly string[]): number | null {
 /** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
 export const nodeFeatures: FeaturesMessage = {
   kind: 'features',
-  features: [afterFeature, regionsFeature, historyFeature, wholeFeature],
+  features: [afterFeature, regionsFeature, historyFeature, wholeFeature, forceFeature],
 };
 
 /** Returns the response as a client that has not announced {@link indirectFeature} can read it. A relayed region stays `up`. */

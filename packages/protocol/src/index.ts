@@ -27,6 +27,7 @@ export {
 } from './messages.ts';
 export {
   afterFeature,
+  forceFeature,
   historyFeature,
   indirectFeature,
   regionsFeature,

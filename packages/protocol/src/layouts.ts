@@ -174,7 +174,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     conflicts: [12, { prefix: keyText, limit: positive, before: optional(text) }],
     status: [13, {}],
     transferLeadership: [14, { partition: nullable(integer(0, 65_535)), to: nullable(nodeName) }],
-    changeMembers: [15, { add: list(memberSpec), remove: list(nodeName) }],
+    changeMembers: [15, { add: list(memberSpec), remove: list(nodeName), force: added(yes) }],
     read: [16, { key: keyText, type: valueType, consistent: bool, r: optional(positive) }],
     update: [17, { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive), skipSchema }],
     regions: [18, {}],

@@ -157,6 +157,8 @@ describe('member', () => {
     [['add', 'c', ...urls], { add: [spec], remove: [] }],
     [['add', 'c', ...urls, '--learner'], { add: [{ ...spec, learner: true }], remove: [] }],
     [['remove', 'b'], { add: [], remove: ['b'] }],
+    [['remove', 'b', '--force'], { add: [], remove: ['b'], force: true }],
+    [['replace', 'b', 'c', ...urls, '--force'], { add: [spec], remove: ['b'], force: true }],
     [['replace', 'b', 'c', ...urls], { add: [spec], remove: ['b'] }],
   ])('%j requests a single membership change', async (args, change) => {
     const run = await skerry(['member', ...args]);

@@ -19,7 +19,13 @@ type CallFlags = ConnectionFlags & DeadlineFlags;
 
 const progressEveryMs = 1_000;
 
-interface AddressFlags extends CallFlags {
+const forceHelp = 'make the change even if it leaves a partition without a majority of live voters';
+
+interface ChangeFlags extends CallFlags {
+  readonly force?: boolean;
+}
+
+interface AddressFlags extends ChangeFlags {
   readonly peer: string;
   readonly client: string;
   readonly admin: string;
@@ -85,8 +91,9 @@ function removeCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('remove')))
     .aliases(['drain', 'rm'])
     .description("move a node's partitions to other nodes, then remove it from the region")
-    .argument('<node>');
-  return onSession<CallFlags>(context, command, (session, flags, [node = '']) => {
+    .argument('<node>')
+    .option('--force', forceHelp);
+  return onSession<ChangeFlags>(context, command, (session, flags, [node = '']) => {
     return change(session, flags, { add: [], remove: [nameOf(node)] });
   });
 }
@@ -125,7 +132,7 @@ interface MemberChange {
   readonly remove: readonly NodeId[];
 }
 
-async function change(session: Session, flags: CallFlags, members: MemberChange): Promise<ExitCode> {
+async function change(session: Session, flags: ChangeFlags, members: MemberChange): Promise<ExitCode> {
   const { db, terminal } = session;
   const options = callOptions(flags, terminal);
   const told = new Set<string>();
@@ -134,7 +141,7 @@ async function change(session: Session, flags: CallFlags, members: MemberChange)
     void printDrainProgress(session, members.remove, told).catch(() => {});
   }, progressEveryMs);
   try {
-    await db.changeMembers({ ...members, ...options });
+    await db.changeMembers({ ...members, ...options, force: flags.force === true });
   } finally {
     clearInterval(timer);
   }
@@ -175,7 +182,8 @@ function withAddresses(command: Command): Command {
     .requiredOption('--peer <url>', 'peer address of the new node, as ws://host:port')
     .requiredOption('--client <url>', 'client address of the new node, as ws://host:port')
     .requiredOption('--admin <url>', 'admin address of the new node, as http://host:port')
-    .option('--learner', 'add the node as a learner, which replicates data but does not vote');
+    .option('--learner', 'add the node as a learner, which replicates data but does not vote')
+    .option('--force', forceHelp);
 }
 
 function specOf(node: string, flags: AddressFlags): MemberChange['add'][number] {

@@ -315,8 +315,8 @@ export class MemoryDatabase implements Database {
     return Promise.resolve(this.#script.members ?? []);
   }
 
-  changeMembers({ add, remove }: Parameters<Database['changeMembers']>[0]): Promise<void> {
-    this.#record('changeMembers', { add, remove });
+  changeMembers({ add, remove, force }: Parameters<Database['changeMembers']>[0]): Promise<void> {
+    this.#record('changeMembers', { add, remove, ...(force === true && { force }) });
     return Promise.resolve();
   }
 

@@ -2,6 +2,7 @@ import {
   decodeServerFrame,
   encodeFrame,
   ProtocolError,
+  forceFeature,
   indirectFeature,
   knowsAddedFields,
   knowsLaterTypes,
@@ -104,6 +105,7 @@ export class Link {
   #hasSentFeatures = false;
   /** True once the node has announced the features of 0.5, the oldest release that this client supports. */
   #isSupported = false;
+  #acceptsForce = false;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
   #queue: ClientMessage[] = [];
@@ -211,8 +213,9 @@ export class Link {
    * Queues a message until the end of the event-loop iteration. The queued messages share one frame, unless they reach
    * `frameTargetBytes` or `localReadsPerFrame` first.
    */
-  send(message: ClientMessage, estimateBytes: number): void {
+  send(original: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
+    const message = this.#acceptsForce ? original : withoutForce(original);
     if (!this.#hasSentFeatures && needsClientFeatures(message)) {
       this.#hasSentFeatures = true;
       this.#queue.push({ kind: 'features', features: [schemasFeature, indirectFeature] });
@@ -327,6 +330,7 @@ export class Link {
     for (const message of messages) {
       if (message.kind !== 'features') continue;
       this.#isSupported ||= message.features.includes(wholeFeature);
+      this.#acceptsForce ||= message.features.includes(forceFeature);
       this.voters = votersIn(message.features);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }
@@ -419,4 +423,11 @@ function isLocalRead(message: ClientMessage): boolean {
 /** True if the response can depend on the client's features: a write can violate a schema, and a region can be indirect. */
 function needsClientFeatures(message: ClientMessage): boolean {
   return message.kind === 'request' && (message.id !== undefined || message.operation.kind === 'regions');
+}
+
+/** A node of 0.5 rejects the field `force`, and makes every change of members as if it were set. */
+function withoutForce(message: ClientMessage): ClientMessage {
+  if (message.kind !== 'request' || message.operation.kind !== 'changeMembers') return message;
+  const { force: _, ...operation } = message.operation;
+  return { ...message, operation };
 }

@@ -1,7 +1,8 @@
 import { nodeId } from '@skerry/base';
-import type { ErrorCode } from '@skerry/protocol';
+import { forceFeature, nodeFeatures, type ErrorCode } from '@skerry/protocol';
 import { expect, it } from 'vitest';
 import { SkerryError } from '../errors.ts';
+import { FakeCluster, track } from '../testing/fake-cluster.ts';
 import { untilChanged } from './member-change.ts';
 
 const spec = { node: nodeId('d'), peerUrl: '', clientUrl: '', adminUrl: '', learner: false, replica: null };
@@ -39,4 +40,21 @@ it('after a lost response, a membership change retries only the additions and re
 it('a membership change fails on any error that is not explained by an earlier attempt whose response was lost', async () => {
   await expect(asked(['MEMBER_UNKNOWN'])).rejects.toMatchObject({ code: 'MEMBER_UNKNOWN' });
   await expect(asked(['CONNECTION_LOST', 'NO_LEADER'])).rejects.toMatchObject({ code: 'NO_LEADER' });
+});
+
+it.each([
+  ['a node that announces it', nodeFeatures.features, { force: true }],
+  ['no node of 0.5', nodeFeatures.features.filter((feature) => feature !== forceFeature), {}],
+])('the option force is sent to %s', async (_, features, sent) => {
+  const cluster = new FakeCluster();
+  cluster.afterWelcome = () => [{ kind: 'features', features }];
+  const db = await cluster.connect();
+  track(db.changeMembers({ remove: ['b'], force: true }));
+  await cluster.host.settle();
+  expect(cluster.requests.at(-1)?.request.operation).toEqual({
+    kind: 'changeMembers',
+    add: [],
+    remove: ['b'],
+    ...sent,
+  });
 });

@@ -164,20 +164,23 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('conflicts'), prefix: text, limit: positive }),
   fc.record({ kind: kind('status') }),
   fc.record({ kind: kind('transferLeadership'), partition: nullable(fc.nat({ max: 65_535 })), to: nullable(node) }),
-  fc.record({
-    kind: kind('changeMembers'),
-    add: few(
-      fc.record({
-        node,
-        peerUrl: text,
-        clientUrl: text,
-        adminUrl: text,
-        learner: fc.boolean(),
-        replica: nullable(replica),
-      }),
-    ),
-    remove: few(node),
-  }),
+  record(
+    {
+      kind: kind('changeMembers'),
+      add: few(
+        fc.record({
+          node,
+          peerUrl: text,
+          clientUrl: text,
+          adminUrl: text,
+          learner: fc.boolean(),
+          replica: nullable(replica),
+        }),
+      ),
+      remove: few(node),
+    },
+    { force: fc.constant(true as const) },
+  ),
   record({ kind: kind('read'), key: text, type: valueType, consistent: fc.boolean() }, { r: positive }),
   record(
     { kind: kind('update'), key: text, change: valueChange, consistent: fc.boolean() },

@@ -208,7 +208,12 @@ const operation = z.discriminatedUnion('kind', [
     partition: uint.max(65_535).nullable(),
     to: node.nullable(),
   }),
-  z.strictObject({ kind: z.literal('changeMembers'), add: z.array(memberSpec), remove: z.array(node) }),
+  z.strictObject({
+    kind: z.literal('changeMembers'),
+    add: z.array(memberSpec),
+    remove: z.array(node),
+    force: z.literal(true).exactOptional(),
+  }),
   z.strictObject({
     kind: z.literal('read'),
     key,

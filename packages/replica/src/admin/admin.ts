@@ -12,6 +12,7 @@ import { blankMember, type MemberRecord } from '../state/cluster/member-record.t
 import { usableAddresses, addressFields } from '../turn/addresses.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
+import { QuorumGuard } from './quorum-guard.ts';
 import { RemovalDetector } from './removal.ts';
 import { Replacements } from './replacements.ts';
 import { parentOf } from '../state/slice.ts';
@@ -36,6 +37,7 @@ export class Admin {
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
   readonly #removal: RemovalDetector;
+  readonly #guard: QuorumGuard;
   #isDirectoryChanged = false;
   #directory: readonly MemberRecord[] = [];
   /** The last known record of each member, kept for nodes that have since left the directory. */
@@ -47,6 +49,7 @@ export class Admin {
     this.#partitions = partitions;
     this.#places = places;
     this.#removal = new RemovalDetector(turn, partitions);
+    this.#guard = new QuorumGuard(turn, { partitions, places, members: () => this.#directory });
     this.replacements = new Replacements(turn, partitions, places);
   }
 
@@ -222,10 +225,11 @@ export class Admin {
 
   /** Responds once the directory shows the requested change. The leaders then reconfigure their groups to match. */
   #changeMembers(
-    { add, remove }: Extract<AdminOperation, { kind: 'changeMembers' }>,
+    change: Extract<AdminOperation, { kind: 'changeMembers' }>,
     timeoutMs: number | null,
     responder: Responder,
   ): Refusal | null {
+    const { add, remove } = change;
     const unknown = remove.find((node) => !this.#directory.some((member) => member.node === node));
     if (unknown !== undefined) return { code: 'MEMBER_UNKNOWN', detail: `${unknown} is not a member` };
     const recordOf = ({ node, replica, learner }: MemberSpec): MemberRecord | undefined =>
@@ -244,7 +248,9 @@ export class Admin {
       for (const member of add) this.propose({ kind: 'memberSet', member: { ...member, announced: false } });
       for (const node of remove) this.propose(this.#nextRemovalCommand(node));
     };
-    this.retryUntil({ isDone, act: propose, timeoutMs, responder });
+    const proceed = (leftMs: number | null): void =>
+      this.retryUntil({ isDone, act: propose, timeoutMs: leftMs, responder });
+    this.#guard.check(change, { timeoutMs, responder, proceed });
     return null;
   }
 

@@ -49,6 +49,11 @@ export class RoundTrips {
     this.#updateSlowest();
   }
 
+  /** True if a response of `peer` has arrived after `sinceMs`, on the connection that is still open. */
+  hasResponded(peer: NodeId, sinceMs: number): boolean {
+    return (this.#peers.get(peer)?.atMs ?? Number.NEGATIVE_INFINITY) > sinceMs;
+  }
+
   get slowestMs(): number {
     return this.#slowestMs;
   }

@@ -83,6 +83,7 @@ const memberSchema = z.strictObject({
 const membersSchema = z.strictObject({
   add: z.array(memberSchema).max(64).default([]),
   remove: z.array(name).max(64).default([]),
+  force: z.boolean().default(false),
 });
 const transferSchema = z.strictObject({
   partition: z.int().min(0).nullable().default(null),
@@ -244,14 +245,14 @@ function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminApiOp
   app.get('/admin/members', async () => ({ members: members() }));
   app.post('/admin/members', async (request) => {
     const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
-    const { add, remove } = readJson(request.headers['content-type'], request.body, membersSchema);
+    const { add, remove, force } = readJson(request.headers['content-type'], request.body, membersSchema);
     if (add.length + remove.length === 0)
       throw new HttpError('BAD_REQUEST', 'specify at least one member in add or remove');
     const specs = add.map((spec): MemberSpec => ({
       ...spec,
       replica: spec.replica === null ? null : replicaId(spec.replica),
     }));
-    const operation = { kind: 'changeMembers', add: specs, remove } as const;
+    const operation = { kind: 'changeMembers', add: specs, remove, ...(force && { force }) } as const;
     await administer(requests, request, { operation, timeoutMs: timeout });
     return { members: members() };
   });

@@ -62,7 +62,7 @@ export async function continueAsSoleSurvivor(
     }
     if (remove.length > 0)
       await requests.ask(
-        { operation: { kind: 'changeMembers', add: [], remove }, timeoutMs: memberChangeTimeoutMs },
+        { operation: { kind: 'changeMembers', add: [], remove, force: true }, timeoutMs: memberChangeTimeoutMs },
         null,
       ).answer;
     await delay(retryDelayMs);

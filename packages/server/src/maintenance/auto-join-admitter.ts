@@ -90,7 +90,8 @@ export class AutoJoinAdmitter {
     if (view === null || !canRebuild(view, node)) return false;
 
     const add = [{ node, replica, peerUrl, clientUrl: '', adminUrl: '', learner: false }];
-    const operation = { kind: 'changeMembers', add, remove: [] } as const;
+    // `canRebuild` has checked the quorums, and unlike a refusal it lets the candidate wait.
+    const operation = { kind: 'changeMembers', add, remove: [], force: true } as const;
     const answer = await requests.ask({ operation, timeoutMs: changeTimeoutMs }, null).answer;
     if (answer.kind !== 'error') {
       const action = member === undefined ? 'added a new member' : 'replaced a member that has lost its data';

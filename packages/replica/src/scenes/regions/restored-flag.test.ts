@@ -93,7 +93,7 @@ it('I12: a restored region accepts writes while a node is missing, and reuses no
   for (const key of keys) world.ask('r1', addElement(key, 'b'));
   world.run(2_000);
   restore('n5');
-  world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')] }, { client: 'operator' });
+  world.call('r1', { kind: 'changeMembers', add: [], remove: [nodeId('n4')], force: true }, { client: 'operator' });
   world.run(20_000);
   for (const key of keys)
     expect(world.ask('r1', addElement(key, 'c'), { client: key })).toMatchObject({ outcome: 'applied' });
