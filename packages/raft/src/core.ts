@@ -99,6 +99,10 @@ export class RaftCore {
   /** The value of `ticks` when a disk write last completed. */
   persistedAtTick = 0;
   stepDownReason: string | null = null;
+  /** The latest term in which this node may have acknowledged entries. Initially, the term that it restored at startup. */
+  termLastAcknowledged: Term;
+  /** See `Raft.outdatedBy`. */
+  outdatedBy: NodeId | null = null;
 
   /**
    * The hard state must be persisted, because the term or vote changed, or because a configuration took effect whose
@@ -126,6 +130,7 @@ export class RaftCore {
     this.config = restored.config;
     this.term = restored.hardState.term;
     this.termLastLed = this.term;
+    this.termLastAcknowledged = this.term;
     this.vote = restored.hardState.vote;
     this.log = new RaftLog(reader, {
       commit: restored.hardState.commit,

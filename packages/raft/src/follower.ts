@@ -15,7 +15,9 @@ export function handleAppend(core: RaftCore, message: AppendMessage): void {
     return;
   }
   if (log.term(message.prevIndex) !== message.prevTerm) {
-    reject(core, message);
+    // Every leader has all committed entries (section 5.4), so a conflict at the commit index means that a disk has lost some.
+    if (message.prevIndex === log.commit) core.outdatedBy = message.from;
+    else reject(core, message);
     return;
   }
   log.appendFromLeader(message.entries);
@@ -47,8 +49,20 @@ function reject(core: RaftCore, message: AppendMessage): void {
 
 export function handleHeartbeat(core: RaftCore, message: HeartbeatMessage): void {
   followLeader(core, message.from);
+  if (showsForgottenEntries(core, message)) {
+    core.outdatedBy = message.from;
+    return;
+  }
   core.log.commitTo(message.commit);
   core.send({ kind: 'heartbeatResponse', from: core.id, to: message.from, term: core.term, round: message.round });
+}
+
+/**
+ * A heartbeat's commit index never exceeds what this node has acknowledged in the leader's term, and both the entries and
+ * the term were durable by then. If the term is missing, a log that is long enough may hold another leader's entries.
+ */
+function showsForgottenEntries(core: RaftCore, { commit, term }: HeartbeatMessage): boolean {
+  return commit > core.log.lastIndex || (commit > 0 && term > core.termLastAcknowledged);
 }
 
 /** Handles InstallSnapshot (section 7). The caller has already received and staged all of the snapshot's data. */
@@ -69,6 +83,7 @@ export function handleSnapshot(core: RaftCore, message: SnapshotMessage): void {
 
 /** Tells the leader that the log matches up to `index`. The response is sent once those entries are durable. */
 function acknowledge(core: RaftCore, to: NodeId, index: LogIndex): void {
+  core.termLastAcknowledged = core.term;
   core.sendAfterPersist({
     kind: 'appendResponse',
     from: core.id,

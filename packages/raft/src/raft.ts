@@ -47,6 +47,7 @@ import type {
  *    produces no `persist.snapshot`, the snapshot was not needed.
  * 8. For a `snapshot` message in `messages`, stream the snapshot's data to the recipient. Then call `reportSnapshot`,
  *    whether or not the transfer succeeded.
+ * 9. After each `step`, check `outdatedBy`. Once it is set, send nothing more, and never use this log again.
  */
 export class Raft {
   readonly #core: RaftCore;
@@ -85,6 +86,14 @@ export class Raft {
   /** Processes a message from a peer. A message that is addressed to another node is ignored. */
   step(message: Message): void {
     step(this.#core, message);
+  }
+
+  /**
+   * The peer that has shown that this node's log lacks committed entries that it must have, or null. Raft assumes that
+   * disks forget nothing, so this happens only after a disk was set back, as to an older copy.
+   */
+  get outdatedBy(): NodeId | null {
+    return this.#core.outdatedBy;
   }
 
   /**

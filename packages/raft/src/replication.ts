@@ -1,4 +1,3 @@
-import { assert } from '@skerry/base';
 import type { RaftCore } from './core.ts';
 import { entryBytes } from './entry-bytes.ts';
 import type { AppendResponseMessage, HeartbeatResponseMessage } from './messages.ts';
@@ -103,11 +102,11 @@ export function handleAppendResponse(core: RaftCore, peer: Progress, message: Ap
     peer.rejected(message.index, probeHint(core, message));
     return;
   }
-  assert(message.index <= core.log.lastIndex, 'acknowledged beyond the log', {
-    from: peer.id,
-    index: message.index,
-    last: core.log.lastIndex,
-  });
+  if (message.index > core.log.lastIndex) {
+    // The follower has committed entries that this leader lacks, so a node that had forgotten them voted for it.
+    core.outdatedBy = peer.id;
+    return;
+  }
   const news = peer.accepted(message.index);
   switch (peer.state) {
     case 'probe':

@@ -20,7 +20,7 @@ import type { LogIndex } from './types.ts';
 
 /** Processes a message from a peer. Messages may be lost, duplicated, delayed or reordered. */
 export function step(core: RaftCore, message: Message): void {
-  if (message.to !== core.id) return;
+  if (message.to !== core.id || core.outdatedBy !== null) return;
   if ('commitTerm' in message) learnCommit(core, message);
   if (message.term > core.term && !stepHigherTerm(core, message)) return;
   if (message.term < core.term && message.kind !== 'preVote') {

@@ -15,6 +15,7 @@ export { decodeRegionEntry } from './state/regions/region-entry.ts';
 export {
   StorageCorruptError,
   StorageFailedError,
+  StorageLostError,
   storageKeyBytesMax,
   type Storage,
   type StorageEvents,
@@ -79,3 +80,4 @@ export {
 } from './writes/lease-keys.ts';
 export { dropCoveredMarks } from './offline/session-marks.ts';
 export type { ClockStatus } from './admin/clock-status.ts';
+export { storedOutdatedBy } from './turn/outdated.ts';

@@ -4,6 +4,7 @@ import { logIndex, term, type ConfigState, type Entry, type Output, type Raft } 
 import { CausalityWaits } from './offline/causality.ts';
 import { ClusterTime } from './group/cluster-time.ts';
 import { CommittedEntries } from './group/committed.ts';
+import { ForgottenReplica } from './group/forgotten-replica.ts';
 import { ReplicaRemoval } from './group/replica-removal.ts';
 import { PartitionSplit } from './group/partition-split.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
@@ -87,6 +88,7 @@ export class Partition implements OfflineCore {
   readonly #raft: Raft;
   /** The node's tick up to which Raft has been ticked. */
   #raftTick: number;
+  readonly #forgotten: ForgottenReplica = new ForgottenReplica(this);
   readonly #reads: ReadIndexQueue;
   readonly #snapshotSender: SnapshotSender;
   readonly log: StoredLog;
@@ -215,7 +217,10 @@ export class Partition implements OfflineCore {
         const raftMessage = this.removal.filterIncoming(from, message);
         if (raftMessage === null) return;
         this.staleness.onMessage(from, raftMessage);
-        return this.raft.step(raftMessage);
+        this.raft.step(raftMessage);
+        if (this.#raft.outdatedBy !== null || this.#forgotten.isShownBy(message.message))
+          this.turn.outdated.record(from);
+        return;
       }
       case 'forward':
         return this.proposals.receive(from, message);

@@ -8,7 +8,7 @@ import { seenByInitialPartition } from './admin/seen-by-initial-partition.ts';
 import { GossipMembership } from './placement/gossip-membership.ts';
 import { Splits } from './placement/splits.ts';
 import { countConflict, type ConflictTotal } from './reads/conflicts.ts';
-import { hasNoEffects } from './turn/effects.ts';
+import { hasNoEffects, onlyStoring } from './turn/effects.ts';
 import { HistoryReads } from './reads/history-reads.ts';
 import { KeyReads } from './reads/key-reads.ts';
 import { Lists } from './reads/lists.ts';
@@ -279,6 +279,7 @@ export class Replica {
 
   receive(from: NodeId, message: PeerMessage, now: Now): void {
     this.#turn.now = now;
+    if (this.outdatedBy !== null) return;
     if (this.#turn.versions.isTooOld(from)) return;
     if (message.kind === 'announcement') {
       const { rememberedBy } = message.fields;
@@ -612,6 +613,7 @@ export class Replica {
     const regions = this.#regions.takeIfChanged();
     schedule.endTurn(this.#idleTicksOf);
     const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions };
+    if (this.outdatedBy !== null) return onlyStoring(batch);
     return hasNoEffects(effects) ? null : effects;
   }
 
@@ -638,6 +640,14 @@ export class Replica {
 
   upgradeStatus(): UpgradeStatus {
     return this.#upgrade.status();
+  }
+
+  /**
+   * The peer that has shown that the data directory is an older copy, or null. From then on, the node sends no message and
+   * no response. Stop it once the next flush has stored that fact.
+   */
+  get outdatedBy(): NodeId | null {
+    return this.#turn.outdated.by;
   }
 
   get isRemoved(): boolean {

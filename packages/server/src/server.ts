@@ -1,13 +1,21 @@
 import { randomBytes } from 'node:crypto';
 import { nodeId, regionId, replicaId } from '@skerry/base';
-import { Replica, type NodeStatus, type ReplicaOptions, type Storage, type StorageEvents } from '@skerry/replica';
-import { openStorage } from '@skerry/storage-lmdb';
+import {
+  Replica,
+  storedOutdatedBy,
+  type NodeStatus,
+  type ReplicaOptions,
+  type Storage,
+  type StorageEvents,
+} from '@skerry/replica';
+import { openStorage, retireFolder } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
 import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
 import type { ServerConfig } from './config/config.ts';
 import { intervalKeysMax } from './runtime/heap.ts';
-import type { Fatal } from './runtime/fatal.ts';
 import { defaultNameWarning } from './lifecycle/cluster-name.ts';
+import { fatalOf, type Fatal } from './runtime/fatal.ts';
+import { lostDataDirectory, outdatedDataDirectory, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
 import { claimDataDirectory, DataDirectoryMismatchError } from './lifecycle/owner.ts';
 import {
   hasJoined,
@@ -20,6 +28,7 @@ import {
   markCaughtUp,
   type DirectoryState,
 } from './lifecycle/directory-state.ts';
+import type { NodeServerParts } from './lifecycle/node-parts.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './runtime/log.ts';
 import { NodeServer, type NodeStorage, type Urls } from './node/node-server.ts';
@@ -87,6 +96,43 @@ export async function startServer(
 ): Promise<RunningServer> {
   const { log, logLinesDropped } =
     parts.log === undefined ? openLog(config) : { log: parts.log, logLinesDropped: () => 0 };
+  let hasEnded = false;
+  let restarted = Promise.resolve();
+  // A node that has lost its data runs no replica, so the node starts again, and finds that state in its directory.
+  const onOutdated = (): void => {
+    restarted = restart().catch((error: unknown) => onFatal(fatalOf(error)));
+  };
+  const restart = async (): Promise<void> => {
+    await node.kill();
+    if (!hasEnded) node = await startNode(config, { ...context, recovery: null }, parts);
+  };
+  const end = async (how: 'stop' | 'kill'): Promise<void> => {
+    hasEnded = true;
+    await restarted;
+    await node[how]();
+  };
+  const context = { log, logLinesDropped, onFatal, onOutdated };
+  let node = await startNode(config, { ...context, recovery }, parts);
+  return {
+    ...node,
+    status: () => node.status(),
+    reload: (read) => node.reload(read),
+    untilSafeToStop: () => node.untilSafeToStop(),
+    stop: () => end('stop'),
+    kill: () => end('kill'),
+  };
+}
+
+interface NodeContext extends Pick<NodeServerParts, 'log' | 'logLinesDropped' | 'onFatal' | 'onOutdated'> {
+  readonly recovery: RecoveryMode | null;
+}
+
+async function startNode(
+  config: ServerConfig,
+  { recovery, ...context }: NodeContext,
+  parts: ServerParts,
+): Promise<RunningServer> {
+  const { log } = context;
   const certificates = await certificatesOf(config);
   const makeLink = await loadLink(config);
   const early: EarlyEvents = { full: false, problem: null, server: null };
@@ -94,32 +140,30 @@ export async function startServer(
     early.problem ??= problem;
     early.server?.fail(problem);
   };
-  const storage = await (
-    parts.openStorage ??
-    ((events) =>
-      openStorage({
-        folder: config.dataFolder,
-        journalFileBytes: config.journalFileBytes,
-        events,
-        onOpenToOthers: (warning) => log.warn(warning),
-      }))
-  )({
+  const events: StorageEvents = {
     onFull: (full) => {
       early.full = full;
       early.server?.setStorageFull(full);
     },
     onCorrupt: fail,
     onFailed: fail,
-  });
+  };
+  const open = (): Promise<NodeStorage> =>
+    parts.openStorage?.(events) ??
+    openStorage({
+      folder: config.dataFolder,
+      journalFileBytes: config.journalFileBytes,
+      events,
+      onOpenToOthers: (warning) => log.warn(warning),
+    });
+  const storage = config.autoJoin && recovery === null ? await openUnlessOutdated(config, open, log) : await open();
   const server = new NodeServer({
     config,
     version: parts.version ?? '0.6.0',
     storage,
-    log,
-    logLinesDropped,
     makeLink,
     certificates,
-    onFatal,
+    ...context,
   });
   try {
     claimDataDirectory(config, storage, storage.identity.replica);
@@ -173,7 +217,7 @@ export async function startServer(
       const failStart = (error: unknown): void => server.failBeforeStart(error);
       const startAfter = (written: Promise<void>, isJoining: boolean): void =>
         void written.then(() => startReplica(isJoining)).catch(failStart);
-      server.checkBootstrap(startState.kind === 'lost' ? startState.knownBy : null, {
+      server.checkBootstrap(lossOf(startState, config), {
         agreed: () => {
           warnOfName();
           startAfter(markBootstrapped(storage), false);
@@ -202,6 +246,38 @@ export async function startServer(
   }
 }
 
+/** Implements `autoJoin` for an older copy: sets the data aside as `--rebuild` does, and opens an empty directory that joins. */
+async function openUnlessOutdated(
+  config: ServerConfig,
+  open: () => Promise<NodeStorage>,
+  log: Logger,
+): Promise<NodeStorage> {
+  const found = await open();
+  const peer = storedOutdatedBy(found);
+  if (peer === null) return found;
+  try {
+    claimDataDirectory(config, found, found.identity.replica);
+  } finally {
+    await found.close();
+  }
+  const aside = retireFolder(config.dataFolder);
+  log.warn(
+    { peer, aside },
+    `autoJoin: ${config.node} has lost its data, because its data directory is an older copy. Delete ${aside} after the rebuild`,
+  );
+  const empty = await open();
+  await markJoining(empty).catch(async (error: unknown) => {
+    await empty.close();
+    throw error;
+  });
+  return empty;
+}
+
+function lossOf(state: DirectoryState, config: ServerConfig): NotReadyReason | null {
+  if (state.kind === 'outdated') return outdatedDataDirectory(config, state.knownBy);
+  return state.kind === 'lost' ? lostDataDirectory(config, state.knownBy) : null;
+}
+
 /**
  * Reads the node's membership state from the data directory, and applies the operator's recovery flag, if there is one.
  */
@@ -211,7 +287,9 @@ async function resolveStartState(
   recovery: RecoveryMode | null,
 ): Promise<DirectoryState> {
   const stored = readDirectoryState(storage, storage.identity.replica, config.join);
-  const startState: DirectoryState = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
+  let startState: DirectoryState = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
+  // With a recovery flag, an older copy counts as data of the region, which may have nothing newer left.
+  if (stored.kind === 'outdated' && recovery !== null) startState = { kind: 'member' };
   if (recovery === 'newRegion') {
     if (startState.kind === 'member' || config.join) throw new DataDirectoryMismatchError(noNewRegion(config));
     await markBootstrapped(storage);
@@ -240,7 +318,7 @@ async function resolveStartState(
 function noNewRegion({ join, dataFolder }: ServerConfig): string {
   return join
     ? '--new-region creates a region and --join joins an existing one: use only one of them.'
-    : `${dataFolder} contains data of the region: --new-region is only for nodes that have lost their data. Start without it.`;
+    : `${dataFolder} contains data of the region: --new-region is only for an empty data directory. Start without it.`;
 }
 
 /** Storage events that arrive before the server can handle them. */

@@ -73,6 +73,8 @@ export class TestNode {
 
   /** Processes all outputs. Their disk writes stay outstanding until `sync`. */
   run(): void {
+    const { outdatedBy } = this.raft;
+    if (outdatedBy !== null) throw new Error(`${outdatedBy} shows that ${this.id} has lost committed entries`);
     let count = 0;
     for (let output = this.raft.takeOutput(); output !== null; output = this.raft.takeOutput()) {
       // No events arrive during this loop, so the outputs must come to an end.

@@ -80,6 +80,9 @@ export class StorageFailedError extends Error {
   override readonly name = 'StorageFailedError';
 }
 
+/** The files that the storage has open are no longer those that a restart would find. */
+export class StorageLostError extends StorageFailedError {}
+
 /** A record, page or file differs from what was written. `where` gives the file, and the key or offset. */
 export class StorageCorruptError extends Error {
   override readonly name = 'StorageCorruptError';

@@ -64,6 +64,7 @@ export const synchronizedKey = 'm/synchronized';
 export const restoredKey = 'm/restored';
 /** Present if the last recovery was that of a sole survivor. */
 export const survivorKey = 'm/survivor';
+export const outdatedKey = 'm/outdated';
 export const historyDefaultKey = 'm/history';
 export const timesKey = 'm/times';
 export const slicesKey = 'm/slices';

@@ -44,6 +44,8 @@ interface Machine {
   paused: boolean;
   /** True if the last flush had no effects and left no work, and nothing has reached the node since. */
   isIdle: boolean;
+  /** True if the storage was replaced with a backup. */
+  readonly isRestored?: true;
 }
 
 interface Frame {
@@ -242,7 +244,7 @@ export class World {
     const storage = new MemoryStorage();
     storage.enqueue(records);
     storage.flushOne();
-    this.#machines.set(machine.name, { ...machine, storage });
+    this.#machines.set(machine.name, { ...machine, storage, isRestored: true });
   }
 
   /** Crashes the node, and gives it an empty disk and a new replica ID. */
@@ -462,6 +464,8 @@ export class World {
     let left = this.piecesPerTurn;
     const effects = replica.flush(now, () => --left > 0);
     replica.assertNoMissedWakeUp();
+    if (replica.outdatedBy !== null && machine.isRestored !== true)
+      throw new Error(`${replica.outdatedBy} shows that ${machine.name} has lost committed entries`);
     machine.isIdle = effects === null && !replica.isBehind;
     this.deliver(machine.name, effects);
   }

@@ -5,3 +5,9 @@ export function hasNoEffects({ batch, messages, answers, parked, directory, link
   if (messages.size > 0 || answers.length > 0 || parked.length > 0) return false;
   return batch === null && directory === null && link === null && regions === null;
 }
+
+/** The effects of a turn that nothing outside the node may see. */
+export function onlyStoring(batch: Effects['batch']): Effects | null {
+  if (batch === null) return null;
+  return { batch, messages: new Map(), answers: [], parked: [], directory: null, link: null, regions: null };
+}

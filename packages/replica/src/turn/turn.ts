@@ -9,6 +9,7 @@ import { HistoryDefault } from './history-default.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { OtherWriters } from './other-writers.ts';
+import { Outdated } from './outdated.ts';
 import { RecoveryRecord } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
 import { Schedule } from './schedule.ts';
@@ -54,6 +55,8 @@ export class Turn {
   readonly schedule: Schedule;
   /** The last recovery: from a backup, or as the sole survivor of a region that lost its other nodes. */
   readonly restored: RecoveryRecord;
+  /** Whether the data directory has turned out to be an older copy. */
+  readonly outdated: Outdated;
   /** Changes when the region is restored or created again, which invalidates its watch cursors. */
   readonly epoch: Epoch;
   /** Whether this node founded its region with key history, and still has to enable it. */
@@ -114,6 +117,7 @@ export class Turn {
     this.slices = new HashRanges(options.partitionCount, store);
     this.schedule = new Schedule(options.timing);
     this.restored = new RecoveryRecord(options.replica, store);
+    this.outdated = new Outdated(options, store);
     this.historyDefault = new HistoryDefault(options, store);
     this.versions = new Versions(options, store);
     this.regionVersions = new RegionVersions(this.versions);

@@ -7,18 +7,18 @@ import { lostDataDirectory, regionAlreadyExists, waitingForVoters, type NotReady
 export type BootstrapEvents = Pick<BootstrapCheckEvents, 'agreed' | 'lost' | 'unknown'>;
 
 /**
- * Starts the check of an empty data directory, and reports through `reject` why the node is not ready. `lostBy` is the
- * peer that reported the data as lost during an earlier start, or null.
+ * Starts the check of an empty data directory, and reports through `reject` why the node is not ready. `lost` is the
+ * reason if an earlier start has found the data to be lost, and otherwise null.
  */
 export function startBootstrapCheck(
   parts: NodeServerParts,
   events: BootstrapEvents,
-  { lostBy, reject }: { readonly lostBy: string | null; readonly reject: (notReadyReason: NotReadyReason) => void },
+  { lost, reject }: { readonly lost: NotReadyReason | null; readonly reject: (notReadyReason: NotReadyReason) => void },
 ): BootstrapCheck {
   const { config } = parts;
   const contacts = contactsOf(config);
   const isVoter = ({ node }: Contact): boolean => config.bootstrap.includes(node);
-  if (lostBy !== null) reject(lostDataDirectory(config, lostBy));
+  if (lost !== null) reject(lost);
   return new BootstrapCheck({
     ...parts,
     own: helloOf(parts),
@@ -27,7 +27,7 @@ export function startBootstrapCheck(
     others: contacts.filter((contact) => !isVoter(contact)),
     limits: config.peerLimits,
     random: cryptoRandom(),
-    isLost: lostBy !== null,
+    isLost: lost !== null,
     events: {
       agreed: events.agreed,
       lost: (peer) => {

@@ -1,5 +1,5 @@
 import type { ReplicaId } from '@skerry/base';
-import { storedFacts, type Storage, type StorageWrite } from '@skerry/replica';
+import { storedFacts, storedOutdatedBy, type Storage, type StorageWrite } from '@skerry/replica';
 
 /**
  * The state of a data directory, which decides whether its node may participate in the region:
@@ -8,10 +8,11 @@ import { storedFacts, type Storage, type StorageWrite } from '@skerry/replica';
  * - `joins`: the node began to join an existing region, and has not caught up yet.
  * - `new`: the directory is empty, and only the peers know whether the region already has data.
  * - `lost`: the directory is empty, and the peer `knownBy` has seen this node with a different directory.
+ * - `outdated`: the peer `knownBy` has shown that the directory is an older copy.
  */
 export type DirectoryState =
   | { readonly kind: 'member' | 'joins' | 'new' }
-  | { readonly kind: 'lost'; readonly knownBy: string };
+  | { readonly kind: 'lost' | 'outdated'; readonly knownBy: string };
 
 const bootstrappedKey = 'server/began';
 const lostKey = 'server/lost';
@@ -31,6 +32,8 @@ type DirectoryStateStorage = Pick<Storage, 'get' | 'scan' | 'submit'>;
 
 /** Reads the state of the data directory. `join` is true if the node is configured to join an existing region. */
 export function readDirectoryState(storage: DirectoryStateStorage, replica: ReplicaId, join: boolean): DirectoryState {
+  const outdatedBy = storedOutdatedBy(storage);
+  if (outdatedBy !== null) return { kind: 'outdated', knownBy: outdatedBy };
   const lost = storage.get(lostKey);
   if (lost !== undefined && !join) return { kind: 'lost', knownBy: new TextDecoder().decode(lost) };
   const { isWhole, isEmpty } = storedFacts(storage, replica);

@@ -30,6 +30,8 @@ export interface NodeServerParts {
   /** Null if the node does not use TLS. */
   readonly certificates: LiveCertificates | null;
   readonly onFatal: (fatal: Fatal) => void;
+  /** The data directory has turned out to be an older copy, and the node has stopped responding. */
+  readonly onOutdated: () => void;
 }
 
 export function helloOf({ config, storage }: NodeServerParts): PeerHello {

@@ -26,6 +26,19 @@ export function lostDataDirectory(
   };
 }
 
+/** The node has lost its data: the peer `knownBy` has shown that the directory lacks entries that the region relies on. */
+export function outdatedDataDirectory(
+  { node, dataFolder }: Pick<ServerConfig, 'node' | 'dataFolder'>,
+  knownBy: string,
+): NotReadyReason {
+  return {
+    code: 'WRONG_INCARNATION',
+    detail:
+      `${node} has lost its data: ${knownBy} has shown that it lacks committed entries, as when ${dataFolder} is an older copy. It cannot vote or ` +
+      'serve requests until it is rebuilt from its peers: start it with --rebuild. If the region has lost its quorum, see docs/lost-disks.md',
+  };
+}
+
 /**
  * The data directory is empty, and the voters in `waitsFor` have not yet reported whether the region already exists.
  */

@@ -31,6 +31,8 @@ export interface TurnLoopOptions {
   readonly link: (effects: LinkEffects) => void;
   readonly onDirectory: (entries: readonly DirectoryEntry[]) => void;
   readonly onRegions: (entries: readonly RegionDirectoryEntry[]) => void;
+  /** The data directory is an older copy. The loop has submitted that fact to storage, and has stopped. */
+  readonly onOutdated?: (shownBy: NodeId) => void;
   /** Called at most once, after the loop has stopped. */
   readonly onFatal: (fatal: Fatal) => void;
 }
@@ -245,6 +247,11 @@ export class TurnLoop {
     if (effects !== null) {
       if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
       this.#performEffects(effects);
+    }
+    const { outdatedBy } = this.#replica;
+    if (outdatedBy !== null) {
+      this.stop();
+      return this.#options.onOutdated?.(outdatedBy);
     }
     // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
     if (this.#replica.isBehind) this.#scheduleFlush();

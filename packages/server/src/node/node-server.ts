@@ -275,10 +275,10 @@ export class NodeServer {
     return this.#urls;
   }
 
-  /** Checks that the region is new, before this node votes or serves. `lostBy` is an earlier start's result. */
-  checkBootstrap(lostBy: string | null, events: BootstrapEvents): void {
+  /** Checks that the region is new, before this node votes or serves. `lost` is an earlier start's result. */
+  checkBootstrap(lost: NotReadyReason | null, events: BootstrapEvents): void {
     const reject = (notReadyReason: NotReadyReason): void => this.#readiness.setNotReady(notReadyReason);
-    this.#bootstrapCheck = startBootstrapCheck(this.#parts, events, { lostBy, reject });
+    this.#bootstrapCheck = startBootstrapCheck(this.#parts, events, { lost, reject });
   }
 
   /** Starts the replica. With `onCaughtUp`, the node is joining: it catches up, calls `onCaughtUp`, and only then serves. */
@@ -308,6 +308,10 @@ export class NodeServer {
         this.#links?.setRegions(entries);
         this.#gateway.setRegions(entries);
         this.#logUnconfiguredRegions();
+      },
+      onOutdated: (peer) => {
+        log.error({ peer }, 'the data directory lacks committed entries: leaving the region');
+        if (this.#stopped === null) this.#parts.onOutdated();
       },
       onFatal: (fatal) => this.#abort(fatal),
     });

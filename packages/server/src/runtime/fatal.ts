@@ -1,5 +1,5 @@
 import { InvariantError } from '@skerry/base';
-import { StorageCorruptError, StorageFailedError } from '@skerry/replica';
+import { StorageCorruptError, StorageFailedError, StorageLostError } from '@skerry/replica';
 
 /**
  * An error that stopped a node immediately. The node has sent no response since. Its process must exit with `exitCode`,
@@ -32,6 +32,17 @@ export function fatalOf(cause: unknown): Fatal {
       kind: 'storageCorrupt',
       exitCode: exitCodes.storageCorrupt,
       message: `stored data is corrupt at ${cause.where}: ${cause.message}. Rebuild this node from its peers: skerry server --rebuild`,
+      cause,
+    };
+  }
+  const lost = [cause, (cause as Error | null)?.cause].find((error) => error instanceof StorageLostError);
+  if (lost !== undefined) {
+    return {
+      kind: 'storageFailed',
+      exitCode: exitCodes.storageFailed,
+      message:
+        `the node has lost its data directory: ${lost.message}. It has stopped, because its next start would not find what it writes. ` +
+        'Move or mount the original directory back and restart the node, or rebuild it from its peers: skerry server --rebuild',
       cause,
     };
   }

@@ -46,6 +46,7 @@ export type FakeEvent =
 /** A replica that records its calls and responds as scripted. Ticks and flushes are only counted. */
 export class FakeReplica implements ReplicaLike {
   readonly events: FakeEvent[] = [];
+  outdatedBy: NodeId | null = null;
   ticks = 0;
   rest = 0;
   flushes = 0;
