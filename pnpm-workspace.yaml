@@ -28,6 +28,8 @@ catalog:
   etcd3: 1.1.2
   fast-check: ^4.10.2
   fastify: ^5.12.8
+  # 1.6.0 crashes Node.js 20 when it is loaded. package.json has the same exact version.
+  fs-native-extensions: 1.5.1
   github-slugger: ^2.0.0
   grpc-js-1.13: npm:@grpc/grpc-js@1.13.7
   https-proxy-agent: ^9.1.1

@@ -8,6 +8,8 @@ import type { EncodedBatch } from './record.ts';
 export type Environment = RootDatabase<Uint8Array, Uint8Array>;
 
 export const dataFileName = 'data.mdb';
+/** LMDB keeps a kernel lock on this file in every process that has the database open. */
+export const lmdbLockFileName = 'data.mdb-lock';
 /** Holds the copy that a compaction writes, until that replaces the data file. */
 export const compactionFolderName = 'data.mdb-compaction';
 
@@ -111,6 +113,7 @@ export interface EnvironmentStats {
   /** Pages in use by the tree, without those that are free for reuse. */
   readonly pagesUsed: number;
   readonly lastPage: number;
+  readonly lastTransaction: number;
   readonly mapBytes: number;
 }
 
@@ -122,6 +125,7 @@ export function environmentStats(environment: Environment): EnvironmentStats {
     readonly treeLeafPageCount: number;
     readonly overflowPages: number;
     readonly lastPageNumber: number;
+    readonly lastTxnId: number;
     readonly mapSize: number;
   };
   return {
@@ -129,6 +133,7 @@ export function environmentStats(environment: Environment): EnvironmentStats {
     recordCount: stats.entryCount,
     pagesUsed: stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages,
     lastPage: stats.lastPageNumber,
+    lastTransaction: stats.lastTxnId,
     mapBytes: stats.mapSize,
   };
 }

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { closeSync, constants, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, constants, openSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The process that holds a lock, described so that a later process with the same pid is not mistaken for it. */
@@ -10,20 +10,41 @@ export interface Holder {
   readonly boot: string;
   /** When the process started, in clock ticks since boot; empty without /proc. */
   readonly started: string;
-  /** Without /proc: a named pipe in the directory. The holder keeps it open, and the kernel closes it when the holder dies. */
+  /** The PID namespace, outside which `pid` means nothing. Absent without /proc, and before release 0.6. */
+  readonly namespace?: string;
+  /** The holder has a kernel lock on the lock file. Release 0.5 neither takes nor checks that lock. */
+  readonly hasKernelLock?: true;
+  /** A named pipe in the directory. The holder keeps it open, and the kernel closes it when the holder dies. */
   readonly pipe?: string;
 }
 
 const pipeName = /^LOCK\.[\da-f-]+\.pipe$/;
 
-/** Describes this process as the holder of `folder`. `release` frees what the description needs. */
-export function becomeHolder(folder: string): { readonly holder: Holder; readonly release: () => void } {
-  const holder = describeProcess(process.pid) as Holder;
+/** Linux gives the PID namespace of the host this fixed number. */
+const hostNamespace = 'pid:[4026531836]';
+
+/**
+ * Describes this process as the holder of `folder`. `release` frees what the description needs.
+ *
+ * The pipe is for readers that have no kernel lock to check, such as release 0.5. It is omitted where the pid tells them
+ * enough, because some programs cannot copy a directory that contains a pipe.
+ */
+export function becomeHolder(
+  folder: string,
+  hasKernelLock: boolean,
+): { readonly holder: Holder; readonly release: () => void } {
+  const namespace = ownNamespace();
+  const holder: Holder = {
+    ...(describeProcess(process.pid) as Holder),
+    ...(namespace !== null && { namespace }),
+    ...(hasKernelLock && { hasKernelLock }),
+  };
+  const needsPipe = !hasKernelLock || namespace !== hostNamespace;
   const pipe = `LOCK.${randomUUID()}.pipe`;
   const path = join(folder, pipe);
-  // Node has no call that creates a named pipe. Without the program, or on a file system without pipes, only the pid remains.
+  // Node has no call that creates a named pipe. Without the program, or on a file system without pipes, there is none.
   // The option -m is omitted because it needs /proc.
-  if (holder.started !== '' || spawnSync('mkfifo', [path]).status !== 0) return { holder, release: () => {} };
+  if (!needsPipe || spawnSync('mkfifo', [path]).status !== 0) return { holder, release: () => {} };
   let descriptor: number | null = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   const release = (): void => {
     if (descriptor !== null) closeSync(descriptor);
@@ -33,7 +54,20 @@ export function becomeHolder(folder: string): { readonly holder: Holder; readonl
   return { holder: { ...holder, pipe }, release };
 }
 
-/** `unknown` means that a process has the holder's pid, but may be another one. */
+/** True if the holder's pid is known to belong to another PID namespace than that of this process. */
+export function isInOtherNamespace({ namespace }: Holder): boolean {
+  return namespace !== undefined && namespace !== ownNamespace();
+}
+
+function ownNamespace(): string | null {
+  try {
+    return readlinkSync('/proc/self/ns/pid');
+  } catch {
+    return null;
+  }
+}
+
+/** Judges a holder without a kernel lock. `unknown` means that the holder's pid cannot tell. */
 export function livenessOf(holder: Holder, folder: string): 'alive' | 'dead' | 'unknown' {
   if (holder.pipe !== undefined) {
     try {
@@ -44,6 +78,7 @@ export function livenessOf(holder: Holder, folder: string): 'alive' | 'dead' | '
       if (['ENXIO', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '')) return 'dead';
     }
   }
+  if (isInOtherNamespace(holder) && holder.boot === describeProcess(process.pid)?.boot) return 'unknown';
   const now = describeProcess(holder.pid);
   if (now === null || (now.boot !== '' && holder.boot !== '' && now.boot !== holder.boot)) return 'dead';
   if (now.started === '' || holder.started === '') return 'unknown';
@@ -71,9 +106,16 @@ function describeProcess(pid: number): Holder | null {
 /** Returns null for text that no holder writes, such as a file that a power failure left empty. */
 export function parseHolder(content: string): Holder | null {
   try {
-    const { pid, boot, started, pipe } = JSON.parse(content) as Partial<Holder>;
+    const { pid, boot, started, namespace, hasKernelLock, pipe } = JSON.parse(content) as Partial<Holder>;
     if (!Number.isInteger(pid) || typeof boot !== 'string' || typeof started !== 'string') return null;
-    return { pid: pid as number, boot, started, ...(typeof pipe === 'string' && pipeName.test(pipe) && { pipe }) };
+    return {
+      pid: pid as number,
+      boot,
+      started,
+      ...(typeof namespace === 'string' && { namespace }),
+      ...(hasKernelLock === true && { hasKernelLock }),
+      ...(typeof pipe === 'string' && pipeName.test(pipe) && { pipe }),
+    };
   } catch {
     return null;
   }

@@ -8,7 +8,8 @@ import {
   type Environment,
 } from './environment.ts';
 import { StorageOpenError } from './errors.ts';
-import { lockFileName, lockFolder } from './folder-lock.ts';
+import { lockDataFolder } from './data-lock.ts';
+import { lockFileName } from './folder-lock.ts';
 import { verifyFolder, type VerifyOptions } from './guard.ts';
 import {
   createIdentity,
@@ -66,7 +67,7 @@ export async function openFolder<T>(options: OpenFolderOptions, take: (folder: O
     if (!create) throw new StorageOpenError('FOLDER_MISSING', `${folder} does not exist`);
     makeFolder(folder);
   }
-  const unlock = lockFolder(folder);
+  const unlock = lockDataFolder(folder);
   let environment: Environment | null = null;
   try {
     const fileIdentity = readIdentityFile(folder);

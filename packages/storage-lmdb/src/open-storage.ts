@@ -1,6 +1,7 @@
 import { StorageFailedError, type StorageEvents } from '@skerry/replica';
 import { defaultGroupCommitLimits, type GroupCommitLimits } from './group-commit.ts';
 import { errorNumber, errorNumberOf } from './environment.ts';
+import { FolderWatch } from './folder-watch.ts';
 import { formatVersion } from './identity.ts';
 import { ensureJournal } from './journal/carry-over.ts';
 import { FolderDisk, OutOfSpaceError } from './journal/disk.ts';
@@ -18,6 +19,8 @@ export interface OpenStorageOptions extends OpenFolderOptions {
   readonly reserveBytes?: number;
   /** The interval between checks of the free disk space. Default 1 s. */
   readonly spacePollMs?: number;
+  /** The interval between checks that the directory still has the open files. Default 1 s. */
+  readonly filePollMs?: number;
   readonly groupCommitLimits?: Partial<GroupCommitLimits>;
   /** The size of each journal file. Default 8 MiB. */
   readonly journalFileBytes?: number;
@@ -26,6 +29,7 @@ export interface OpenStorageOptions extends OpenFolderOptions {
 const mebibyte = 1_024 * 1_024;
 const defaultReserveBytes = 16 * mebibyte;
 const defaultSpacePollMs = 1_000;
+const defaultFilePollMs = 1_000;
 const defaultJournalFileBytes = 8 * mebibyte;
 
 /**
@@ -43,13 +47,17 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
     await disk.removeUnfinished();
     const journal = await Journal.open({ disk, state, fileBytes });
     const { tellFull, events } = joinFull(options.events);
+    const onFailed = (failure: StorageFailedError): void => options.events.onFailed?.(failure);
+    const pollMs = options.filePollMs ?? defaultFilePollMs;
+    const watch = new FolderWatch({ ...opened, journal: disk, pollMs, onLost: onFailed });
     const tree = treeOf({ ...opened, identity: { ...opened.identity, formatVersion } }, { ...options, events });
     return new JournalStorage({
       ...journal,
       tree,
       limits: limitsOf(options),
       onFull: tellFull,
-      onFailed: (failure) => options.events.onFailed?.(failure),
+      watch,
+      onFailed,
     });
   });
 }

@@ -1,7 +1,8 @@
 import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { StorageOpenError } from './errors.ts';
-import { lockFileName, lockFolder } from './folder-lock.ts';
+import { lockDataFolder } from './data-lock.ts';
+import { lockFileName } from './folder-lock.ts';
 import { syncFolder } from './identity.ts';
 
 /** The name prefix of retired data. Outside the data directory, it follows that directory's name and a dot. */
@@ -17,7 +18,7 @@ export const retiredPrefix = 'corrupt-';
 export function retireFolder(path: string, nowMs: number = Date.now()): string {
   const folder = resolve(path);
   if (!existsSync(folder)) throw new StorageOpenError('FOLDER_MISSING', `${folder} does not exist`);
-  const unlock = lockFolder(folder);
+  const unlock = lockDataFolder(folder);
   try {
     const name = freeName(folder, `${retiredPrefix}${new Date(nowMs).toISOString().replaceAll(':', '-')}`);
     return moveFolder(folder, `${folder}.${name}`) ?? moveContent(folder, join(folder, name));

@@ -1,8 +1,9 @@
-import { closeSync, constants, fdatasync, open as openDescriptor, writev } from 'node:fs';
-import { open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { closeSync, constants, fdatasync, fstatSync, open as openDescriptor, statSync, writev } from 'node:fs';
+import { open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { Buffer } from 'node:buffer';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { fileIdOf, overwritten, replaced } from '../file-identity.ts';
 import { freeBytes } from '../space-watch.ts';
 import { fileNameOf } from './format.ts';
 
@@ -44,13 +45,43 @@ const sync = promisify(fdatasync);
 const noRoom = 'not enough disk space for the journal';
 const namePattern = /^journal-(\d+)$/;
 
+/** The start of a write. A file is written only once, so these bytes stay. */
+interface Witness {
+  readonly at: number;
+  readonly bytes: Buffer;
+}
+
+const witnessBytes = 32;
+
+/** What a journal file must be like when it is found by its name. */
+interface KnownFile {
+  /** Null until the file is opened for writing. */
+  readonly id: string | null;
+  /** The latest write at the time of the last check, and the latest write now. Overwriting the file with an older copy erases them. */
+  checked: Witness | null;
+  last: Witness | null;
+}
+
 export class FolderDisk implements JournalDisk {
   readonly #folder: string;
   /** The descriptors of the files that are open for writing, by file number. */
   readonly #open: Map<number, number> = new Map();
+  readonly #known: Map<number, KnownFile> = new Map();
+  readonly #folderId: string;
 
   constructor(folder: string) {
     this.#folder = folder;
+    this.#folderId = fileIdOf(statSync(folder, { bigint: true }));
+  }
+
+  /** Throws unless the files that were created or written are still found by their names, with what was written. */
+  async verify(): Promise<void> {
+    for (const [file, known] of Array.from(this.#known)) {
+      await verifyFile(this.#path(file), known).catch((error: unknown) => {
+        // The journal may itself have removed or replaced the file meanwhile.
+        if (this.#known.get(file) === known) throw error;
+      });
+    }
   }
 
   async list(): Promise<readonly number[]> {
@@ -70,7 +101,7 @@ export class FolderDisk implements JournalDisk {
   }
 
   async create(file: number, page: Uint8Array, bytes: number): Promise<void> {
-    const path = this.#path(file);
+    const path = this.#pathToChange(file);
     // Fail early. Each attempt would otherwise fill the disk temporarily, which could make LMDB's writes fail too.
     if ((freeBytes(this.#folder) ?? bytes) < bytes) throw new OutOfSpaceError(noRoom);
     try {
@@ -83,20 +114,30 @@ export class FolderDisk implements JournalDisk {
     }
     this.#forget(file);
     await rename(`${path}.new`, path);
+    this.#known.set(file, { id: null, checked: null, last: null });
     await this.#syncNames();
   }
 
   /** Writes asynchronously, so that a hung disk does not block the event loop. */
   async write(file: number, at: number, pieces: readonly Uint8Array[]): Promise<void> {
-    let descriptor = this.#open.get(file);
-    if (descriptor === undefined) this.#open.set(file, (descriptor = await openToWrite(this.#path(file), writeFlags)));
+    const descriptor = this.#open.get(file) ?? (await this.#openFile(file));
     await writeAll(descriptor, pieces, at);
     if (!syncsOnWrite) await sync(descriptor);
+    const known = this.#known.get(file);
+    if (known === undefined || pieces[0] === undefined) return;
+    known.last = { at, bytes: Buffer.from(pieces[0].subarray(0, witnessBytes)) };
+  }
+
+  async #openFile(file: number): Promise<number> {
+    const descriptor = await openToWrite(this.#pathToChange(file), writeFlags);
+    this.#open.set(file, descriptor);
+    this.#known.set(file, { id: fileIdOf(fstatSync(descriptor, { bigint: true })), checked: null, last: null });
+    return descriptor;
   }
 
   async remove(file: number): Promise<void> {
     this.#forget(file);
-    await rm(this.#path(file), { force: true });
+    await rm(this.#pathToChange(file), { force: true });
   }
 
   close(): void {
@@ -113,6 +154,7 @@ export class FolderDisk implements JournalDisk {
   }
 
   #forget(file: number): void {
+    this.#known.delete(file);
     const descriptor = this.#open.get(file);
     if (descriptor === undefined) return;
     this.#open.delete(file);
@@ -121,6 +163,29 @@ export class FolderDisk implements JournalDisk {
 
   #path(file: number): string {
     return join(this.#folder, fileNameOf(file));
+  }
+
+  /** A directory that has taken the place of this one may belong to another process, so it must stay untouched. */
+  #pathToChange(file: number): string {
+    if (fileIdOf(statSync(this.#folder, { bigint: true })) !== this.#folderId) throw replaced(this.#folder);
+    return this.#path(file);
+  }
+}
+
+async function verifyFile(path: string, known: KnownFile): Promise<void> {
+  const witnesses = [...new Set([known.checked, known.last])].filter((witness) => witness !== null);
+  known.checked = known.last;
+  const id = fileIdOf(await stat(path, { bigint: true }));
+  if (known.id === null) return;
+  if (id !== known.id) throw replaced(path);
+  const file = await open(path, 'r');
+  try {
+    for (const { at, bytes } of witnesses) {
+      const { buffer, bytesRead } = await file.read(Buffer.alloc(bytes.length), 0, bytes.length, at);
+      if (bytesRead < bytes.length || !buffer.equals(bytes)) throw overwritten(path);
+    }
+  } finally {
+    await file.close();
   }
 }
 

@@ -8,6 +8,7 @@ import {
   type StorageView,
   type StorageWrite,
 } from '@skerry/replica';
+import type { FolderWatch } from '../folder-watch.ts';
 import { GroupCommit, type GroupCommitLimits } from '../group-commit.ts';
 import type { StorageIdentity } from '../identity.ts';
 import type { FolderStorage, StorageStats } from '../lmdb-storage.ts';
@@ -34,6 +35,8 @@ export interface JournalStorageOptions extends OpenJournal {
   readonly limits: GroupCommitLimits;
   /** Called with true when the disk has no space for the journal, and with false when it has space again. */
   readonly onFull: (full: boolean) => void;
+  /** Holds back acknowledgments while the files may be lost. Default: none, for a journal that is not in a directory. */
+  readonly watch?: FolderWatch;
   /** Called when a checkpoint fails permanently. */
   readonly onFailed: (failure: StorageFailedError) => void;
 }
@@ -78,6 +81,7 @@ export class JournalStorage implements FolderStorage {
   readonly #reader: StorageReader;
   readonly #commits: GroupCommit<JournalBatch>;
   readonly #onFailed: JournalStorageOptions['onFailed'];
+  readonly #watch: FolderWatch | undefined;
   /** The running checkpoint, or null if there is none. */
   #carrying: Promise<void> | null = null;
   #treeFailure: StorageFailedError | null = null;
@@ -93,6 +97,7 @@ export class JournalStorage implements FolderStorage {
     this.#tree = options.tree;
     this.#journal = options.journal;
     this.#onFailed = options.onFailed;
+    this.#watch = options.watch;
     this.#overlay = new Overlay(options.journal.fileBytes);
     for (const { file, batches } of found)
       for (const content of batches) this.#overlay.add(decodeJournalBatch(content), file);
@@ -157,6 +162,7 @@ export class JournalStorage implements FolderStorage {
   async #close(): Promise<void> {
     this.#closing = true;
     await this.#commits.close();
+    this.#watch?.close();
     await this.#journal.close();
     await this.#tree.close();
     await this.#carrying;
@@ -170,6 +176,7 @@ export class JournalStorage implements FolderStorage {
     if (this.#treeFailure !== null) throw this.#treeFailure;
     if (group.every(({ bytes }) => bytes === 0)) return;
     const file = await this.#journal.append(group.map(({ content }) => content));
+    if (this.#watch?.isConfirmed === false) await this.#watch.confirm();
     for (const batch of group) this.#overlay.add(batch, file);
     this.#carry();
   }

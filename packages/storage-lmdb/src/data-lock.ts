@@ -1,0 +1,33 @@
+import { join } from 'node:path';
+import { lmdbLockFileName } from './environment.ts';
+import { StorageOpenError } from './errors.ts';
+import { lockFolder, requireUnlocked } from './folder-lock.ts';
+import { withLock } from './kernel-lock.ts';
+
+/** The process that checked the database for an earlier holder may outlive that holder by a moment. */
+const attemptsMax = 20;
+const retryMs = 25;
+
+/**
+ * Locks a data directory as {@link lockFolder} does. It also refuses a database that another process has open without
+ * that lock: release 0.5 in another PID namespace, or a node whose lock file was deleted. That check comes before the
+ * lock file is touched, so that the running node keeps it.
+ */
+export function lockDataFolder(folder: string): () => void {
+  requireUnlocked(folder);
+  for (let attempt = 1; isDatabaseOpen(folder); attempt++) {
+    if (attempt === attemptsMax)
+      throw new StorageOpenError(
+        'FOLDER_IN_USE',
+        `${folder} is in use by another process, perhaps in another container. Stop it first, or use another directory`,
+      );
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retryMs);
+  }
+  return lockFolder(folder);
+}
+
+function isDatabaseOpen(folder: string): boolean {
+  let isOpen = false;
+  withLock(join(folder, lmdbLockFileName), ({ result }) => (isOpen = result === 'busy'));
+  return isOpen;
+}
