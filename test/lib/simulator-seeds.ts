@@ -38,6 +38,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 11_674, flags: '' },
     { seed: 1_003, flags: '', reaches: ['read failed'] },
     { seed: 1, flags: '--lasting' },
+    { seed: 6, flags: '--older-disks', reaches: ['older disk detected', 'member replaced'] },
     { seed: 1_009, flags: '--bank', reaches: ['money moved between partitions'] },
     { seed: 4_177, flags: '--bank' },
     { seed: 1, flags: '--bank', reaches: ['money moved between partitions'] },

@@ -162,6 +162,8 @@ export class Faults {
         return this.#transfer(machine);
       case 'wipe':
         return this.#members.replace(machine);
+      case 'olderDisk':
+        return this.#members.setBack(machine, 200 + forMs / 2, (afterMs, run) => this.#later(afterMs, run));
       case 'disksLost':
         return this.#members.loseOthers(machine);
       case 'members':

@@ -68,6 +68,8 @@ export function unsettled(
 
 function unsettledIn(world: World, count: number): string | null {
   const { machines, members } = world;
+  const older = [...machines.values()].find(({ hasOlderDisk }) => hasOlderDisk);
+  if (older !== undefined) return `${older.name} has an older disk`;
   const copies = copiesIn(world);
   const splitting = stillSplitting(world, count);
   if (splitting !== null) return splitting;

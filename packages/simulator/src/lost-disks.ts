@@ -5,10 +5,12 @@ import type { World } from './world.ts';
 /** The records on each disk of a region. */
 export type Disks = ReadonlyMap<Machine, readonly StorageRecord[]>;
 
+export function recordsOf({ storage }: Machine): StorageRecord[] {
+  return Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
+}
+
 export function backupOf({ machines }: World): Disks {
-  const copy = ({ storage }: Machine): StorageRecord[] =>
-    Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
-  return new Map(Array.from(machines.values(), (machine) => [machine, copy(machine)]));
+  return new Map(Array.from(machines.values(), (machine) => [machine, recordsOf(machine)]));
 }
 
 /** Stops all nodes of the region. They will start from `backup` with `--restored`, or as a new, empty region if that is null. */

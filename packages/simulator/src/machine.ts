@@ -71,6 +71,8 @@ export class Machine {
   isSoleSurvivor = false;
   /** If true, the node starts with `--restored`. It stays set until the node's first batch is durable. */
   isRestored = false;
+  /** True from the return of an older copy of the disk until the next wipe. */
+  hasOlderDisk = false;
   readonly incarnations: Incarnations = new Incarnations();
   readonly #options: MachineOptions;
   #monoOriginMs = 0;
@@ -183,6 +185,7 @@ export class Machine {
   wipe(): void {
     this.storage = new MemoryStorage();
     this.incarnation++;
+    this.hasOlderDisk = false;
     this.bootstrap = null;
     this.incarnations.wipe();
   }
@@ -289,6 +292,9 @@ export class Machine {
     const flushed = this.#process(() => this.replica?.flush(this.now, () => piecesLeft-- > 0) ?? null);
     if (flushed === null) return;
     this.replica?.assertNoMissedWakeUp();
+    const outdatedBy = this.replica?.outdatedBy ?? null;
+    if (outdatedBy !== null && !this.hasOlderDisk)
+      throw new Error(`${outdatedBy} shows that ${this.label} has lost committed entries, although its disk is intact`);
     if (this.replica?.isBehind === true) this.#scheduleTurn();
     const { came: effects } = flushed;
     this.#restTicks = this.replica?.idleTicks() ?? 0;

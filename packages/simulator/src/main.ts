@@ -67,11 +67,12 @@ interface Settings {
   readonly age: boolean;
   readonly topologies: boolean;
   readonly upgrade: boolean;
+  readonly 'older-disks': boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--upgrade] [--older-disks] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
 
@@ -94,6 +95,7 @@ Modes:
   --bank        clients transfer money between accounts in all partitions
   --users       the real client library, with its defaults, and the recipes make the calls
   --placement   regions have up to 12 nodes, and the replicas of each partition move between them
+  --older-disks nodes return with older copies of their disks, and are rebuilt; combines with --bank, --placement and --splits
   --splits      partitions split in two, once or several times
   --lasting     links stay slow or broken and nodes stay down, but a majority remains; calls must complete during the fault
   --voters      real clients wait for a majority of regions and take global locks, while regions are partitioned, evicted, rebuilt, restored and added
@@ -280,6 +282,7 @@ function parse(argv: readonly string[]): Settings | null {
     age: false,
     topologies: false,
     upgrade: false,
+    'older-disks': false,
     shrink: false,
     replay: null,
   };

@@ -1,6 +1,7 @@
 import { randomChance, randomPick, replicaId, type NodeId, type SeededRandom } from '@skerry/base';
-import type { ControlOperation, MemberSpec, Replica } from '@skerry/replica';
+import { storedOutdatedBy, type ControlOperation, type MemberSpec, type Replica } from '@skerry/replica';
 import { ask } from './clients/retrying-read.ts';
+import { recordsOf } from './lost-disks.ts';
 import type { Machine } from './machine.ts';
 import { copiesLeftWithout, holdersIn } from './placement.ts';
 import type { World } from './world.ts';
@@ -8,7 +9,11 @@ import { partitionCountIn, stillSplitting } from './splits.ts';
 
 type ChangeMembers = Extract<ControlOperation, { kind: 'changeMembers' }>;
 
+/** Calls `run` after a delay, unless the faults have ended by then. */
+type Later = (afterMs: number, run: () => void) => void;
+
 const retireAfterMs = 5_000;
+const noticeMsMax = 3_000;
 
 /**
  * Simulates an operator who adds, removes and replaces members, one change at a time. It never loses committed data: a
@@ -29,6 +34,49 @@ export class MemberFaults {
     const { members } = this.#world;
     if (this.#underWay || members.size < 3 || !members.has(machine.name) || !this.#isWhole()) return;
     if (copiesLeftWithout(this.#world, machine.name) < 2) return;
+    this.#rebuild(machine);
+  }
+
+  /** Copies the disk of `machine`. After `ageMs` or more, the node returns with that copy, and is then rebuilt. */
+  setBack(machine: Machine, ageMs: number, later: Later): void {
+    this.#whenQuiet(machine, later, () => {
+      const { incarnation } = machine;
+      const copy = recordsOf(machine);
+      const returnWithCopy = (): void => {
+        if (machine.incarnation !== incarnation) return;
+        this.#underWay = true;
+        this.#world.crash(machine, randomChance(this.#random, 0.5));
+        this.#world.setBack(machine, copy);
+        this.#world.start(machine);
+        this.#rebuildWhenOutdated(machine, noticeMsMax);
+      };
+      later(ageMs, () => this.#whenQuiet(machine, later, returnWithCopy));
+    });
+  }
+
+  /** The node may vote before a leader shows what it has forgotten, so the other disks must have all that it has acknowledged. */
+  #whenQuiet(machine: Machine, later: Later, run: () => void): void {
+    const { members, machines } = this.#world;
+    if (members.size < 3 || !members.has(machine.name)) return;
+    const isQuiet = (one: Machine | undefined): boolean =>
+      one?.disk.isIdle === true &&
+      one.replica
+        ?.status()
+        .partitions.every(({ commit, lastIndex, pending }) => commit === lastIndex && pending === 0) === true;
+    const isReady = !this.#underWay && [...members].every((name) => isQuiet(machines.get(name))) && this.#isWhole();
+    if (!isReady) later(20, () => this.#whenQuiet(machine, later, run));
+    else if (copiesLeftWithout(this.#world, machine.name) >= 2) run();
+  }
+
+  /** A new leader cannot tell the node from a slow follower, so the operator waits only for `leftMs`. */
+  #rebuildWhenOutdated(machine: Machine, leftMs: number): void {
+    const isOutdated = storedOutdatedBy(machine.storage) !== null;
+    if (isOutdated) this.#world.sometimes.saw('older disk detected');
+    if (isOutdated || leftMs <= 0) return this.#rebuild(machine);
+    this.#world.queue.after(200, () => this.#rebuildWhenOutdated(machine, leftMs - 200));
+  }
+
+  #rebuild(machine: Machine): void {
     this.#underWay = true;
     this.#world.crash(machine, randomChance(this.#random, 0.5));
     this.#world.wipe(machine);
@@ -157,7 +205,8 @@ export class MemberFaults {
     ask({
       world: this.#world,
       random: this.#random,
-      request: { operation, timeoutMs: 3_000 },
+      // This operator also changes members while others are down, which the invariants must survive.
+      request: { operation: { ...operation, force: true }, timeoutMs: 3_000 },
       pickNode: (): NodeId => randomPick(this.#random, [...this.#world.members]),
       onAnswer: (answer) => {
         const isDone =

@@ -4,6 +4,7 @@ import { withFrontEnds } from './front-ends/plan.ts';
 import { withHistory, withThreeRegions } from './history/plan.ts';
 import { withInstances } from './instances/plan.ts';
 import { withLastingFaults } from './lasting-faults.ts';
+import { withOlderDisks } from './older-disks.ts';
 import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
@@ -34,13 +35,15 @@ export const modeNames = [
   'age',
   'topologies',
   'upgrade',
+  'older-disks',
 ] as const;
 
 export type Modes = { readonly [name in (typeof modeNames)[number]]?: boolean };
 
 /** Returns the function that applies the selected modes to the plan that a seed draws. */
 export function adjustOf(modes: Modes): (plan: Plan) => Plan {
-  const shape = shapeOf(modes);
+  const own = shapeOf(modes);
+  const shape = modes['older-disks'] ? (drawn: Plan): Plan => withOlderDisks(own(drawn)) : own;
   return modes.upgrade ? (drawn) => ({ ...shape(drawn), ...drawFinalization(drawn.seed, true) }) : shape;
 }
 

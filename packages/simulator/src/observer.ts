@@ -144,6 +144,18 @@ export class Observer {
 
   /** Observes a batch that has become durable. */
   durable(machine: Machine, writes: Writes): void {
+    for (const partition of this.#hashWrites(machine, writes) ?? []) this.#compareState(machine, partition);
+  }
+
+  /** Observes the older copy that has replaced a machine's disk. */
+  setBack(machine: Machine, records: Writes): void {
+    this.wiped(machine);
+    this.#regionLogs.putBack(folderOf(machine), []);
+    this.#hashWrites(machine, records);
+  }
+
+  /** Returns the partitions whose saved state has changed, or null if there are none. */
+  #hashWrites(machine: Machine, writes: Writes): Set<number> | null {
     let touched: Set<number> | null = null;
     for (const { key, value } of writes) {
       if (key.startsWith('r/') && key.endsWith('/gen')) {
@@ -174,7 +186,7 @@ export class Observer {
         if (generation === this.#hashOf(machine, partition).generation) (touched ??= new Set()).add(partition);
       }
     }
-    if (touched !== null) for (const partition of touched) this.#compareState(machine, partition);
+    return touched;
   }
 
   /**

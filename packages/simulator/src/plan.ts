@@ -38,7 +38,10 @@ export const lastFaultKind = 'readError';
 export const userWorldFaultKind = 'disksLost';
 /** Only with partition placement: all replicas of a partition fail at the same time. */
 export const placementFaultKind = 'holdersAway';
+/** Only with `--older-disks`: a node returns with an older copy of its own disk. */
+export const olderDiskFaultKind = 'olderDisk';
 export type FaultKind =
+  | typeof olderDiskFaultKind
   | (typeof faultKinds)[number]
   | (typeof laterFaultKinds)[number]
   | typeof lastFaultKind

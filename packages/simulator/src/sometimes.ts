@@ -24,6 +24,7 @@ export const sometimesNames = [
   'pending full',
   'disk hung',
   'member replaced',
+  'older disk detected',
   'member removed',
   'sole survivor',
   'member added',

@@ -209,6 +209,14 @@ export class World {
     this.onWiped(machine);
   }
 
+  /** Replaces the disk of a stopped node with an older copy. No client calls the node until it is wiped. */
+  setBack(machine: Machine, records: readonly StorageRecord[]): void {
+    this.trace.line(`set back ${machine.label}`);
+    machine.putBack(records);
+    machine.hasOlderDisk = true;
+    this.observer.setBack(machine, records);
+  }
+
   /**
    * Crashes all nodes, and replaces their disks with a backup. Calls that are open in this region never get a response.
    */
@@ -227,7 +235,7 @@ export class World {
     const machine = this.machine(name);
     const { life } = machine;
     this.queue.after(this.#clientDelayMs(), () => {
-      if (!machine.isUp || machine.life !== life) {
+      if (!machine.isUp || machine.life !== life || machine.hasOlderDisk) {
         this.queue.after(this.#clientDelayMs(), () => caller.onLost());
         return;
       }
