@@ -21,6 +21,7 @@ const simulatorModes = [
   '--sessions',
   '--age',
   '--topologies',
+  '--identity',
   '--placement',
   '--splits',
   '--lasting',

@@ -1,4 +1,5 @@
 import { headerLimitProblem, headerToken, mayRefuseHeaders } from '@skerry/base';
+import { knowsRemovalHeader } from '@skerry/protocol';
 import { dial, dialFailure, refusalHeader } from '@skerry/sockets';
 import { closeAsUnauthenticated, unlessOversized } from './connection/token-refusal.ts';
 import type { OpenSocket, Socket, SocketListener, SocketOptions } from './host.ts';
@@ -37,8 +38,11 @@ function openSocket(
   const socket = dial(url, {
     skipUTF8Validation: true,
     tls,
-    // A node without access control ignores this header.
-    headers: accessToken === undefined ? {} : { authorization: `Bearer ${headerToken(accessToken)}` },
+    headers: {
+      [knowsRemovalHeader]: '1',
+      // A node without access control ignores this header.
+      ...(accessToken !== undefined && { authorization: `Bearer ${headerToken(accessToken)}` }),
+    },
   });
   let failure = '';
   /** Set if the upgrade was refused for the size of the token. */

@@ -18,6 +18,8 @@ const duplicateCode = 'DUPLICATE';
 export interface LinkConnectionOptions {
   /** The hello that the peer sent. */
   readonly hello: LinkHello;
+  /** The lives that this connection was admitted for; see `LinkVerdict`. */
+  readonly pairing: string | null;
   /** The URL that this node dialed, or null if the peer dialed. */
   readonly url: string | null;
   readonly limits: DirectLinkLimits;
@@ -34,6 +36,7 @@ export interface LinkConnectionOptions {
  */
 export class LinkConnection {
   readonly hello: LinkHello;
+  readonly pairing: string | null;
   readonly url: string | null;
   readonly #socket: WebSocket;
   readonly #keepalive: Keepalive;
@@ -56,6 +59,7 @@ export class LinkConnection {
     this.#keepalive = new Keepalive(socket, { limits: options.limits, expectsPongs: false, onDead });
     this.#options = options;
     this.hello = options.hello;
+    this.pairing = options.pairing;
     this.url = options.url;
     this.frameBytesMax = Math.min(options.limits.frameBytesMax, options.hello.frameBytesMax);
     this.closed = new Promise((resolve) => {

@@ -9,15 +9,18 @@ import { frameHeaderBytes } from './framing.ts';
 import {
   establishedHeader,
   helloHeader,
+  introductionHeader,
+  introductionText,
   linkProtocolVersion,
   readHello,
+  readIntroduction,
   refusalHeader,
   wantedHeader,
   type LinkHello,
   type LinkRefusal,
 } from './hello.ts';
 import { directLinkLimits, type DirectLinkLimits } from './limits.ts';
-import { RemoteRegion } from './remote-region.ts';
+import { RemoteRegion, type AcceptedNode } from './remote-region.ts';
 
 export interface DirectLinkOptions {
   readonly cluster: string;
@@ -48,8 +51,8 @@ export class DirectLink implements RegionLink {
   readonly #counters: LinkCounters = newCounters();
   readonly #refusals: Map<string, number> = new Map();
   readonly #regions: Map<RegionId, RemoteRegion> = new Map();
-  /** The rejection reason for each removed region. */
-  #removed: ReadonlyMap<RegionId, string> = new Map();
+  /** The header lines that describe this node, for each request that is being accepted. */
+  readonly #responseLines: WeakMap<IncomingMessage, readonly string[]> = new WeakMap();
   /**
    * The regions that fault injection has disconnected. A cut persists even if the region is removed and added again.
    */
@@ -75,7 +78,7 @@ export class DirectLink implements RegionLink {
       autoPong: false,
       clientTracking: false,
     });
-    this.#server.on('headers', (headers) => headers.push(`${helloHeader}: ${JSON.stringify(this.#own)}`));
+    this.#server.on('headers', (headers, request) => headers.push(...(this.#responseLines.get(request) ?? [])));
   }
 
   send(region: RegionId, frame: Uint8Array): void {
@@ -84,9 +87,8 @@ export class DirectLink implements RegionLink {
     else remote.send(frame);
   }
 
-  setRegions(regions: readonly RegionContacts[], removed: ReadonlyMap<RegionId, string> = new Map()): void {
+  setRegions(regions: readonly RegionContacts[]): void {
     if (this.#closed !== null) return;
-    this.#removed = removed;
     const named = new Map(regions.map((contacts) => [contacts.region, contacts]));
     named.delete(this.#options.region);
     for (const [region, remote] of this.#regions) {
@@ -101,16 +103,46 @@ export class DirectLink implements RegionLink {
   /** Handles a WebSocket upgrade request that the peer listener received for {@link linkPath}. */
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     socket.on('error', () => socket.destroy());
-    const hello = this.#admit(request);
-    if ('code' in hello) {
-      this.#countRefusal(hello.code);
-      if (hello.code === 'WRONG_CERTIFICATE') this.#tellStranger(hello.detail);
-      refuse(socket, hello);
-      return;
-    }
-    this.#server.handleUpgrade(request, socket, head, (webSocket) =>
-      this.#remote(hello.region).accept(webSocket, hello),
-    );
+    const hello = this.#identify(request);
+    if ('code' in hello) return this.#refuse(socket, hello);
+    const { region } = hello;
+    const { events } = this.#options;
+    const verdict = events.admit({
+      region,
+      introduction: readIntroduction(request.headers),
+      address: '',
+      remembersUs: request.headers[establishedHeader] !== undefined,
+    });
+    const lines = [
+      `${helloHeader}: ${JSON.stringify(this.#own)}`,
+      `${introductionHeader}: ${introductionText(events.introduce(region))}`,
+    ];
+    if ('code' in verdict) return this.#refuse(socket, verdict, lines);
+    const remote = this.#regions.get(region);
+    if (remote === undefined)
+      return this.#refuse(socket, {
+        code: 'UNKNOWN_REGION',
+        detail: `${this.#own.node} does not link with region ${region} now`,
+      });
+    const overload = remote.refusal(hello.node);
+    if (overload !== null) return this.#refuse(socket, overload);
+    this.#responseLines.set(request, lines);
+    const node: AcceptedNode = { hello, pairing: verdict.pairing };
+    this.#server.handleUpgrade(request, socket, head, (webSocket) => remote.accept(webSocket, node));
+  }
+
+  /** With `ownLines`, the caller can judge this node in turn, and learns why it is refused. */
+  #refuse(socket: Duplex, { code, detail }: LinkRefusal, ownLines: readonly string[] = []): void {
+    this.#countRefusal(code);
+    if (code === 'WRONG_CERTIFICATE') this.#tellStranger(detail);
+    const lines = [
+      'HTTP/1.1 403 Forbidden',
+      `${refusalHeader}: ${code}: ${detail}`,
+      ...ownLines,
+      'content-length: 0',
+      'connection: close',
+    ];
+    socket.end(`${lines.join('\r\n')}\r\n\r\n`, () => socket.destroy());
   }
 
   /** Closes the connections to a region with a reason that its nodes log, and counts a refusal. Both sides then dial again. */
@@ -182,7 +214,7 @@ export class DirectLink implements RegionLink {
       certificates,
       counters: this.#counters,
       unreachableCount: () => this.#regions.size - this.#toldUp.size,
-      onFrame: (from, frame) => events.receive(from, frame),
+      events,
       onChange: () => this.#tellSoon(),
       note,
     });
@@ -202,7 +234,7 @@ export class DirectLink implements RegionLink {
     this.#options.note?.({ detail }, 'rejected a connection from another region');
   }
 
-  #admit({ headers, socket }: IncomingMessage): LinkHello | LinkRefusal {
+  #identify({ headers, socket }: IncomingMessage): LinkHello | LinkRefusal {
     const own = this.#own;
     if (this.#closed !== null) return { code: 'STOPPING', detail: 'the node is shutting down' };
     const hello = readHello(headers, own);
@@ -212,17 +244,7 @@ export class DirectLink implements RegionLink {
     const wanted = headers[wantedHeader];
     if (wanted !== own.region || hello.region === own.region)
       return { code: 'WRONG_REGION', detail: `the address belongs to region ${own.region}` };
-    const removal = this.#cut.has(hello.region) ? undefined : this.#removed.get(hello.region);
-    if (removal !== undefined) return { code: 'REGION_REMOVED', detail: removal };
-    const remote = this.#regions.get(hello.region);
-    if (remote === undefined && headers[establishedHeader] !== undefined && !this.#cut.has(hello.region))
-      this.#options.events.rememberedBy(hello.region);
-    if (remote === undefined)
-      return {
-        code: 'UNKNOWN_REGION',
-        detail: `${own.node} does not know region ${hello.region}, or was disconnected from it by fault injection`,
-      };
-    return remote.refusal(hello.node) ?? hello;
+    return this.#cut.has(hello.region) ? { code: 'CUT', detail: 'disconnected by fault injection' } : hello;
   }
 
   /**
@@ -251,14 +273,4 @@ export class DirectLink implements RegionLink {
       events.regionUp(region);
     }
   }
-}
-
-function refuse(socket: Duplex, { code, detail }: LinkRefusal): void {
-  const lines = [
-    'HTTP/1.1 403 Forbidden',
-    `${refusalHeader}: ${code}: ${detail}`,
-    'content-length: 0',
-    'connection: close',
-  ];
-  socket.end(`${lines.join('\r\n')}\r\n\r\n`, () => socket.destroy());
 }

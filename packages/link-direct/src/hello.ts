@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isName, type NodeId, type RegionId } from '@skerry/base';
+import type { LinkRefusal as AdmissionRefusal } from '@skerry/replica';
 
 /** Both sides must use the same version. A reader skips unknown fields of the hello, but version 0.3 rejects them. */
 export const linkProtocolVersion = 5;
@@ -23,20 +24,18 @@ export const helloHeader = 'x-skerry-link';
 export const wantedHeader = 'x-skerry-link-wanted';
 /** Present if the wanted region has been part of the caller's cluster. */
 export const establishedHeader = 'x-skerry-link-established';
+/** The sender's introduction in base64, on a request and on its response. Releases before 0.6 send none. */
+export const introductionHeader = 'x-skerry-link-introduction';
 /** The response header of a rejected upgrade, in the form `CODE: detail`. */
 export const refusalHeader = 'x-skerry-link-refusal';
 
 export type LinkRefusalCode =
-  | 'MALFORMED_HELLO'
-  | 'PROTOCOL_VERSION'
+  | AdmissionRefusal['code']
   | 'WRONG_CLUSTER'
   | 'WRONG_REGION'
   | 'WRONG_PARTITION_COUNT'
   /** The peer's certificate does not prove that it is the node that it claims to be. */
   | 'WRONG_CERTIFICATE'
-  /** This node does not know the caller's region yet. */
-  | 'UNKNOWN_REGION'
-  | 'REGION_REMOVED'
   | 'CUT'
   | 'OVERLOADED'
   | 'STOPPING'
@@ -75,6 +74,15 @@ export function readHello(headers: IncomingHttpHeaders, own: LinkHello): LinkHel
       detail: `received partition count ${partitionCount}, expected ${own.partitionCount}`,
     };
   return { linkProtocolVersion: version, cluster, region, node, partitionCount, frameBytesMax } as LinkHello;
+}
+
+export function readIntroduction(headers: IncomingHttpHeaders): Uint8Array | null {
+  const text = headers[introductionHeader];
+  return typeof text === 'string' ? Buffer.from(text, 'base64') : null;
+}
+
+export function introductionText(introduction: Uint8Array): string {
+  return Buffer.from(introduction).toString('base64');
 }
 
 /** Parses the reason that the peer gave for rejecting the upgrade. */

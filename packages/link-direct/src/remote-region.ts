@@ -1,5 +1,5 @@
 import type { Random, RegionId } from '@skerry/base';
-import type { RegionContacts } from '@skerry/replica';
+import { isAdmitted, type LinkEvents, type RegionContacts } from '@skerry/replica';
 import { Dialer, problemWith, proofOf, type Dialed, type LiveCertificates } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { LinkConnection } from './connection.ts';
@@ -8,8 +8,11 @@ import { frameHeaderBytes } from './framing.ts';
 import {
   establishedHeader,
   helloHeader,
+  introductionHeader,
+  introductionText,
   linkPath,
   readHello,
+  readIntroduction,
   readRefusal,
   wantedHeader,
   type LinkHello,
@@ -19,6 +22,12 @@ import type { DirectLinkLimits } from './limits.ts';
 
 /** A duplicate connection is closed only after this time, when the first exchange on it is over and the other has proven to work. */
 const duplicateKeepMs = 3_000;
+
+/** A node of the other region that this node has admitted. */
+export interface AcceptedNode {
+  readonly hello: LinkHello;
+  readonly pairing: string | null;
+}
 
 export interface RemoteRegionOptions {
   readonly region: RegionId;
@@ -30,7 +39,7 @@ export interface RemoteRegionOptions {
   readonly counters: LinkCounters;
   /** The number of regions to which this node has no connection. */
   readonly unreachableCount: () => number;
-  readonly onFrame: (from: RegionId, frame: Uint8Array) => void;
+  readonly events: Pick<LinkEvents, 'introduce' | 'admit' | 'receive'>;
   /** Called when {@link RemoteRegion.up} may have changed. */
   readonly onChange: (region: RemoteRegion) => void;
   /** Writes a message to the log. */
@@ -51,9 +60,10 @@ export class RemoteRegion {
   #sender: LinkConnection | null = null;
   #duplicateTimer: NodeJS.Timeout | undefined;
   #isEstablished = false;
+  #pairing: string | undefined;
   #cut = false;
   #stopped = false;
-  /** The last logged rejection code for each URL, so that repeated dials log it only once. */
+  /** The last logged reason for each URL, so that repeated dials log it only once. */
   readonly #noted: Map<string, string> = new Map();
 
   constructor(options: RemoteRegionOptions) {
@@ -65,10 +75,18 @@ export class RemoteRegion {
       path: linkPath,
       slowdownMax: options.unreachableCount,
       socketOptions: () => ({
-        headers: this.#isEstablished ? { ...headers, [establishedHeader]: 'true' } : headers,
+        headers: {
+          ...headers,
+          [introductionHeader]: introductionText(options.events.introduce(options.region)),
+          ...(this.#isEstablished && { [establishedHeader]: 'true' }),
+        },
         maxPayload: options.limits.frameBytesMax + frameHeaderBytes,
       }),
       onOpen: (dialed) => this.#opened(dialed),
+      // A refusal can tell this region that it was removed, or show the life that `region add` waits for.
+      onRefusal: (url, response) => {
+        if (readIntroduction(response.headers) !== null) this.#judge(url, response);
+      },
       onFailure: ({ url, reason, refusal }) =>
         this.#refused(
           url,
@@ -99,12 +117,20 @@ export class RemoteRegion {
     return this.#sender === null ? null : `${this.#sender.hello.region}/${this.#sender.hello.node}`;
   }
 
-  setContacts({ urls, isEstablished }: RegionContacts): void {
+  setContacts({ urls, isEstablished, admits }: RegionContacts): void {
     this.#isEstablished = isEstablished === true;
     this.#dialer.setAddresses(urls);
     const { url } = this.#dialled ?? {};
     if (typeof url === 'string' && !urls.includes(url))
       this.#dialled?.close('MOVED', 'the address is no longer listed for the region');
+    if (admits?.pairing !== this.#pairing) {
+      // The refusals so far were about other lives.
+      this.#dialer.pause();
+      this.#dialer.reset();
+    }
+    this.#pairing = admits?.pairing;
+    for (const connection of this.connections)
+      if (!isAdmitted(connection.pairing, admits)) connection.close('NOT_ADMITTED', 'the admitted lives have changed');
     this.#resume();
   }
 
@@ -119,7 +145,6 @@ export class RemoteRegion {
 
   /** Returns the reason why this node of the remote region may not connect, or null if it may. */
   refusal(node: string): LinkRefusal | null {
-    if (this.#cut) return { code: 'CUT', detail: 'disconnected by fault injection' };
     const { acceptedMax } = this.#options.limits;
     if (this.#accepted.size < acceptedMax || this.#accepted.has(node)) return null;
     return {
@@ -128,8 +153,9 @@ export class RemoteRegion {
     };
   }
 
-  accept(socket: WebSocket, hello: LinkHello): void {
-    const connection = this.#connect(socket, hello, null);
+  accept(socket: WebSocket, node: AcceptedNode): void {
+    const { hello } = node;
+    const connection = this.#connect(socket, node, null);
     const before = this.#accepted.get(hello.node);
     this.#accepted.set(hello.node, connection);
     before?.close('REPLACED', 'replaced by a newer connection');
@@ -166,36 +192,40 @@ export class RemoteRegion {
     for (const connection of this.connections) connection.terminate('closed by this node');
   }
 
-  #connect(socket: WebSocket, hello: LinkHello, url: string | null): LinkConnection {
-    const { limits, counters, onFrame } = this.#options;
+  #connect(socket: WebSocket, node: AcceptedNode, url: string | null): LinkConnection {
+    const { limits, counters, events } = this.#options;
     return new LinkConnection(socket, {
-      hello,
+      ...node,
       url,
       limits,
       counters,
-      onFrame: (frame) => onFrame(this.region, frame),
+      onFrame: (frame) => events.receive(this.region, frame),
       onEnd: (connection, reason) => this.#ended(connection, reason),
     });
   }
 
-  /** Checks that the node that responded belongs to this region. */
-  #identify({ headers, socket }: Dialed['response']): LinkHello | LinkRefusal {
+  /** Checks that the node that responded at `url` belongs to this region, and to its admitted life. */
+  #judge(url: string, { headers, socket }: Dialed['response']): AcceptedNode | LinkRefusal {
     const hello = readHello(headers, this.#options.own);
     if ('code' in hello) return hello;
     const problem = this.#options.certificates === null ? null : problemWith(proofOf(socket), hello);
     if (problem !== null) return { code: 'WRONG_CERTIFICATE', detail: problem };
-    if (hello.region === this.region) return hello;
-    return { code: 'WRONG_REGION', detail: `the address belongs to region ${hello.region}` };
+    if (hello.region !== this.region)
+      return { code: 'WRONG_REGION', detail: `the address belongs to region ${hello.region}` };
+    const introduction = readIntroduction(headers);
+    const verdict = this.#options.events.admit({ region: this.region, introduction, address: url, remembersUs: false });
+    if (!('code' in verdict)) return { hello, pairing: verdict.pairing };
+    return { code: 'NOT_ADMITTED', detail: `this node refuses the region at that address with ${verdict.code}` };
   }
 
   #opened({ socket, url, response }: Dialed): boolean {
-    const hello = this.#identify(response);
-    if ('code' in hello) {
+    const node = this.#judge(url, response);
+    if ('code' in node) {
       socket.terminate();
-      this.#refused(url, hello);
+      this.#refused(url, node);
       return false;
     }
-    this.#dialled = this.#connect(socket, hello, url);
+    this.#dialled = this.#connect(socket, node, url);
     this.#connected(this.#dialled);
     return true;
   }

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { assert, type NodeId, type RegionId } from '@skerry/base';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { LinkEvents, LinkLog, LogBatch, RegionContacts, RegionLink } from '@skerry/replica';
+import type { LinkEvents, LinkLog, LinkVerdict, LogBatch, RegionContacts, RegionLink } from '@skerry/replica';
 import { Connector } from './connector.ts';
 import type { LinkContext, LinkLogger } from './context.ts';
 import { metricsOf, newCounters } from './counters.ts';
@@ -109,8 +109,8 @@ export class NatsLink implements RegionLink {
     if (!this.#closed) this.#channel.send(region, frame);
   }
 
-  setRegions(regions: readonly RegionContacts[], removed: ReadonlyMap<RegionId, string> = new Map()): void {
-    if (!this.#closed) this.#channel.setRegions(regions, removed);
+  setRegions(regions: readonly RegionContacts[]): void {
+    if (!this.#closed) this.#channel.setRegions(regions);
   }
 
   cut(region: RegionId): void {
@@ -248,7 +248,12 @@ export class NatsLink implements RegionLink {
       receive: (from, frame) => now(() => events.receive(from, frame)),
       entries: (batch) => now(() => events.entries(batch)),
       published: (partition, origin, last) => now(() => events.published(partition, origin, last)),
-      rememberedBy: (region) => now(() => events.rememberedBy(region)),
+      introduce: (region) => events.introduce(region),
+      admit: (caller) => {
+        let verdict: LinkVerdict = { code: 'NOT_ADMITTED', detail: 'the link is closed' };
+        now(() => (verdict = events.admit(caller)));
+        return verdict;
+      },
       regionUp: (region) => later(() => events.regionUp(region)),
       regionDown: (region) => later(() => events.regionDown(region)),
     };

@@ -30,6 +30,15 @@ export const schemasFeature = 'schemas';
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
+/** The node's region was removed from its cluster. It serves reads and refuses writes, so the client should fail over. */
+export const regionRemovedFeature = 'removed';
+
+/**
+ * A client that knows {@link regionRemovedFeature} sets this header on its upgrade request. Other clients fail over only if their
+ * connections are refused, so a removed region refuses them.
+ */
+export const knowsRemovalHeader = 'x-skerry-knows-removal';
+
 /**
  * Tells a connection with a JWT that the node accepts the message `token`. The value is the node's wall clock, which
  * decides when a token expires. The time in the welcome message is the region's cluster time, which comes from a

@@ -30,6 +30,8 @@ export {
   forceFeature,
   historyFeature,
   indirectFeature,
+  knowsRemovalHeader,
+  regionRemovedFeature,
   regionsFeature,
   renewalField,
   renewalTimeIn,

@@ -27,7 +27,22 @@ export {
   type StorageWrite,
 } from './ports/storage.ts';
 export type * from '@skerry/api';
-export type { LinkEvents, LinkLog, LogBatch, LogOrigin, RegionContacts, RegionLink } from './ports/link.ts';
+export {
+  anyAddress,
+  isAdmitted,
+  type LinkAdmission,
+  type LinkedLives,
+  type LinkEvents,
+  type LinkLog,
+  type LinkRefusal,
+  type LinkVerdict,
+  type LogBatch,
+  type LogOrigin,
+  type RefusedRegion,
+  type RegionCaller,
+  type RegionContacts,
+  type RegionLink,
+} from './ports/link.ts';
 export {
   defaultLimits,
   defaultTiming,

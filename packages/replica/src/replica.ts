@@ -20,8 +20,9 @@ import { placementWarnings, type PlacementWarning } from './placement/warnings.t
 import { PlacementReconciler } from './placement/placement-reconciler.ts';
 import { Places } from './placement/places.ts';
 import { QuorumlessWrites } from './offline/quorumless.ts';
-import type { LogBatch } from './ports/link.ts';
 import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
+import type { LinkVerdict, LogBatch, RegionCaller } from './ports/link.ts';
+import { RegionLives } from './lives/region-lives.ts';
 import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, ReplicaOptions, RequestHandle, Seen } from './turn/replica-api.ts';
 import type { ClientRequest, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
@@ -81,6 +82,7 @@ export class Replica {
   readonly #splitPolicy: SplitPolicy;
   readonly #upgrade: Upgrade;
   readonly #voters: VotingRegions;
+  readonly #lives: RegionLives;
   #stampsAhead = 0;
   #conflictsDropped = 0;
   /** The storage batches that are not durable yet, oldest first. */
@@ -138,6 +140,7 @@ export class Replica {
     this.#historyReads = new HistoryReads(this.#turn, this.#partitions, this.#readCache);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
     this.#voters = new VotingRegions(this.#turn, hosted);
+    this.#lives = new RegionLives(this.#turn, this.#voters);
     const administered = { ...hosted, admin: this.#admin };
     this.#splitPolicy = new SplitPolicy(this.#turn, { ...administered, reports: this.#voters.freshReports });
     this.#regions = new RegionDirectory(this.#turn, {
@@ -282,6 +285,7 @@ export class Replica {
     if (this.outdatedBy !== null) return;
     if (this.#turn.versions.isTooOld(from)) return;
     if (message.kind === 'announcement') {
+      if (this.#lives.receive(from, message.fields)) return;
       const { rememberedBy } = message.fields;
       return rememberedBy === undefined
         ? this.#upgrade.receive(from, message.fields)
@@ -348,6 +352,7 @@ export class Replica {
     this.#turn.epoch.announce(this.#admin.members);
     this.#host.regionState.time.sendTo([node]);
     this.#regions.synchronization.peerUp(node);
+    this.#lives.peerUp(node);
   }
 
   /**
@@ -368,7 +373,7 @@ export class Replica {
   /** Accepts a frame from another region, and routes it to the leader of its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array, now: Now): void {
     this.#turn.now = now;
-    if (this.#regions.isRemoved(from)) return;
+    if (this.#regions.isRemoved(from) || this.#lives.isRemoved) return;
     if (!isParcelsFrame(frame)) return this.#deliverFrame(from, frame);
     for (const parcel of this.#regions.receiveParcels(frame)) this.#deliverFrame(parcel.from, parcel.frame);
   }
@@ -381,7 +386,7 @@ export class Replica {
   /** Accepts entries of another region's log that were read from the link's own log, such as a NATS stream. */
   receiveEntries(batch: LogBatch, now: Now): void {
     this.#turn.now = now;
-    this.#regions.receiveEntries(batch);
+    if (!this.#lives.isRemoved) this.#regions.receiveEntries(batch);
   }
 
   /** The link's log has acknowledged this region's entries up to `last`. */
@@ -404,10 +409,15 @@ export class Replica {
     for (const { links } of this.#partitions) links.regionDown(region);
   }
 
-  /** Reports that `region`, which this region does not know, remembers an earlier incarnation of this region. */
-  rememberedBy(region: RegionId, now: Now): void {
+  /** What this node shows to another region before they exchange frames. */
+  introduce(region: RegionId): Uint8Array {
+    return this.#lives.introductionTo(region);
+  }
+
+  /** Decides whether the link may exchange frames with a node of another region. */
+  admit(caller: RegionCaller, now: Now): LinkVerdict {
     this.#turn.now = now;
-    this.#voters.rememberedBy(region);
+    return this.#lives.admit(caller);
   }
 
   /** The positions that this node has applied, for its clients' session tokens. */
@@ -526,6 +536,7 @@ export class Replica {
     this.#regions.tick();
     this.#upgrade.tick();
     this.#voters.tick();
+    this.#lives.tick();
     this.#watches.tick();
     this.#readCache.tick();
     this.#historyReads.tick();
@@ -609,10 +620,11 @@ export class Replica {
     if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
     const messages = this.#turn.takeMessages();
     if (directory !== null) this.#regions.setMembers(directory);
-    const link = this.#turn.link.take();
+    const link = this.#turn.link.take({ isMuted: this.#lives.isRemoved });
     const regions = this.#regions.takeIfChanged();
+    const lives = this.#lives.takeIfChanged({ hasNewRegions: regions !== null });
     schedule.endTurn(this.#idleTicksOf);
-    const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions };
+    const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions, lives };
     if (this.outdatedBy !== null) return onlyStoring(batch);
     return hasNoEffects(effects) ? null : effects;
   }
@@ -652,6 +664,11 @@ export class Replica {
 
   get isRemoved(): boolean {
     return this.#admin.isRemoved;
+  }
+
+  /** True if a removal has ended the life of this node's region. */
+  get isRegionRemoved(): boolean {
+    return this.#lives.isRemoved;
   }
 
   /** How long before the latest turn the node had last heard from the leader of partition 0. */

@@ -5,9 +5,11 @@ import {
   MemoryStorage,
   Replica,
   type Effects,
+  type LinkedLives,
   type LinkEffects,
   type Now,
   type PeerMessage,
+  type RegionDirectoryEntry,
   type ReplicaOptions,
   type StorageRecord,
 } from '@skerry/replica';
@@ -66,6 +68,9 @@ export class Machine {
   crashAfterSteps: number | null = null;
   /** True if the node reports that it cannot reach a leader. Other regions then send their frames to other nodes. */
   isStranded = false;
+  /** What the running process has last told its link. */
+  regions: readonly RegionDirectoryEntry[] = [];
+  lives: LinkedLives | null = null;
   bootstrap: readonly NodeId[] | null;
   /** If true, the node starts with `--sole-survivor`. It stays set until the other members are removed. */
   isSoleSurvivor = false;
@@ -147,6 +152,7 @@ export class Machine {
       ...(plan.finalizeShare !== undefined && (this.incarnation === 1 || regions.length === 0)
         ? { initialRelease: plan.initialRelease ?? 3 }
         : {}),
+      ...(plan.identity !== undefined && { initialRelease: plan.identity.release }),
       ...(this.isRestored ? { restoredAs: replicaId(this.replicaNumber + 100 * (50 + this.life)) } : {}),
       regions: regions.map((other) => ({ region: other, urls: [`ws://${other}`] })),
       ...(plan.replication === undefined ? {} : { replication: plan.replication }),
@@ -166,6 +172,7 @@ export class Machine {
     this.replica = new Replica(options, this.#reads ?? this.storage, this.now);
     if (this.disk.isFull) this.replica.setStorageFull(true, this.now);
     this.isStranded = false;
+    this.lives = null;
     this.#restTicks = 0;
     this.#owedTicks = 0;
     this.#scheduleTick(this.life);
@@ -309,6 +316,8 @@ export class Machine {
       events.onMessages(this, to, messages);
     }
     if (effects.regions !== null) this.isStranded = effects.regions.some(({ stranded }) => stranded === true);
+    this.regions = effects.regions ?? this.regions;
+    this.lives = effects.lives ?? this.lives;
     if (effects.directory !== null || effects.regions !== null) events.onLearned(this, effects);
     for (const answer of effects.answers) {
       if (this.#crashesHere()) return;

@@ -66,13 +66,14 @@ interface Settings {
   readonly sessions: boolean;
   readonly age: boolean;
   readonly topologies: boolean;
+  readonly identity: boolean;
   readonly upgrade: boolean;
   readonly 'older-disks': boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--upgrade] [--older-disks] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--identity] [--older-disks] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
 
@@ -106,6 +107,7 @@ Modes:
   --sessions    sessions write cross-partition transactions, and continue in another region while that still holds them back
   --age         bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
   --topologies  up to eight regions run with permanently broken links, non-voters, evictions, rebuilds, removals and reused names
+  --identity    a second cluster has the same names, removed regions return, and two regions share a name; links exchange introductions
   --upgrade     every run starts as an upgraded cluster that an operator finalizes at a random time; combines with any mode`;
 
 /**
@@ -281,6 +283,7 @@ function parse(argv: readonly string[]): Settings | null {
     sessions: false,
     age: false,
     topologies: false,
+    identity: false,
     upgrade: false,
     'older-disks': false,
     shrink: false,

@@ -2,6 +2,7 @@ import { withAge } from './age/plan.ts';
 import { withBank, withUsers } from './draw-users.ts';
 import { withFrontEnds } from './front-ends/plan.ts';
 import { withHistory, withThreeRegions } from './history/plan.ts';
+import { withIdentity } from './identity/plan.ts';
 import { withInstances } from './instances/plan.ts';
 import { withLastingFaults } from './lasting-faults.ts';
 import { withOlderDisks } from './older-disks.ts';
@@ -34,6 +35,7 @@ export const modeNames = [
   'sessions',
   'age',
   'topologies',
+  'identity',
   'upgrade',
   'older-disks',
 ] as const;
@@ -72,8 +74,10 @@ function shapeOf({
   sessions,
   age,
   topologies,
+  identity,
 }: Modes): (plan: Plan) => Plan {
   if (age) return withAge;
+  if (identity) return withIdentity;
   if (topologies) return withTopologies;
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;

@@ -49,6 +49,20 @@ export interface RegionsPlan {
   readonly sessions?: { readonly txnCount: number; readonly stopsNode: boolean };
   /** Present in the `--topologies` mode, which has its own operator and checkers. */
   readonly topologies?: TopologiesPlan;
+  /** Present in the `--identity` mode, which has its own links, operator and checker. */
+  readonly identity?: IdentityPlan;
+}
+
+/** An operator's mistake or repair. `identity/run.ts` describes each. */
+export type IdentityEvent = 'secondCluster' | 'removedReturns' | 'nameReused' | 'duplicate' | 'rebuild' | 'restore';
+
+export interface IdentityPlan {
+  /** One entry for each `World`: its region's name, and the other regions in its settings. Several sites can have one name. */
+  readonly sites: readonly { readonly region: string; readonly names: readonly string[]; readonly nodeCount: number }[];
+  /** The cluster version, which is never finalized. */
+  readonly release: 5 | 6;
+  /** The events happen in this order, one at a time. */
+  readonly events: readonly IdentityEvent[];
 }
 
 export type TopologyShape = 'mesh' | 'hub' | 'chain' | 'ring' | 'random';

@@ -195,6 +195,12 @@ export const sometimesNames = [
   'region removed',
   'removed region restarted',
   'region name reused',
+  'separate cluster refused',
+  'empty region joined the second cluster',
+  'removed region added again with its disks',
+  'earlier life of a reused name refused',
+  'duplicate region refused',
+  'life replaced without a command',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

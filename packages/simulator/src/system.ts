@@ -1,6 +1,5 @@
 import { regionId, SeededRandom, type RegionId } from '@skerry/base';
 import { RegionLogChecker } from '@skerry/checkers';
-import type { LinkEffects } from '@skerry/replica';
 import { EventQueue } from './event-queue.ts';
 import { Links } from './links.ts';
 import type { Machine } from './machine.ts';
@@ -23,8 +22,10 @@ export class System {
   readonly trace: Trace;
   readonly sometimes: Sometimes = new Sometimes();
   readonly worlds: readonly World[];
-  /** Null if there is only one region. */
+  readonly shared: Shared;
+  /** Null if there is only one region, or the mode sets its own {@link carrier}. */
   readonly links: Links | null;
+  carrier: Pick<Links, 'carry'> | null;
   /** Regions that were evicted at some time. */
   readonly evicted: Set<RegionId> = new Set();
   #owesPromises = false;
@@ -36,7 +37,7 @@ export class System {
   ) {
     this.plan = plan;
     this.trace = new Trace(() => this.queue.nowMs, sink);
-    const shared: Shared = {
+    const shared: Shared = (this.shared = {
       queue: this.queue,
       trace: this.trace,
       sometimes: this.sometimes,
@@ -45,8 +46,11 @@ export class System {
       regionLogs: new RegionLogChecker(),
       inParts: new Set(),
       evicted: this.evicted,
-    };
-    const names = [...Array(plan.others.length + 1).keys()].map((index) => regionId(`r${index + 1}`));
+    });
+    const sites = plan.identity?.sites;
+    const names = [...Array(plan.others.length + 1).keys()].map((index) =>
+      regionId(sites?.[index]?.region ?? `r${index + 1}`),
+    );
     this.worlds = names.map(
       (region, index) =>
         new World({
@@ -54,17 +58,18 @@ export class System {
           shared,
           region,
           index,
-          regions: names.filter((_, other) => isConfigured(plan, index, other)),
+          regions: sites?.[index]?.names.map(regionId) ?? names.filter((_, other) => isConfigured(plan, index, other)),
           // The first region uses the main random stream, so that its draws do not depend on the other regions.
           random: index === 0 ? random : regionRandom(plan.seed, index),
-          onLink: (machine, effects) => this.#carry(region, machine, effects),
+          onLink: (machine, effects) => this.carrier?.carry(region, machine, effects),
           onStarted: (machine) => this.links?.started(region, machine),
         }),
     );
     this.links =
-      names.length === 1
+      names.length === 1 || sites !== undefined
         ? null
         : new Links({ shared, plan, random: regionRandom(plan.seed, names.length), worlds: this.worlds });
+    this.carrier = this.links;
   }
 
   /**
@@ -91,10 +96,6 @@ export class System {
   /** All machines of all regions. */
   get machines(): Machine[] {
     return this.worlds.flatMap(({ machines }) => [...machines.values()]);
-  }
-
-  #carry(region: RegionId, machine: Machine, effects: LinkEffects): void {
-    this.links?.carry(region, machine, effects);
   }
 }
 

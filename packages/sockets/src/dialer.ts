@@ -44,6 +44,8 @@ export interface DialerOptions {
   readonly socketOptions: () => Pick<DialOptions, 'headers' | 'maxPayload'>;
   /** Takes over the socket. Returning true pauses the dialer; false counts as a failed attempt. */
   readonly onOpen: (dialed: Dialed) => boolean | Promise<boolean>;
+  /** Called when the other side refuses the upgrade, while its certificate can still be read. `onFailure` follows. */
+  readonly onRefusal?: (url: string, response: IncomingMessage) => void;
   readonly onFailure: (failure: DialFailure) => void;
 }
 
@@ -183,6 +185,7 @@ export class Dialer {
     socket.once('upgrade', (accepted) => (response = accepted));
     socket.once('unexpected-response', (_request, refused) => {
       refusal = refused;
+      if (this.#current?.socket === socket) this.#options.onRefusal?.(url, refused);
       reason = `Unexpected server response: ${refused.statusCode}`;
       socket.terminate();
     });

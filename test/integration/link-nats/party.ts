@@ -59,7 +59,8 @@ export class Party {
           this.batches.push(batch);
         },
         published: (_partition, _origin, last) => (this.published = last),
-        rememberedBy: () => {},
+        introduce: () => Uint8Array.of(0),
+        admit: () => ({ pairing: 'any' }),
         regionUp: (up) => this.news.push(`+${up}`),
         regionDown: (down) => this.news.push(`-${down}`),
       },

@@ -7,6 +7,7 @@ import {
   knowsAddedFields,
   knowsLaterTypes,
   protocolVersion,
+  regionRemovedFeature,
   renewalTimeIn,
   schemasFeature,
   type ClientMessage,
@@ -92,6 +93,8 @@ const unsupportedNode: GoodbyeMessage = {
 export class Link {
   /** The voting regions as the node knows them; null until it announces them. */
   voters: AnnouncedVoters | null = null;
+  /** True while the node reports that its region was removed from the cluster. */
+  isRegionRemoved = false;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -332,6 +335,7 @@ export class Link {
       this.#isSupported ||= message.features.includes(wholeFeature);
       this.#acceptsForce ||= message.features.includes(forceFeature);
       this.voters = votersIn(message.features);
+      this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }
     if (this.#welcome === null) messages = this.#onceSupported(messages);

@@ -91,6 +91,8 @@ export class CallEntry implements Linked<CallEntry> {
   wakeMs: number = Number.POSITIVE_INFINITY;
   /** After the region refused a renewed session, the call waits until this time or the next welcome. */
   heldUntilMs = 0;
+  /** When a write that a removed region would refuse stops waiting for a failover. */
+  failoverDueMs: number | null = null;
   /** The writes that the last attempt asked the node to wait for, or null if there were none. */
   awaited: After['partitions'] | null = null;
 

@@ -17,6 +17,9 @@ import type { Route } from './route.ts';
 import { Routes } from './routes.ts';
 import { WriteIds } from './write-ids.ts';
 
+/** How long a write waits for a failover from a removed region, before it fails with the reason. */
+const failoverMsMax = 5_000;
+
 /** Sends the calls of one region, and passes responses, timeouts and lost connections to their state machines. */
 export class Dispatcher {
   readonly #host: Host;
@@ -123,7 +126,19 @@ export class Dispatcher {
   }
 
   get isInTrouble(): boolean {
-    return this.#connector.isInTrouble(this.#host.nowMs());
+    return this.#connector.isInTrouble(this.#host.nowMs()) || this.needsOtherRegion;
+  }
+
+  /** True if the connected node reports that its region was removed from the cluster. */
+  get isRemoved(): boolean {
+    return this.#connector.current?.isRegionRemoved === true;
+  }
+
+  /** True if the region was removed, and the client writes or watches. A client that only reads stays, to save the region's data. */
+  get needsOtherRegion(): boolean {
+    if (!this.isRemoved) return false;
+    for (const { request } of this.#calls.all()) if (request.write && request.region === null) return true;
+    return this.#streams.movable(false).length > 0;
   }
 
   get hasTriedAll(): boolean {
@@ -170,7 +185,7 @@ export class Dispatcher {
   open(entry: StreamEntry): void {
     this.#streams.add(entry);
     this.#connector.wake();
-    if (!this.isUp) this.#alarm.at(0);
+    if (!this.isUp || this.isRemoved) this.#alarm.at(0);
     this.#streams.send(entry, this.#connector.current);
   }
 
@@ -229,17 +244,28 @@ export class Dispatcher {
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
     const isHeld = entry.request.regions !== undefined && this.#holdsRegionCalls();
     if (this.#connector.current?.welcome == null || isHeld) return this.#apply(entry, entry.call.tick(nowMs));
-    if (nowMs < entry.heldUntilMs) {
-      const action = entry.call.tick(nowMs);
-      if (action.kind !== 'wait') return this.#apply(entry, action);
-      return this.#apply(entry, { kind: 'wait', untilMs: Math.min(action.untilMs, entry.heldUntilMs) });
-    }
+    if (nowMs < entry.heldUntilMs) return this.#hold(entry, nowMs, entry.heldUntilMs);
+    if (entry.request.write && entry.requestId === null && this.isRemoved) return this.#awaitFailover(entry, nowMs);
     if (!isDequeued && !this.#open.maySend(entry, nowMs)) {
       this.#alarm.at(nowMs + responseMsMax);
       return this.#apply(entry, entry.call.tick(nowMs));
     }
     this.#writeIds.refresh(entry);
     this.#apply(entry, entry.call.ready(nowMs), nowMs);
+  }
+
+  #hold(entry: CallEntry, nowMs: number, untilMs: number): void {
+    const action = entry.call.tick(nowMs);
+    this.#apply(entry, action.kind === 'wait' ? { kind: 'wait', untilMs: Math.min(action.untilMs, untilMs) } : action);
+  }
+
+  /** The write is not sent, so that it can still run in another region. */
+  #awaitFailover(entry: CallEntry, nowMs: number): void {
+    entry.failoverDueMs ??= nowMs + (entry.request.region === null ? failoverMsMax : 0);
+    this.#reportTrouble();
+    if (nowMs < entry.failoverDueMs) return this.#hold(entry, nowMs, entry.failoverDueMs);
+    const detail = `the region ${this.#region} was removed from its cluster, and refuses writes; use another region`;
+    this.#apply(entry, entry.call.refuse('NO_LEADER', detail));
   }
 
   #advanceAll(): void {
@@ -363,6 +389,7 @@ export class Dispatcher {
           break;
         case 'features':
           this.#advanceAll();
+          if (this.isRemoved) this.#reportTrouble();
           break;
         case 'seen':
           route.views.take(message);

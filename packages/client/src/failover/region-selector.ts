@@ -171,6 +171,7 @@ export class RegionSelector {
   }
 
   #isGone(lane: Dispatcher): boolean {
+    if (lane.needsOtherRegion) return true;
     const { region, hasTriedAll } = lane;
     const goneMs = this.#goneMs(lane);
     return (
@@ -208,7 +209,9 @@ export class RegionSelector {
     const wakeCount = Math.min(others.length, Math.floor(forMs / this.#options.standbyMs));
     for (const region of others.slice(0, wakeCount)) this.#around.laneOf(region).wanted = true;
     if (this.#isGone(this.#current)) {
-      const up = others.map((region) => this.#around.laneOf(region)).filter((lane) => lane.isUp && !lane.isInTrouble);
+      const up = others
+        .map((region) => this.#around.laneOf(region))
+        .filter((lane) => lane.isUp && !lane.isInTrouble && !lane.isRemoved);
       const isLong = forMs >= leaderlessTimes * this.#goneMs(this.#current);
       const best = up.find(({ hasLeaders }) => hasLeaders) ?? (isLong ? up[0] : undefined);
       if (best !== undefined) {

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { LinkEvents } from '@skerry/replica';
+import type { LinkEvents, LinkVerdict } from '@skerry/replica';
 
 /** Records the events of a link. */
 export class RecordedEvents implements LinkEvents {
@@ -24,8 +24,12 @@ export class RecordedEvents implements LinkEvents {
     this.changes.push(`up ${region}`);
   }
 
-  rememberedBy(region: RegionId): void {
-    this.changes.push(`remembered by ${region}`);
+  introduce(): Uint8Array {
+    return Uint8Array.of(0);
+  }
+
+  admit(): LinkVerdict {
+    return { pairing: 'any' };
   }
 
   regionDown(region: RegionId): void {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
-import type { RegionContacts } from '@skerry/replica';
+import { isAdmitted, type RegionContacts } from '@skerry/replica';
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node';
 import type { LinkContext } from '../context.ts';
 import { partBytesOf } from '../limits.ts';
@@ -9,6 +9,7 @@ import { token } from '../names.ts';
 import { PartJoiner, splitParts, type Part } from '../parts.ts';
 import { watchSilence } from '../silence.ts';
 import { needsPing, newContact, parsePong, timeoutOfPing, type Contact, type Pong } from './contact.ts';
+import { callerOf, establishedHeader, headersWith, refusalIn } from './handshake.ts';
 
 const fromHeader = 'Skerry-From';
 /**
@@ -17,10 +18,8 @@ const fromHeader = 'Skerry-From';
  */
 const partHeader = 'Skerry-Part';
 const senderHeader = 'Skerry-Node';
-/** Set on a ping if the target region has been part of the sender's cluster. */
-const establishedHeader = 'Skerry-Established';
-/** Set on the empty response to a ping if the pinging region was removed. It contains the reason. */
-const removedHeader = 'Skerry-Removed';
+/** Set on a frame: the two lives that it travels between. Other regions of these names can share the subjects. */
+const livesHeader = 'Skerry-Lives';
 /**
  * Set on a frame while the sending node hears the receiving region. It is `node/age`: the last token of that node's
  * subject, and the milliseconds since it last heard the region.
@@ -29,6 +28,7 @@ const aliveHeader = 'Skerry-Alive';
 /** A node hears a region if it has received a frame or a pong within this many ping intervals. */
 const hearingIntervals = 1.5;
 const queueGroup = 'skerry';
+const loggedRefusalsMax = 20;
 /** The library forgets a request after this time, which includes pauses of this process. `pingTimeoutMs` normally ends a ping long before. */
 const requestLifetimeMs = 60_000;
 
@@ -67,8 +67,6 @@ export class FrameChannel {
   readonly #self: string;
   readonly #contacts = new Map<RegionId, Contact>();
   readonly #cut = new Set<RegionId>();
-  /** The rejection reason for each removed region. */
-  #removed: ReadonlyMap<RegionId, string> = new Map();
   /** The frames being reassembled, by sending node. Cleared when the connection ends. */
   readonly #joiners = new Map<string, PartJoiner>();
   readonly #timer: NodeJS.Timeout;
@@ -135,20 +133,22 @@ export class FrameChannel {
     this.#attached = null;
   }
 
-  setRegions(regions: readonly RegionContacts[], removed: ReadonlyMap<RegionId, string>): void {
-    this.#removed = removed;
+  setRegions(regions: readonly RegionContacts[]): void {
     for (const [region, contact] of this.#contacts) {
       if (regions.some((one) => one.region === region)) continue;
       this.#lose(region, contact);
       this.#contacts.delete(region);
     }
-    for (const { region, isEstablished } of regions) {
+    for (const { region, isEstablished, admits } of regions) {
       if (region === this.#context.region) continue;
       const known = this.#contacts.get(region);
       const contact = known ?? newContact(`${this.#self}.bounce.${token(region)}`);
       contact.isEstablished = isEstablished === true;
+      const isChanged = known === undefined || admits?.pairing !== contact.admits?.pairing;
+      contact.admits = admits;
       this.#contacts.set(region, contact);
-      if (known === undefined) this.#ping(region);
+      if (contact.up && !isAdmitted(contact.pairing, admits)) this.#lose(region, contact);
+      if (isChanged && !contact.up) this.#ping(region);
     }
   }
 
@@ -179,7 +179,7 @@ export class FrameChannel {
 
   /** The regions that refuse this one because it was removed from the cluster. */
   removedBy(): RegionId[] {
-    return [...this.#contacts].filter(([, { refusal }]) => refusal !== null).map(([region]) => region);
+    return [...this.#contacts].filter(([, { refusals }]) => refusals.has('REGION_REMOVED')).map(([region]) => region);
   }
 
   get regionCount(): number {
@@ -224,9 +224,10 @@ export class FrameChannel {
     this.#countUnsent(attached, frame.length);
   }
 
-  #headers(part: Part, { heardAtMs }: Contact): MsgHdrs {
+  #headers(part: Part, { heardAtMs, admits }: Contact): MsgHdrs {
     const made = headers();
     made.set(fromHeader, this.#context.region);
+    if (admits !== undefined) made.set(livesHeader, admits.pairing);
     const ageMs = Math.floor(performance.now() - heardAtMs);
     if (ageMs < hearingIntervals * this.#context.timing.pingMs) made.set(aliveHeader, `${this.#id}/${ageMs}`);
     if (part.bytes.length !== part.total) {
@@ -262,11 +263,11 @@ export class FrameChannel {
       return;
     }
     const contact = this.#contacts.get(from);
-    if (contact === undefined || this.#cut.has(from)) {
+    const found = message.headers;
+    if (contact === undefined || this.#cut.has(from) || !isAdmitted(found?.get(livesHeader) || null, contact.admits)) {
       counters.frames_unwelcome_total++;
       return;
     }
-    const found = message.headers;
     contact.heardAtMs = performance.now();
     const [, aliveNode, ageMs] = /^(\w+)\/(\d+)$/.exec(found?.get(aliveHeader) ?? '') ?? [];
     if (aliveNode !== undefined && contact.node?.endsWith(`.${aliveNode}`) === true) {
@@ -293,19 +294,18 @@ export class FrameChannel {
     const from = sender(message);
     // Do not respond, because a response would tell the sender that its frames are accepted.
     if (from === null || this.#cut.has(from)) return;
-    const removal = this.#removed.get(from);
-    if (removal !== undefined) {
-      const refusal = headers();
-      refusal.set(removedHeader, removal);
-      return void message.respond('', { headers: refusal });
-    }
+    const { events } = this.#context;
+    const verdict = events.admit(callerOf(from, message));
     const contact = this.#contacts.get(from);
-    if (contact === undefined) {
-      if (message.headers?.has(establishedHeader) === true) this.#context.events.rememberedBy(from);
+    if ('code' in verdict) {
+      // This node may lack the permission to respond to a region that it has never known.
+      if (contact !== undefined || verdict.code === 'REGION_REMOVED')
+        message.respond('', { headers: headersWith(events.introduce(from), verdict) });
       return;
     }
+    if (contact === undefined) return;
     const pong: Pong = { node: this.#self, name: this.#context.node, domain: this.#attached?.domain ?? null };
-    message.respond(JSON.stringify(pong));
+    message.respond(JSON.stringify(pong), { headers: headersWith(events.introduce(from)) });
     // If a region that is marked down pings this node, it is back. Ping it now, without waiting for an earlier ping to
     // time out.
     if (contact.up || performance.now() - contact.pingedAtMs < this.#context.timing.pingMs / 4) return;
@@ -327,23 +327,31 @@ export class FrameChannel {
     this.#context.counters.pings_sent_total++;
     contact.pingedAtMs = performance.now();
     const pinging = (contact.pinging = Symbol('ping'));
-    const made = headers();
+    const made = headersWith(this.#context.events.introduce(region));
     made.set(fromHeader, this.#context.region);
     if (contact.isEstablished) made.set(establishedHeader, 'true');
     const asked = contact.node;
     const subject = asked === null ? this.#context.names.ping(region) : `${asked}.ping`;
     const ping = { region, contact, era: contact.era, pinging };
     const timeoutMs = timeoutOfPing(contact, contact.pingedAtMs, this.#context.timing);
-    void this.#request(attached.connection, subject, { pingHeaders: made, timeoutMs }).then((response) => {
-      this.#logRefusal(ping, response?.headers?.get(removedHeader) ?? '');
-      this.#settled(ping, response === null ? null : parsePong(response.string()));
-    });
+    void this.#request(attached.connection, subject, { pingHeaders: made, timeoutMs }).then((response) =>
+      this.#settled(ping, response),
+    );
   }
 
-  #logRefusal({ region, contact }: PingUnderWay, detail: string): void {
-    if (detail === '' || detail === contact.refusal) return;
-    contact.refusal = detail;
-    this.#context.logger.warn({ region, code: 'REGION_REMOVED', detail }, 'cannot connect to a region');
+  /** Returns the pong if both nodes admit each other. */
+  #judge({ region, contact }: PingUnderWay, response: Msg): Pong | null {
+    const { events, logger } = this.#context;
+    const [pong, refusal, caller] = [parsePong(response.string()), refusalIn(response), callerOf(region, response)];
+    if (refusal !== null && !contact.refusals.has(refusal.code) && contact.refusals.size < loggedRefusalsMax) {
+      contact.refusals.add(refusal.code);
+      logger[refusal.code === 'REGION_REMOVED' ? 'warn' : 'info']({ region, ...refusal }, 'cannot connect to a region');
+    }
+    // A refusal is judged too. It can tell this region that it was removed, or show the life that `region add` waits for.
+    const verdict = pong !== null || caller.introduction !== null ? events.admit(caller) : null;
+    if (pong === null || verdict === null || 'code' in verdict) return null;
+    contact.pairing = verdict.pairing;
+    return pong;
   }
 
   /** Resolves to null if no response arrives in time. */
@@ -376,10 +384,11 @@ export class FrameChannel {
     retry().catch(() => {});
   }
 
-  #settled(ping: PingUnderWay, pong: Pong | null): void {
+  #settled(ping: PingUnderWay, response: Msg | null): void {
     const { region, contact, era, pinging } = ping;
     // A late pong still counts, unless the region was removed or its link was cut in the meantime.
     if (contact.era !== era || this.#contacts.get(region) !== contact) return;
+    const pong = response === null ? null : this.#judge(ping, response);
     if (contact.pinging === pinging) contact.pinging = null;
     else if (pong === null) return;
     if (pong === null) return this.#missed(region, contact);
@@ -388,7 +397,7 @@ export class FrameChannel {
     contact.heardAtMs = contact.workedAtMs = performance.now();
     contact.node = pong.node;
     contact.name = pong.name;
-    contact.refusal = null;
+    contact.refusals.clear();
     contact.domain = pong.domain;
     if (!contact.up) {
       contact.up = true;

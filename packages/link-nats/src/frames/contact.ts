@@ -1,4 +1,5 @@
 import { outageRetryMs } from '@skerry/base';
+import type { LinkAdmission } from '@skerry/replica';
 import type { NatsLinkTiming } from '../limits.ts';
 
 /** The routing and liveness state for one remote region. */
@@ -17,13 +18,13 @@ export interface Contact {
   domain: string | null;
   /** A subject of the region that this node may not publish to. The region stays down until that changes. */
   deniedSubject: string | null;
-  /** See `RegionContacts`. */
+  /** See `RegionContacts`, also for the next field. */
   isEstablished: boolean;
-  /**
-   * The reason that the region gave for rejecting this one since it was last up. It is kept so that it is logged only
-   * once.
-   */
-  refusal: string | null;
+  admits: LinkAdmission | undefined;
+  /** The lives that the last pong was admitted for; see `LinkVerdict`. */
+  pairing: string | null;
+  /** The codes with which the region has refused this one since it was last up. Each is logged once. */
+  readonly refusals: Set<string>;
   up: boolean;
   pingsMissed: number;
   /** Identifies the ping that is awaiting a response, if any. */
@@ -50,7 +51,9 @@ export function newContact(bounceSubject: string): Contact {
     domain: null,
     deniedSubject: null,
     isEstablished: false,
-    refusal: null,
+    admits: undefined,
+    pairing: null,
+    refusals: new Set(),
     up: false,
     pingsMissed: 0,
     pinging: null,

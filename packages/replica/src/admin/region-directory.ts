@@ -123,15 +123,12 @@ export class RegionDirectory {
     this.#isChanged = false;
     const voters = this.#voters();
     this.#reportedVoters = voters;
-    const { header } = this.#first.state;
-    const removed = [...(header.removals?.keys() ?? [])].filter((region) => isRemoved(header, region));
     const own = {
       region: this.#turn.options.region,
       self: true,
       ...(this.#isStranded && { stranded: true as const }),
       evicted: false,
       voters,
-      ...(removed.length > 0 && { removed }),
       nodes: this.#turn.nodes,
       urls: [],
     };

@@ -2,7 +2,6 @@ import type { RegionId } from '@skerry/base';
 import type { StateHeader } from '../state/header.ts';
 import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
-import { isRemoved } from '../state/regions/removals.ts';
 import type { Turn } from '../turn/turn.ts';
 import { RegionTime, type TimedPartition } from './region-time.ts';
 import type { MemberRelease } from '../turn/announcement.ts';
@@ -30,10 +29,10 @@ export class RegionState {
     return this.header.regions;
   }
 
-  /** The other regions that the settings name. A removal overrides the settings. */
+  /** The other regions that the settings name. A removal overrides the settings for good, because they have the old addresses. */
   configuredRegions(): Turn['options']['regions'] {
     const { region: own, regions } = this.#turn.options;
-    return regions.filter(({ region }) => region !== own && !isRemoved(this.header, region));
+    return regions.filter(({ region }) => region !== own && this.header.removals?.has(region) !== true);
   }
 
   /** The names of the other regions, including those that are configured and not recorded yet. */

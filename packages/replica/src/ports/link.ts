@@ -14,11 +14,8 @@ export interface RegionLink {
   send(region: RegionId, frame: Uint8Array): void;
   /** The durable log per origin and partition, or null if the link carries only frames. */
   readonly log: LinkLog | null;
-  /**
-   * Replaces the list of other regions and their addresses. Regions that are not listed are disconnected. `removed` has a reason for
-   * each removed region. The link refuses such a region with that reason, and the other side's link logs it.
-   */
-  setRegions(regions: readonly RegionContacts[], removed?: ReadonlyMap<RegionId, string>): void;
+  /** Replaces the list of other regions and their addresses. Regions that are not listed are disconnected. */
+  setRegions(regions: readonly RegionContacts[]): void;
   /** Fault injection: blocks all traffic between this node and that region, including logs, until {@link heal}. */
   cut(region: RegionId): void;
   heal(region: RegionId): void;
@@ -52,8 +49,48 @@ export interface LogBatch extends LogOrigin {
   readonly bytes: Uint8Array;
 }
 
-/** The callbacks of a link. They are called from the event loop, never from inside a call of {@link RegionLink}. */
+/** A node of another region that has called this one, or has responded to its call. */
+export interface RegionCaller {
+  readonly region: RegionId;
+  /** The result of {@link LinkEvents.introduce} on that node. Null if it runs 0.5 or earlier. */
+  readonly introduction: Uint8Array | null;
+  /** The address that this node dialed. It is empty if the other node dialed, and {@link anyAddress} if the link has no addresses. */
+  readonly address: string;
+  /** The caller has this region as `isEstablished`. */
+  readonly remembersUs: boolean;
+}
+
+export const anyAddress = '*';
+
+/** Why a node exchanges no frames with a caller. The caller's link logs it, and retries. */
+export interface LinkRefusal {
+  readonly code:
+    | 'MALFORMED_HELLO'
+    | 'PROTOCOL_VERSION'
+    | 'UNKNOWN_REGION'
+    | 'NOT_ADMITTED'
+    | 'SEPARATE_CLUSTER'
+    | 'DUPLICATE_REGION'
+    | 'REGION_REMOVED'
+    | 'REGION_STOPPED';
+  readonly detail: string;
+}
+
+/** `pairing` names the two lives that may exchange frames. It is null for a caller without an introduction. */
+export type LinkVerdict = LinkRefusal | { readonly pairing: string | null };
+
+/**
+ * The callbacks of a link. They are called from the event loop. Only `introduce` may be called from inside a call of
+ * {@link RegionLink}.
+ */
 export interface LinkEvents {
+  /** What this node shows to `region` in each call, and in each response, even one that refuses. It is opaque to the link. */
+  introduce(region: RegionId): Uint8Array;
+  /**
+   * Judges each call and each response, also those of regions that {@link RegionLink.setRegions} did not list. The link exchanges
+   * frames only with a node that both sides have accepted.
+   */
+  admit(caller: RegionCaller): LinkVerdict;
   receive(from: RegionId, frame: Uint8Array): void;
   entries(batch: LogBatch): void;
   /**
@@ -63,11 +100,43 @@ export interface LinkEvents {
   /** The region has become reachable, so frames are likely to arrive until `regionDown`. */
   regionUp(region: RegionId): void;
   regionDown(region: RegionId): void;
-  /**
-   * The link has rejected a connection from a region that {@link RegionLink.setRegions} did not list, but that has this
-   * region as `isEstablished`. That region will retry.
-   */
-  rememberedBy(region: RegionId): void;
+}
+
+/** The earlier verdicts that still hold for a region. The link ends all other connections. */
+export interface LinkAdmission {
+  readonly pairing: string;
+  /** Whether nodes without an introduction may stay. */
+  readonly unintroduced: boolean;
+}
+
+export function isAdmitted(pairing: string | null, admits: LinkAdmission | undefined): boolean {
+  return admits === undefined || (pairing === null ? admits.unintroduced : pairing === admits.pairing);
+}
+
+/**
+ * Why a node keeps refusing a region:
+ * - `stranger`: it belongs to a separate cluster.
+ * - `duplicate`: another life of its name is up.
+ * - `replaced`: it admits another life of this region's name.
+ * - `unnamed`: it remembers this region, but neither the settings nor another region name it.
+ * - `removed`: a removal has ended its life.
+ * - `elsewhere`: its name was added again, with other addresses.
+ */
+export type RefusalReason = 'stranger' | 'duplicate' | 'replaced' | 'unnamed' | 'removed' | 'elsewhere';
+
+export interface RefusedRegion {
+  readonly region: RegionId;
+  readonly reason: RefusalReason;
+}
+
+/** Which lives of other regions this node links with. */
+export interface LinkedLives {
+  /** False until this region's log has begun. No other region could admit it before. */
+  readonly hasLife: boolean;
+  /** A removal has ended this region's life. */
+  readonly isRemoved: boolean;
+  readonly admitted: readonly (LinkAdmission & { readonly region: RegionId })[];
+  readonly refused: readonly RefusedRegion[];
 }
 
 export interface RegionContacts {
@@ -79,6 +148,8 @@ export interface RegionContacts {
    * lost its data since.
    */
   readonly isEstablished?: true;
+  /** If absent, all verdicts hold. */
+  readonly admits?: LinkAdmission;
 }
 
 /** A region and its nodes, as published to clients and links. */
@@ -95,8 +166,6 @@ export interface RegionDirectoryEntry {
    * is otherwise empty.
    */
   readonly voters?: { readonly version: number; readonly regions: readonly RegionId[] };
-  /** Only for this node's region: the removed regions, which links refuse. */
-  readonly removed?: readonly RegionId[];
   /** Why the versions of the two regions keep them from replicating. */
   readonly rejection?: string;
   readonly nodes: readonly {

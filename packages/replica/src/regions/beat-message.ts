@@ -17,11 +17,13 @@ import {
 } from '../state/record.ts';
 import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
 import { nodesLayout } from '../state/regions/region-record.ts';
-import type { Removals } from '../state/regions/departure-records.ts';
+import type { Removals, RemovedLivesByName } from '../state/regions/departure-records.ts';
 import { removalsLayout } from '../state/regions/removals.ts';
+import { removedLivesByNameLayout } from '../state/regions/removed-lives.ts';
 import { regionRolesLayout, type RegionRoles } from '../state/regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { tagged, type Tags } from '../state/tagged.ts';
+import { admittedLivesLayout, type AdmittedLife } from '../turn/admitted-life.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
 
 /** The sender's record of a region, as carried in its heartbeats. */
@@ -50,6 +52,9 @@ export interface BeatItems {
   readonly nodes?: RegionDirectoryEntry['nodes'] | undefined;
   readonly regions?: readonly ReportedRegion[] | undefined;
   readonly removals?: Removals | undefined;
+  readonly removedLives?: RemovedLivesByName | undefined;
+  /** The lives that the sender admits and vouches for. */
+  readonly lives?: readonly AdmittedLife[] | undefined;
   readonly voters?: VoterRecord | undefined;
   /** Absent until the sender has recorded the role from its own setting. */
   readonly roles?: RegionRoles | undefined;
@@ -111,6 +116,8 @@ export const beatItemTags: Tags<BeatItems> = {
   removals: [25, removalsLayout],
   retired: [26, record<RetiredReport>({ checksum: count, logs: list(replica) })],
   roles: [20, regionRolesLayout],
+  removedLives: [27, removedLivesByNameLayout],
+  lives: [28, admittedLivesLayout],
 };
 
 export const beatFields: Fields<Beat> = {

@@ -4,6 +4,7 @@ import { isAtLeast } from '../state/cluster-version.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import { noRoles, unrecordedSetting } from '../state/regions/region-roles.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
+import type { AdmittedLife } from '../turn/admitted-life.ts';
 import { idleBeatMs, linkSilenceMs, regionDownAfterMs } from '../turn/region-routes.ts';
 import { randomWriter } from '../turn/restored.ts';
 import { BeatCopies, type BeatCopy } from './beat-copies.ts';
@@ -49,8 +50,9 @@ export function heartbeatOf({ id, state, turn }: PartitionCore): Heartbeat {
  */
 export class Beats {
   readonly copies: BeatCopies = new BeatCopies();
-  /** The committed voter record, which the leader of partition 0 sets. */
+  /** The committed voter record and the admitted lives, which the leader of partition 0 sets. */
   voterRecord: VoterRecord | undefined;
+  lives: readonly AdmittedLife[] | undefined;
   readonly #partition: PartitionCore;
   readonly #parts: BeatsParts;
   readonly #recipients: Map<RegionId, Recipient> = new Map();
@@ -68,7 +70,7 @@ export class Beats {
   }
 
   clear(): void {
-    this.voterRecord = undefined;
+    this.voterRecord = this.lives = undefined;
     this.#series = null;
     this.#recipients.clear();
     this.#owed.clear();
@@ -187,7 +189,8 @@ export class Beats {
     const { origin, positions: all, digest, nodes, regions } = heartbeatOf(this.#partition);
     const { roles: known = noRoles } = state.header;
     const roles = unrecordedSetting(known, turn.options) === null ? known : undefined;
-    const ofRegion = id === 0 ? { nodes, regions, voters: this.voterRecord, roles, ...turn.routes.report() } : {};
+    const { voterRecord: voters, lives } = this;
+    const ofRegion = id === 0 ? { nodes, regions, voters, lives, roles, ...turn.routes.report() } : {};
     const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));

@@ -10,6 +10,7 @@ import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 import type { QueuedEntry, Source } from './log-source.ts';
 import type { Positions } from '../state/regions/region-record.ts';
+import { removedLivesOf } from '../state/regions/removed-lives.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 
@@ -187,6 +188,8 @@ export class LogReceiver {
   onLogBatch(batch: LogBatch): void {
     const source = this.#sources.get(batch.origin);
     if (source === undefined || source.region !== batch.region || batch.last <= source.received) return;
+    // A life that was replaced or removed may still be running, and keeps publishing its log (I28).
+    if (this.#hasEnded(source)) return;
     try {
       const entries = decodeEntryList(batch.bytes);
       if (entries.length !== batch.last - batch.first + 1) return;
@@ -194,6 +197,15 @@ export class LogReceiver {
     } catch (error) {
       this.#countMalformed(error);
     }
+  }
+
+  #hasEnded({ origin, region }: Source): boolean {
+    const { state, regionState } = this.#partition;
+    const current = this.#heartbeats.of(region)?.heartbeat.origin ?? origin;
+    if (current !== origin || state.header.origins.get(origin)?.ended === true) return true;
+    const life = regionState.header.regions.get(region)?.report?.origin;
+    const removed = removedLivesOf(regionState.header, region);
+    return life !== undefined && life !== removed?.successor && removed?.lives.includes(life) === true;
   }
 
   /**

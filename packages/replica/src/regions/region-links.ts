@@ -99,6 +99,7 @@ export class RegionLinks {
         announcement: this.announcements.own(),
         retired: this.#retirement.report(),
         removals: partition.id === 0 ? partition.state.header.removals : undefined,
+        removedLives: partition.state.header.removedLives,
       }),
       streamCount: (to) => this.#logSender.streamCount(to),
     });
@@ -395,7 +396,7 @@ export class RegionLinks {
     if (!hasNews) return;
     const { neighbors, oneWay } = copy.items;
     if (isRoutable && neighbors !== undefined) turn.routes.recordNeighbors(from, neighbors, oneWay);
-    if (isRoutable && isLeader && !state.regions.isEvicted(from)) this.#removed.adopt(copy.items.removals);
+    if (isRoutable && isLeader && !state.regions.isEvicted(from)) this.#removed.adopt(copy.items);
     this.outbound.onBeat(from, beat);
     this.logReceiver.onStreamCount(from, beat.streamCount);
     this.#onHeartbeat(from, copy.heartbeat);
@@ -490,7 +491,7 @@ export class RegionLinks {
     const { regions } = state.header;
     if (needsCausalMergeSwitch(this.#partition)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
     if (id === 0) return this.#addConfigured();
-    this.#removed.adopt(regionState.header.removals);
+    this.#removed.adopt({ removals: regionState.header.removals });
     for (const { region, urls, evicted, changedAt } of regionState.regions.values()) {
       const known = regions.get(region);
       if (known === undefined || compareStamps(changedAt, known.changedAt) > 0)

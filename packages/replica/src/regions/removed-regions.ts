@@ -3,6 +3,8 @@ import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
 import { isNewerRemoval, isRemoved } from '../state/regions/removals.ts';
+import { hasNewRemovedLives } from '../state/regions/removed-lives.ts';
+import type { BeatItems } from './beat-message.ts';
 
 /**
  * Spreads the removals of regions: partition 0 takes them from other regions' beats, and the other partitions from partition 0.
@@ -20,9 +22,12 @@ export class RemovedRegions {
   }
 
   /** Proposes the records that this partition lacks. Only the leader calls this. */
-  adopt(removals: Removals | undefined): void {
+  adopt({ removals, removedLives }: Pick<BeatItems, 'removals' | 'removedLives'>): void {
     const { state, proposals } = this.#partition;
     if (removals === undefined || !isAtLeast(state.header.clusterVersion, 5)) return;
+    for (const [region, lives] of isAtLeast(state.header.clusterVersion, 6) ? (removedLives ?? []) : [])
+      if (region !== state.regions.own && hasNewRemovedLives(state.header, region, lives))
+        proposals.proposeOwn({ kind: 'removedLives', region, lives });
     for (const [region, removal] of removals)
       if (region !== state.regions.own && isNewerRemoval(state.header, region, removal))
         proposals.proposeOwn({ kind: 'regionRemove', region, removal });

@@ -32,7 +32,7 @@ import {
   type Reseeding,
 } from './legacy/records.ts';
 import { originsLayout, type OriginState } from './regions/region-log.ts';
-import type { Removals, RetiredLogs } from './regions/departure-records.ts';
+import type { Removals, RemovedLivesByName, RetiredLogs } from './regions/departure-records.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
 import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
 import { revisionsFeature } from './features.ts';
@@ -126,6 +126,8 @@ export interface StateHeader {
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
   removals?: Removals | undefined;
   retired?: RetiredLogs | undefined;
+  /** Only in partition 0 from cluster version 0.6. It is stored in the directory. */
+  removedLives?: RemovedLivesByName | undefined;
 }
 
 /** Anti-entropy has merged values that the state's own log positions may not cover yet (I13). */
@@ -224,7 +226,10 @@ const taggedFields = tagged<TaggedFields>({
 const range = record<{ first: number; next: number }>({ first: count, next: count });
 
 const layout = record<
-  Omit<StateHeader, 'features' | 'split' | 'history' | 'removals' | 'retired' | 'roles' | keyof TaggedFields>
+  Omit<
+    StateHeader,
+    'features' | 'split' | 'history' | 'removals' | 'removedLives' | 'retired' | 'roles' | keyof TaggedFields
+  >
 >({
   applied: count,
   term: count,

@@ -8,6 +8,7 @@ import { context, encoded, list, map, record, region, replica } from './record.t
 import { originsLayout } from './regions/region-log.ts';
 import { regionLayout, reportLayout, type RegionRecord, type RegionReport } from './regions/region-record.ts';
 import { removalsLayout } from './regions/removals.ts';
+import { removedLivesByNameLayout } from './regions/removed-lives.ts';
 import { isRetired } from './regions/retired-logs.ts';
 import { regionRolesLayout } from './regions/region-roles.ts';
 import { voterRecordLayout } from './regions/voter-record.ts';
@@ -21,7 +22,7 @@ import { tagged } from './tagged.ts';
 
 type RetiredPart = Pick<StateHeader, 'origins' | 'context'>;
 
-interface Directory extends Pick<StateHeader, 'voters' | 'removals' | 'roles'> {
+interface Directory extends Pick<StateHeader, 'voters' | 'removals' | 'removedLives' | 'roles'> {
   readonly retired?: RetiredPart | undefined;
   /** The region records, without the reports of their positions, which have a record of their own. */
   readonly regions: readonly RegionRecord[];
@@ -35,6 +36,7 @@ const directoryLayout = tagged<Directory>({
   removals: [25, removalsLayout],
   retired: [26, record<RetiredPart>({ origins: originsLayout, context })],
   roles: [20, regionRolesLayout],
+  removedLives: [27, removedLivesByNameLayout],
 });
 const reportsLayout = map(region, reportLayout);
 
@@ -83,7 +85,7 @@ export class HeaderWriter {
   write(header: StateHeader): void {
     const keys = this.#keys;
     if (!isAtLeast(header.clusterVersion, 5)) return this.#store.defer(keys.header, encodeHeader(header));
-    const { replicaRegions, voters, removals, roles } = header;
+    const { replicaRegions, voters, removals, removedLives, roles } = header;
     const { live, retired } = splitRetiredPart(header);
     const reports: Map<RegionId, RegionReport> = new Map();
     const regions = Array.from(header.regions.values(), (one) => {
@@ -94,7 +96,7 @@ export class HeaderWriter {
     this.#store.defer(keys.header, encodeHeader(rest));
     this.#writeIfChanged(
       keys.directory,
-      encoded(directoryLayout, { regions, replicaRegions, voters, removals, retired, roles }),
+      encoded(directoryLayout, { regions, replicaRegions, voters, removals, removedLives, retired, roles }),
     );
     this.#writeIfChanged(keys.reports, encoded(reportsLayout, reports));
   }

@@ -11,6 +11,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `m/features`: the features that members and other regions last announced (0.3 only)
  * - `m/version`: the highest cluster version that this node knows, and whether this release created its region
  * - `m/synchronized`: whether the region has synchronized with another one, as far as this node knows
+ * - `m/standing`: whether the region was removed from its cluster, as far as this node knows
  * - `m/restored`, `m/survivor`: the last recovery, from a backup or as a sole survivor
  * - `m/history`: present if this node founded its region with history
  * - `m/times`: the node's estimates of the cluster times, which include idle time
@@ -61,6 +62,7 @@ export const epochKey = 'm/epoch';
 export const admittedKey = 'm/admitted';
 export const versionKey = 'm/version';
 export const synchronizedKey = 'm/synchronized';
+export const standingKey = 'm/standing';
 export const restoredKey = 'm/restored';
 /** Present if the last recovery was that of a sole survivor. */
 export const survivorKey = 'm/survivor';

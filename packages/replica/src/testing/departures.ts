@@ -1,5 +1,6 @@
 import { regionId } from '@skerry/base';
 import type { Answer } from '@skerry/api';
+import type { RegionCaller } from '../ports/link.ts';
 import { evict, header, started } from './evictions.ts';
 import type { RegionsOptions, RegionsWorld } from './regions-world.ts';
 
@@ -30,6 +31,11 @@ export function evictAndRemove(world: RegionsWorld, at: string, region: string):
 export function rebuild(world: RegionsWorld, region: string): void {
   world.world(region).wipe('n1');
   world.startRegion(region);
+}
+
+/** A node of 0.5 that calls from `region`, and has known the called region before. */
+export function rememberingCaller(region: string): RegionCaller {
+  return { region: regionId(region), introduction: null, address: '', remembersUs: true };
 }
 
 /** Cuts all links of the region. */

@@ -1,5 +1,5 @@
 import { regionId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
-import type { LinkEvents, LogBatch } from '../ports/link.ts';
+import type { LinkEvents, LinkVerdict, LogBatch, RegionCaller } from '../ports/link.ts';
 import type { LinkEndpoint, LinkHarness, linkMetricNames } from './link-harness.ts';
 
 /**
@@ -13,8 +13,13 @@ export class RecordingEndpoint implements LinkEvents {
   readonly acknowledged: { partition: PartitionId; origin: ReplicaId; last: number }[] = [];
   /** Connectivity events in order, such as `up region-2` and `down region-2`. */
   readonly changes: string[] = [];
-  /** The regions that the link has reported through `rememberedBy`. */
+  /** The regions that have called as `isEstablished`. */
   readonly rememberers: Set<RegionId> = new Set();
+  /** The text of this endpoint's introduction, and the introductions that it has judged. */
+  life = 'first';
+  readonly judged: Set<string> = new Set();
+  /** The only life that this endpoint admits, or null if it admits any. */
+  admitted: string | null = null;
   /** The events that the link delivered during a call to it, which a link must never do. */
   readonly reentered: string[] = [];
   #calling = false;
@@ -88,9 +93,31 @@ export class RecordingEndpoint implements LinkEvents {
     this.changes.push(`down ${region}`);
   }
 
-  rememberedBy(region: RegionId): void {
-    this.#note('rememberedBy');
-    this.rememberers.add(region);
+  introduce(): Uint8Array {
+    return text(this.life);
+  }
+
+  admit({ region, introduction, remembersUs }: RegionCaller): LinkVerdict {
+    this.#note('admit');
+    if (remembersUs) this.rememberers.add(region);
+    const life = new TextDecoder().decode(introduction ?? undefined);
+    this.judged.add(life);
+    const isAdmitted = (this.admitted ?? life) === life;
+    return isAdmitted
+      ? { pairing: this.#pairingWith(life) }
+      : { code: 'DUPLICATE_REGION', detail: 'another life is up' };
+  }
+
+  /** Lists the addresses of `all`, which share one region name, and admits only the first of them. */
+  admitOnly(...all: readonly [RecordingEndpoint, ...RecordingEndpoint[]]): void {
+    const [{ region, life }] = all;
+    this.admitted = life;
+    const admits = { pairing: this.#pairingWith(life), unintroduced: false };
+    this.call((link) => link.setRegions([{ region, urls: all.map(({ url }) => url), admits }]));
+  }
+
+  #pairingWith(life: string): string {
+    return [this.life, life].sort().join('.');
   }
 
   #note(what: string): void {

@@ -204,7 +204,8 @@ export class LinkedRegions {
         this.logged.add(own);
         tell((replica, now) => replica.published(partition, origin, last, now));
       },
-      rememberedBy: (region) => tell((replica, now) => replica.rememberedBy(region, now)),
+      introduce: () => Uint8Array.of(0),
+      admit: () => ({ pairing: 'any' }),
       regionUp: (region) => {
         onChange(region, true);
         tell((replica, now) => replica.regionUp(region, now));

@@ -143,6 +143,29 @@ function describeCarrying(get: () => TestEndpoints): void {
     expect([...rebuilt.rememberers]).toEqual([old.region]);
   });
 
+  it('I28: exchanges frames only with the admitted one of two regions with one name, and follows a change of it', async () => {
+    const { start } = bound(get());
+    const [a, old, young] = [await start(1), await start(2), await start(2, 2)];
+    [a.life, old.life, young.life] = ['a', 'old', 'young'];
+    const turns = [
+      [old, young],
+      [young, old],
+    ] as const;
+    for (const [admitted, refused] of turns) {
+      a.admitOnly(admitted, refused);
+      for (const end of [old, young]) end.admitOnly(a);
+      await untilTrue('only the admitted life is up', () => a.sees(admitted) && admitted.sees(a) && !refused.sees(a));
+      // The refusal carries an introduction too, from which a removed region learns its state.
+      refused.judged.clear();
+      await untilTrue('the refused life has judged the refusal', () => refused.judged.has('a'));
+      refused.send(a, text(`refused ${refused.life}`));
+      await deliver(admitted, a, `from ${admitted.life}`);
+      await deliver(a, admitted, `for ${admitted.life}`);
+    }
+    expect(new Set(texts(a.framesFrom(old)))).toEqual(new Set(['from old', 'from young']));
+    for (const end of [old, young]) expect(new Set(texts(end.framesFrom(a)))).toEqual(new Set([`for ${end.life}`]));
+  });
+
   it('disconnects a region that is removed from its list, and reconnects when it is added again', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];

@@ -1,4 +1,5 @@
 import type { NodeId, RegionId } from '@skerry/base';
+import type { RegionCaller } from '../ports/link.ts';
 import {
   clusterVersionLayout,
   releaseText,
@@ -10,6 +11,7 @@ import {
 import { features } from '../state/features.ts';
 import { count, list, node, oneOf, optional, record, region, type Field } from '../state/record.ts';
 import { flag, tagged } from '../state/tagged.ts';
+import { admittedLivesLayout, callerLayout, type AdmittedLife } from './admitted-life.ts';
 
 export interface MemberRelease {
   readonly node: NodeId;
@@ -34,6 +36,11 @@ export interface Announcement {
    * region.
    */
   readonly rememberedBy?: RegionId | undefined;
+  /** Sent by a node to the leader of partition 0, which responds with `admitted`: a caller whose life is not the admitted one. */
+  readonly applicant?: RegionCaller | undefined;
+  readonly admitted?: readonly AdmittedLife[] | undefined;
+  /** Sent to peers; see `Standing`. */
+  readonly standing?: number | undefined;
 }
 
 /** The encoding dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
@@ -50,6 +57,9 @@ const encodedLayout = tagged<EncodedAnnouncement>({
   regions: [5, list(region)],
   laterLineage: [6, count],
   rememberedBy: [12, region],
+  applicant: [13, callerLayout],
+  admitted: [14, admittedLivesLayout],
+  standing: [15, count],
 });
 
 export const announcementLayout: Field<Announcement> = {

@@ -77,14 +77,14 @@ export class LinkOutbox {
     this.#collected.subscriptions.push(subscription);
   }
 
-  /** Returns and clears the collected effects, or null if there are none. */
-  take(): LinkEffects | null {
+  /** Returns and clears the collected effects, or null if there are none. With `isMuted`, nothing leaves the region. */
+  take({ isMuted }: { readonly isMuted: boolean }): LinkEffects | null {
     if (this.#held.length > 0 && this.#turn.now.monoMs >= this.#releaseMs)
       for (const parcel of this.#held.splice(0)) this.#queue(parcel);
     if (this.#parcels.size > 0) this.#sendParcels();
     const effects = this.#effects;
     this.#effects = null;
-    return effects;
+    return isMuted && effects !== null ? { ...effects, frames: [], batches: [] } : effects;
   }
 
   #queue({ path: [next, ...path], ...parcel }: Parcel): void {

@@ -1,6 +1,6 @@
 import type { NodeId, PartitionId, Random, RegionId, ReplicaId } from '@skerry/base';
 import type { PeerMessage } from './peer-message.ts';
-import type { LogBatch, LogOrigin, RegionContacts, RegionDirectoryEntry } from '../ports/link.ts';
+import type { LinkedLives, LogBatch, LogOrigin, RegionContacts, RegionDirectoryEntry } from '../ports/link.ts';
 import type { StorageWrite } from '../ports/storage.ts';
 import type { Release } from '../state/cluster-version.ts';
 import type { Answer, WatchAnswer } from '@skerry/api';
@@ -50,6 +50,8 @@ export interface Effects {
   readonly link: LinkEffects | null;
   /** All known regions, including this one, if they changed. The server passes them to the link and to clients. */
   readonly regions: readonly RegionDirectoryEntry[] | null;
+  /** The admitted lives of those regions, if they changed. */
+  readonly lives?: LinkedLives | undefined;
 }
 
 export interface LinkEffects {

@@ -136,6 +136,9 @@ export const metricGroups: readonly MetricGroup[] = [
       cluster_version:
         'The minor number of the release whose formats the region writes. It is 6 once the upgrade to 0.6 is finalized.',
       region_synchronized: '0 while a region that started empty has not caught up with another region.',
+      region_strangers: 'Regions that this node keeps refusing because they belong to a separate cluster.',
+      region_duplicates: 'Regions that keep being refused, here or by others, because two regions have one name.',
+      region_removed: "1 if this node's region was removed from the cluster, and refuses writes.",
       region_entries_total: "Entries in this region's log.",
       region_log_bytes: 'Size of the retained region logs.',
       region_gaps_total: 'Batches received out of sequence.',

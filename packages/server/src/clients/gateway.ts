@@ -7,11 +7,12 @@ import {
   type ErrorCode,
   type FeaturesMessage,
   type GoodbyeMessage,
+  knowsRemovalHeader,
   protocolVersion,
   type SeenMessage,
   type ServerMessage,
 } from '@skerry/protocol';
-import { closeReason, setupStepsPerTurn, TurnQueue, type IncomingUpgrade } from '@skerry/sockets';
+import { closeReason, refusalHeader, setupStepsPerTurn, TurnQueue, type IncomingUpgrade } from '@skerry/sockets';
 import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry, ReplicaLimits, Seen } from '@skerry/replica';
 import { WebSocketServer } from 'ws';
 import { tokenOf } from '../http/callers.ts';
@@ -86,6 +87,10 @@ export class ClientGateway implements ConnectionHost {
    * The goodbye message for clients that connect while the node is not ready. If null, the upgrade is refused instead.
    */
   #notReadyGoodbye: GoodbyeMessage | null = null;
+  /** Set while the region is removed from its cluster. */
+  #regionRemoval: Pick<GoodbyeMessage, 'code' | 'detail'> | null = null;
+  /** The connections whose clients fail over by themselves when the region is removed. */
+  readonly #knowingRemoval = new WeakSet<ClientConnection>();
   readonly backlog: ConnectionHost['backlog'] = new Set();
   /** Counts since startup: requests by operation, and error responses and goodbyes by code. */
   readonly requestCounts: Map<string, number> = new Map();
@@ -136,6 +141,15 @@ export class ClientGateway implements ConnectionHost {
     for (const connection of this.#connections) connection.stop();
   }
 
+  /** Tells clients that the region was removed, or with null that it was added again. Clients that cannot read that are sent away. */
+  setRegionRemoval(reason: Pick<GoodbyeMessage, 'code' | 'detail'> | null): void {
+    this.#regionRemoval = reason;
+    this.#members.setRegionRemoved(reason !== null);
+    this.#sendMembers();
+    if (reason === null) return;
+    for (const connection of this.#connections) if (!this.#knowingRemoval.has(connection)) connection.stop();
+  }
+
   /** Handles an HTTP request to upgrade to WebSocket. */
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     // The HTTP server no longer handles this socket's errors, and the client may disconnect while it waits.
@@ -152,7 +166,7 @@ export class ClientGateway implements ConnectionHost {
     }
     if (this.#origins.classify(request) === 'foreign') {
       this.countGoodbye('BAD_REQUEST');
-      refuseUpgrade(socket, 'BAD_REQUEST', foreignOriginMessage(request));
+      refuseUpgrade(socket, 'BAD_REQUEST', { detail: foreignOriginMessage(request) });
       return;
     }
     const caller = this.#options.callerOf?.(tokenOf(request.headers)) ?? anyone;
@@ -163,7 +177,10 @@ export class ClientGateway implements ConnectionHost {
 
   #accept(caller: Caller, { request, socket, head }: IncomingUpgrade): void {
     const problem = caller.problem();
-    if (this.#refusing && this.#notReadyGoodbye !== null)
+    const knowsRemoval = knowsRemovalHeader in request.headers;
+    if (this.#regionRemoval !== null && !knowsRemoval)
+      refuseUpgrade(socket, this.#regionRemoval.code, { detail: this.#regionRemoval.detail, isShown: true });
+    else if (this.#refusing && this.#notReadyGoodbye !== null)
       this.#rejectWithGoodbye(this.#notReadyGoodbye, { request, socket, head });
     else if (this.#refusing) refuseUpgrade(socket, 'STOPPING');
     else if (problem !== null)
@@ -175,9 +192,9 @@ export class ClientGateway implements ConnectionHost {
       this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
         // An HTTP server's upgraded socket is a TCP or TLS socket, so it has `bytesRead`.
         const receivedBytes = (): number => (socket as Duplex & { readonly bytesRead?: number }).bytesRead ?? 0;
-        this.#connections.add(
-          new ClientConnection(this.#framer.extend(webSocket, socket), this, receivedBytes, caller),
-        );
+        const connection = new ClientConnection(this.#framer.extend(webSocket, socket), this, receivedBytes, caller);
+        this.#connections.add(connection);
+        if (knowsRemoval) this.#knowingRemoval.add(connection);
         if (this.#checkTimer !== undefined) return;
         this.#checkedAtMs = performance.now();
         this.#checkTimer = setInterval(() => this.#check(), checkMs);
@@ -370,11 +387,17 @@ function increment(counts: Map<string, number>, name: string): void {
   counts.set(name, (counts.get(name) ?? 0) + 1);
 }
 
-function refuseUpgrade(socket: Duplex, code: ErrorCode, detail?: string): void {
+/** With `isShown`, the detail is repeated in the header that client libraries report. It must then be the node's own text. */
+function refuseUpgrade(
+  socket: Duplex,
+  code: ErrorCode,
+  { detail, isShown = false }: { readonly detail?: string; readonly isShown?: boolean } = {},
+): void {
   const { text, httpStatus } = errorEntry(code);
   const body = JSON.stringify({ title: text, status: httpStatus, code, ...(detail === undefined ? {} : { detail }) });
   socket.end(
     `HTTP/1.1 ${httpStatus} ${code}\r\nContent-Type: application/problem+json\r\n` +
+      (isShown ? `${refusalHeader}: ${detail}\r\n` : '') +
       `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
 }

@@ -1,6 +1,7 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import {
   nodeFeatures,
+  regionRemovedFeature,
   votersField,
   type FeaturesMessage,
   type Member,
@@ -16,9 +17,11 @@ const fixedFeatures: readonly string[] = [...nodeFeatures.features, releaseField
  * regions.
  */
 export class MembersView {
-  /** A new object whenever the voting regions change. */
+  /** A new object whenever its content changes. */
   features: FeaturesMessage = { kind: 'features', features: fixedFeatures };
   readonly #region: RegionId;
+  #voters: readonly string[] = [];
+  #isRegionRemoved = false;
   #members: readonly Member[] = [];
   #leaders: readonly (NodeId | null)[];
   /** Null until the replica has reported the regions. */
@@ -31,7 +34,19 @@ export class MembersView {
 
   get message(): MembersMessage {
     const own = { region: this.#region, clientUrls: urlsOf(this.#members) };
-    return { kind: 'members', members: this.#members, leaders: this.#leaders, regions: this.#regions ?? [own] };
+    // Clients neither fail over nor return to a region without leaders.
+    const leaders = this.#isRegionRemoved ? this.#leaders.map(() => null) : this.#leaders;
+    return { kind: 'members', members: this.#members, leaders, regions: this.#regions ?? [own] };
+  }
+
+  setRegionRemoved(isRemoved: boolean): void {
+    this.#isRegionRemoved = isRemoved;
+    this.#updateFeatures();
+  }
+
+  #updateFeatures(): void {
+    const features = [...fixedFeatures, ...this.#voters, ...(this.#isRegionRemoved ? [regionRemovedFeature] : [])];
+    if (features.join() !== this.features.features.join()) this.features = { kind: 'features', features };
   }
 
   set(entries: readonly DirectoryEntry[], { partitions }: NodeStatus): void {
@@ -44,8 +59,8 @@ export class MembersView {
   /** Omits evicted regions, so that clients do not fail over to them. */
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
     const voters = entries.find(({ self }) => self)?.voters;
-    if (voters !== undefined && !this.features.features.includes(votersField(voters)))
-      this.features = { kind: 'features', features: [...fixedFeatures, votersField(voters)] };
+    if (voters !== undefined) this.#voters = [votersField(voters)];
+    this.#updateFeatures();
     this.#regions = entries
       .filter(({ evicted }) => !evicted)
       .map(({ region, nodes }) => ({ region, clientUrls: urlsOf(nodes) }));

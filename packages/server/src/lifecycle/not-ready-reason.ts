@@ -71,6 +71,15 @@ export function joining(node: string): NotReadyReason {
   };
 }
 
+export function regionRemoved(region: string): NotReadyReason {
+  return {
+    code: 'NO_LEADER',
+    detail:
+      `the region ${region} was removed from its cluster, so it refuses writes. ` +
+      'Use another region, or add it again with skerry region add in a remaining region',
+  };
+}
+
 export function removed(node: string): NotReadyReason {
   return {
     code: 'NO_LEADER',

@@ -60,7 +60,8 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
       entries: (...args) => heard.push(['entries', ...args]),
       published: (...args) => heard.push(['published', ...args]),
       regionUp: (region) => heard.push(['up', region]),
-      rememberedBy: () => {},
+      introduce: () => Uint8Array.of(0),
+      admit: () => ({ pairing: null }),
       regionDown: (region) => heard.push(['down', region]),
     },
     silentLog(),
@@ -71,8 +72,11 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
 test('the inter-region link is given all other regions, including evicted ones, which must learn of their eviction when they return', () => {
   const { links, told } = fakeLink();
   links.setRegions([entry(r1, { self: true }), entry(r2), entry(r3, { evicted: true })]);
-  const evicted = contactsOf(entry(r3, { evicted: true }));
-  expect(told).toEqual([['setRegions', [{ region: r2, urls: ['ws://region-2:1'] }, evicted], new Map()]]);
+  const admitted = [r2, r3].map((region) => ({ region, pairing: `1.${region}`, unintroduced: false }));
+  for (const hasLife of [false, true]) links.setLives({ hasLife, isRemoved: false, admitted, refused: [] });
+  const contacts = admitted.map((admits) => ({ region: admits.region, urls: [`ws://${admits.region}:1`], admits }));
+  // Nobody is dialed before this region has a life to show.
+  expect(told).toEqual([[], [], contacts].map((regions) => ['setRegions', regions]));
   expect(links.describe()).toEqual([
     { region: r2, up: false, via: null },
     { region: r3, up: false, via: null },
@@ -109,7 +113,7 @@ test('frames, batches and subscriptions reach the link, and its events are forwa
   links.setRegions([entry(r2), entry(r3)]);
   const up = (): string[] => links.describe().flatMap(({ region, up: isUp }) => (isUp ? [region] : []));
   events().regionUp(r2);
-  expect([up(), links.metrics()]).toEqual([[r2], { link_anything: 1, link_regions_up: 1 }]);
+  expect([up(), links.metrics()]).toMatchObject([[r2], { link_anything: 1, link_regions_up: 1 }]);
   events().regionDown(r2);
   events().receive(r2, frame);
   expect([up(), heard]).toEqual([

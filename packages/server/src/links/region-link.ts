@@ -1,15 +1,19 @@
 import type { RegionId } from '@skerry/base';
-import type { LinkEffects, LinkEvents, RegionContacts, RegionDirectoryEntry } from '@skerry/replica';
+import type {
+  LinkedLives,
+  LinkEffects,
+  LinkEvents,
+  RefusedRegion,
+  RegionContacts,
+  RegionDirectoryEntry,
+} from '@skerry/replica';
 import type { Logger } from 'pino';
 import type { ServerConfig } from '../config/config.ts';
 import type { Warning } from '../runtime/warning.ts';
+import { lifeMetrics, refusalWarning, removalWarning } from './life-warnings.ts';
 import type { MakeLink, NodeLink } from './node-link.ts';
 import { rejectionWarning } from './rejection-warning.ts';
 import { VersionGate } from './version-gate.ts';
-
-/** What the nodes of a removed region log when they are refused. */
-const removalReason =
-  'this region was removed from the cluster; to rejoin, run skerry region add in a remaining region';
 
 /** Regions announce themselves every second, so a region that was upgraded while it was down is accepted within this time. */
 const announcedWithinMs = 3_000;
@@ -42,7 +46,8 @@ export class LinkedRegions {
   readonly #up: Set<RegionId> = new Set();
   readonly #disconnected: Set<RegionId> = new Set();
   readonly #log: Logger;
-  #otherRegions: readonly RegionId[] = [];
+  #entries: readonly RegionDirectoryEntry[] = [];
+  #lives: LinkedLives = { hasLife: false, isRemoved: false, admitted: [], refused: [] };
   #rejections: ReadonlyMap<RegionId, string> = new Map();
   /** The regions that were rejected while they were down, and so have not received the reason. */
   readonly #uninformed: Set<RegionId> = new Set();
@@ -59,7 +64,8 @@ export class LinkedRegions {
       receive: (from, frame) => gate.receive(from, frame),
       entries: (batch) => gate.entries(batch),
       published: (partition, origin, last) => events.published(partition, origin, last),
-      rememberedBy: (region) => events.rememberedBy(region),
+      introduce: (region) => events.introduce(region),
+      admit: (caller) => events.admit(caller),
       regionUp: (region) => {
         this.#up.add(region);
         gate.regionUp(region);
@@ -80,13 +86,39 @@ export class LinkedRegions {
   }
 
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
-    // Include evicted regions: one that is still running must learn of its eviction, so that it can rejoin.
-    const others = entries.filter(({ self }) => !self);
-    this.#otherRegions = others.map(({ region }) => region);
-    const isStranded = entries.some(({ stranded }) => stranded === true);
-    const removed = entries.flatMap((entry) => entry.removed ?? []).map((region) => [region, removalReason] as const);
-    this.carrier.link.setRegions(isStranded ? [] : others.map(contactsOf), new Map(removed));
-    this.#reportRejections(others);
+    this.#entries = entries;
+    this.#updateLink();
+    this.#reportRejections(this.#others);
+  }
+
+  setLives(lives: LinkedLives): void {
+    const before = this.#lives.refused;
+    this.#lives = lives;
+    this.#updateLink();
+    for (const refused of lives.refused) {
+      if (before.some(({ region, reason }) => region === refused.region && reason === refused.reason)) continue;
+      const { what, todo } = this.#refusalWarning(refused);
+      this.#log.warn({ remoteRegion: refused.region, reason: refused.reason }, `${what} ${todo}`);
+    }
+  }
+
+  /** Includes evicted regions: one that is still running must learn of its eviction, so that it can rejoin. */
+  get #others(): RegionDirectoryEntry[] {
+    return this.#entries.filter(({ self }) => !self);
+  }
+
+  #updateLink(): void {
+    const { hasLife, admitted } = this.#lives;
+    const isAble = hasLife && !this.#entries.some(({ stranded }) => stranded === true);
+    const contacts = this.#others.flatMap((entry) => {
+      const admits = admitted.find(({ region }) => region === entry.region);
+      return isAble && admits !== undefined ? [{ ...contactsOf(entry), admits }] : [];
+    });
+    this.carrier.link.setRegions(contacts);
+  }
+
+  #refusalWarning(refused: RefusedRegion): Warning {
+    return refusalWarning(refused, this.#entries.find(({ self }) => self)?.region ?? '');
   }
 
   #reportRejections(entries: readonly RegionDirectoryEntry[]): void {
@@ -99,7 +131,7 @@ export class LinkedRegions {
       this.#inform(region);
     }
     for (const region of before.keys())
-      if (!this.#rejections.has(region) && this.#otherRegions.includes(region))
+      if (!this.#rejections.has(region) && entries.some((entry) => entry.region === region))
         this.#log.info({ region }, 'accepted a region that was upgraded');
   }
 
@@ -112,19 +144,18 @@ export class LinkedRegions {
 
   /** All linked regions, and whether each is up. */
   describe(): { readonly region: RegionId; readonly up: boolean; readonly via: string | null }[] {
-    return this.#otherRegions.map((region) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
+    return this.#others.map(({ region }) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
   }
 
-  /** The link's error and the regions of unsupported releases, in the form that `skerry status` and the console show. */
+  /** The link's error and the regions that it refuses, in the form that `skerry status` and the console show. */
   warnings(): Warning[] {
     const error = this.carrier.error();
     const rejected = this.gate.rejections().map(({ region, detail }) => rejectionWarning(region, detail));
-    const removedBy = this.carrier.removedBy();
-    if (removedBy.length > 0)
-      rejected.push({
-        what: `This region was removed from the cluster, so its writes no longer replicate (refused by ${removedBy.join(', ')}).`,
-        todo: 'Do not evict the other regions here. Stop this region, or add it again (docs/failover.md#remove-a-region).',
-      });
+    const removal = removalWarning(this.#lives, this.carrier.removedBy());
+    rejected.push(
+      ...(removal === null ? [] : [removal]),
+      ...this.#lives.refused.map((one) => this.#refusalWarning(one)),
+    );
     if (error === null) return rejected;
     return [
       { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },
@@ -147,7 +178,7 @@ export class LinkedRegions {
   }
 
   metrics(): Readonly<Record<string, number>> {
-    return { ...this.carrier.link.metrics(), link_regions_up: this.#up.size };
+    return { ...this.carrier.link.metrics(), ...lifeMetrics(this.#lives), link_regions_up: this.#up.size };
   }
 }
 

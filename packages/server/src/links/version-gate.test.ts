@@ -37,7 +37,8 @@ function start() {
     published: () => {},
     regionUp: () => {},
     regionDown: () => {},
-    rememberedBy: () => {},
+    introduce: () => Uint8Array.of(0),
+    admit: () => ({ pairing: null }),
   };
   const gate = new VersionGate(events, {
     log: capturingLog(lines),

@@ -39,6 +39,7 @@ function setUp({ tickMs = 1_000_000 } = {}) {
     answer: (answers) => carriedOut.push(`answer ${answers.map(({ handle }) => handle).join(' ')}`),
     onDirectory: (entries) => carriedOut.push(`directory ${entries.length}`),
     link: ({ frames, batches }) => carriedOut.push(`link ${frames.length} ${batches.length}`),
+    onLives: () => {},
     onRegions: (entries) => carriedOut.push(`regions ${entries.length}`),
     onFatal: (fatal) => fatals.push(fatal),
   });

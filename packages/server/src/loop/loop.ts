@@ -6,7 +6,9 @@ import type {
   DirectoryEntry,
   Effects,
   LinkEffects,
+  LinkedLives,
   LinkEvents,
+  LinkVerdict,
   Now,
   PeerMessage,
   RegionDirectoryEntry,
@@ -33,6 +35,7 @@ export interface TurnLoopOptions {
   readonly onRegions: (entries: readonly RegionDirectoryEntry[]) => void;
   /** The data directory is an older copy. The loop has submitted that fact to storage, and has stopped. */
   readonly onOutdated?: (shownBy: NodeId) => void;
+  readonly onLives: (lives: LinkedLives) => void;
   /** Called at most once, after the loop has stopped. */
   readonly onFatal: (fatal: Fatal) => void;
 }
@@ -62,7 +65,12 @@ export class TurnLoop {
     published: (partition, origin, last) =>
       this.#handleEvent((now) => this.#replica.published(partition, origin, last, now)),
     regionUp: (region) => this.#handleEvent((now) => this.#replica.regionUp(region, now)),
-    rememberedBy: (region) => this.#handleEvent((now) => this.#replica.rememberedBy(region, now)),
+    introduce: (region) => this.#replica.introduce(region),
+    admit: (caller) => {
+      let verdict: LinkVerdict = { code: 'NOT_ADMITTED', detail: 'the node is shutting down' };
+      this.#handleEvent((now) => (verdict = this.#replica.admit(caller, now)));
+      return verdict;
+    },
     regionDown: (region) => this.#handleEvent((now) => this.#replica.regionDown(region, now)),
   };
   /** The clocks as read by the first event of this turn, or null between turns. */
@@ -259,12 +267,13 @@ export class TurnLoop {
     this.#ticked = false;
   }
 
-  #performEffects({ batch, messages, answers, parked, directory, regions, link }: Effects): void {
+  #performEffects({ batch, messages, answers, parked, directory, regions, lives, link }: Effects): void {
     // Start the disk write first, because it takes longest. The replica holds back every message that depends on it.
     if (batch !== null) this.#submit(batch.id, batch.writes);
     for (const [to, list] of messages) this.#options.send(to, list);
     if (directory !== null) this.#options.onDirectory(directory);
     // The link must know a region before anything is sent to it.
+    if (lives !== undefined) this.#options.onLives(lives);
     if (regions !== null) this.#options.onRegions(regions);
     if (link !== null) this.#options.link(link);
     if (answers.length > 0 || parked.length > 0) this.#options.answer(answers, parked);

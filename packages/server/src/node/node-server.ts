@@ -1,5 +1,5 @@
 import { nodeId, regionId, type NodeId } from '@skerry/base';
-import type { ErrorCode } from '@skerry/protocol';
+import { isRenewal, isWrite, type ErrorCode } from '@skerry/protocol';
 import {
   handshakeFeatures,
   unversionedRelease,
@@ -23,7 +23,14 @@ import { fatalOf, type Fatal } from '../runtime/fatal.ts';
 import { FrontEnds, type FrontEndUrls } from '../front-ends/front-ends.ts';
 import { transferAllLeadership, leadershipTransferMsMax } from '../lifecycle/leadership-transfer.ts';
 import { HttpApi } from '../http/http-api.ts';
-import { joining, lostDataDirectory, removed, starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
+import {
+  joining,
+  lostDataDirectory,
+  regionRemoved,
+  removed,
+  starting,
+  type NotReadyReason,
+} from '../lifecycle/not-ready-reason.ts';
 import { startBootstrapCheck, type BootstrapEvents } from '../lifecycle/bootstrap.ts';
 import { continueAsSoleSurvivor, mayBeMember, untilCaughtUp } from '../lifecycle/membership.ts';
 import { Readiness } from '../lifecycle/readiness.ts';
@@ -87,6 +94,8 @@ export class NodeServer {
   #storageFull = false;
   #failure: unknown = null;
   #hasUnconfiguredRegions = false;
+  /** Set while this node's region is removed from its cluster. The node is not ready then, but serves reads. */
+  #regionRemoval: NotReadyReason | null = null;
 
   constructor(parts: NodeServerParts) {
     this.#parts = parts;
@@ -100,7 +109,9 @@ export class NodeServer {
     this.#requests = new OpenRequests(
       {
         request: (handle, request) => {
-          if (this.#loop === null) return this.#refuseSoon(handle);
+          if (this.#loop === null) return this.#refuseSoon(handle, this.#readiness.notReadyReason ?? starting);
+          if (this.#regionRemoval !== null && (isWrite(request.operation) || isRenewal(request.operation)))
+            return this.#refuseSoon(handle, this.#regionRemoval);
           this.#purges.onRequest(handle, request);
           this.#loop.request(handle, request);
         },
@@ -213,7 +224,7 @@ export class NodeServer {
       storagePendingMs: () => Math.round(storage.pendingForMs()),
       countError: (code) => this.#adminErrorCounts.set(code, (this.#adminErrorCounts.get(code) ?? 0) + 1),
       stopping: () => this.#stopped !== null,
-      notReadyReason: () => this.#readiness.notReadyReason,
+      notReadyReason: () => this.#notReadyReason,
       hasCaughtUp: () => this.maintenance.hasCaughtUp(),
       rollingNotReadyReason: () => this.maintenance.rollingNotReadyReason(),
     });
@@ -289,6 +300,7 @@ export class NodeServer {
     const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#replica, storage.pendingForMs());
     this.#statusLogTimer = logStatusChanges(snapshot(), snapshot, log);
     this.#replica = replica;
+    this.#setRegionRemoved(replica.isRegionRemoved);
     const loop = new TurnLoop({
       replica,
       storage,
@@ -312,6 +324,10 @@ export class NodeServer {
       onOutdated: (peer) => {
         log.error({ peer }, 'the data directory lacks committed entries: leaving the region');
         if (this.#stopped === null) this.#parts.onOutdated();
+      },
+      onLives: (lives) => {
+        this.#links?.setLives(lives);
+        this.#setRegionRemoved(lives.isRemoved);
       },
       onFatal: (fatal) => this.#abort(fatal),
     });
@@ -425,8 +441,7 @@ export class NodeServer {
     await this.#serve();
   }
 
-  #refuseSoon(handle: RequestHandle): void {
-    const { detail } = this.#readiness.notReadyReason ?? starting;
+  #refuseSoon(handle: RequestHandle, { detail }: NotReadyReason): void {
     setImmediate(() => this.#requests.deliver([{ handle, answer: { kind: 'error', code: 'NO_LEADER', detail } }]));
   }
 
@@ -486,6 +501,19 @@ export class NodeServer {
     return this.#replica?.isRemoved === true;
   }
 
+  get #notReadyReason(): NotReadyReason | null {
+    return this.#readiness.notReadyReason ?? this.#regionRemoval;
+  }
+
+  #setRegionRemoved(isRemoved: boolean): void {
+    if (isRemoved === (this.#regionRemoval !== null)) return;
+    const { config, log } = this.#parts;
+    this.#regionRemoval = isRemoved ? regionRemoved(config.region) : null;
+    this.#gateway.setRegionRemoval(this.#regionRemoval);
+    if (this.#regionRemoval === null) log.info('the region was added to its cluster again, and accepts writes');
+    else log.warn({ code: 'REGION_REMOVED' }, `not ready: ${this.#regionRemoval.detail}`);
+  }
+
   #setDirectory(entries: readonly DirectoryEntry[]): void {
     this.#directory = entries;
     if (this.#stopped === null) this.#readiness.setRemovalReason(this.#isRemoved ? removed(this.#node) : null);
@@ -523,7 +551,7 @@ export class NodeServer {
       exposed: this.#exposureWarning(),
       warnings: nodeWarnings(config, { ...started, access: this.access, upgrade }),
       configuredRegions: configuredRegions(config),
-      notReady: this.#readiness.notReadyReason?.detail ?? null,
+      notReady: this.#notReadyReason?.detail ?? null,
       clients: this.#gateway.connectionCount,
       connectedPeers: this.#mesh?.connected() ?? [],
       cut: this.#mesh?.cutNodes() ?? [],

@@ -124,7 +124,15 @@ export class FakeReplica implements ReplicaLike {
     this.#note({ kind: 'regionUp', region });
   }
 
-  rememberedBy(): void {}
+  readonly isRegionRemoved = false;
+
+  introduce(): Uint8Array {
+    return Uint8Array.of(0);
+  }
+
+  admit(): ReturnType<ReplicaLike['admit']> {
+    return { pairing: null };
+  }
 
   regionDown(region: RegionId): void {
     this.#note({ kind: 'regionDown', region });

@@ -2,11 +2,11 @@ import { randomInt, type NodeId, type SeededRandom } from '@skerry/base';
 import type { Answer, ClientRequest, Seen } from '@skerry/replica';
 import type { World } from '../world.ts';
 
-/** Retries a request until a node responds. Use it only for requests that change nothing and are safe to repeat. */
+/** Retries a request until a node responds. Use it only for requests that are safe to repeat. */
 export function ask(options: {
   readonly world: World;
   readonly random: SeededRandom;
-  readonly request: Pick<ClientRequest, 'operation' | 'timeoutMs' | 'after'>;
+  readonly request: ClientRequest;
   readonly pickNode: (world: World) => NodeId;
   /** Returns false to discard the response and retry. */
   readonly onAnswer: (answer: Answer, label: string, seen: Seen | null) => boolean;

@@ -1,6 +1,7 @@
 import { regionId, utf8Encode } from '@skerry/base';
 import type { Operation, VotersAnswer } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
+import { rememberingCaller } from '../../testing/departures.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';
 
@@ -271,7 +272,7 @@ describe('the voting regions', () => {
     expect(world.ask('r1', set('lone', 'v'), majority)).toMatchObject({ replicatedTo: ['r1'] });
     const r1 = world.world('r1');
     const follower = r1.names.find((name) => name !== r1.leader(0)) ?? 'n1';
-    r1.linkEvent(follower, (replica, now) => replica.rememberedBy(regionId('r2'), now));
+    r1.linkEvent(follower, (replica, now) => replica.admit(rememberingCaller('r2'), now));
     world.until(() => r1.replica('n1').regions().length > 1);
     expect(votersOf(world, 'r1')).toMatchObject({ version: 0, mayVote: false });
     world.heal();

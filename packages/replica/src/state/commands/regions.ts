@@ -5,8 +5,9 @@ import { bool, bytes, count, list, optional, record, region, replica, stamp, tex
 import type { LogSegment, NextLog, RegionChange, Reports, StablePositions } from '../regions/region-changes.ts';
 import { positionListLayout, type OriginPosition } from '../regions/region-log.ts';
 import { nodesLayout, positionsLayout, reportLayout } from '../regions/region-record.ts';
-import type { Removal } from '../regions/departure-records.ts';
+import type { Removal, RemovedLives } from '../regions/departure-records.ts';
 import { removalLayout } from '../regions/removals.ts';
+import { mergeRemovedLives, removedLivesLayout } from '../regions/removed-lives.ts';
 import { mergeRoles, regionRolesLayout, type RegionRoles } from '../regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 
@@ -20,6 +21,8 @@ export type RegionCommand =
   | ({ readonly kind: 'stable' } & StablePositions)
   /** Needs cluster version 0.5. `removal` is null for an operator's command, and otherwise a record to adopt. */
   | { readonly kind: 'regionRemove'; readonly region: RegionId; readonly removal: Removal | null }
+  /** Merges this record into that of partition 0. It needs cluster version 0.6. */
+  | { readonly kind: 'removedLives'; readonly region: RegionId; readonly lives: RemovedLives }
   /** Needs cluster version 0.5. A log is skipped if its position has changed, or a region has not reported it. */
   | { readonly kind: 'retireLogs'; readonly logs: readonly OriginPosition[] }
   | { readonly kind: 'enableCausalMerge' }
@@ -73,6 +76,13 @@ export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
     fields: { region, removal: optional(removalLayout) },
     apply({ regions: replication, outcome }, command) {
       if (replication.remove(command.region, command.removal)) outcome.regionsChanged = true;
+    },
+  },
+  removedLives: {
+    code: 103,
+    fields: { region, lives: removedLivesLayout },
+    apply({ header, outcome }, command) {
+      if (mergeRemovedLives(header, command.region, command.lives)) outcome.regionsChanged = true;
     },
   },
   retireLogs: {

@@ -1,7 +1,7 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { CausalContext, Stamp } from '@skerry/crdt';
 
-/* What the header keeps of removed regions (`removals.ts`) and retired logs (`retired-logs.ts`). */
+/* What the header keeps of removed regions (`removals.ts`, `removed-lives.ts`) and retired logs (`retired-logs.ts`). */
 
 /**
  * The removals of one region name. Of two such records, all regions keep the one with the higher `generation`. Timestamps would
@@ -15,6 +15,18 @@ export interface Removal {
 }
 
 export type Removals = ReadonlyMap<RegionId, Removal>;
+
+/** The lives of one name that removals have ended. A *life* is identified by the region's log in partition 0. */
+export interface RemovedLives {
+  /** The generation of the {@link Removal} that this record belongs to. */
+  readonly generation: number;
+  /** Sorted. */
+  readonly lives: readonly ReplicaId[];
+  /** The first life that responded after `region add`, or 0. It may be one of `lives`. */
+  readonly successor: ReplicaId;
+}
+
+export type RemovedLivesByName = ReadonlyMap<RegionId, RemovedLives>;
 
 /** Immutable, and replaced at every change. */
 export interface RetiredLogs {

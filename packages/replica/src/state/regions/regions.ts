@@ -21,6 +21,7 @@ import {
 } from './region-record.ts';
 import type { Removal } from './departure-records.ts';
 import { isRemoved, nextRemoval, recordRemoval } from './removals.ts';
+import { recordEarlierLives } from './removed-lives.ts';
 import { isRetired, retireLogs, reviveLog, withoutRetired } from './retired-logs.ts';
 import { laterPositions } from '../values/tombstones.ts';
 import type { Values } from '../values/values.ts';
@@ -44,11 +45,13 @@ export class Regions {
   readonly own: RegionId;
   readonly #header: StateHeader;
   readonly #values: Values;
+  readonly #isFirstPartition: boolean;
 
   constructor(parts: MachineParts & { readonly values: Values }) {
     const { header, values, region } = parts;
     this.#header = header;
     this.#values = values;
+    this.#isFirstPartition = parts.partition === 0;
     this.own = region;
     const isEnded = (origin: ReplicaId): boolean => {
       const log = header.origins.get(origin);
@@ -247,7 +250,7 @@ export class Regions {
     if (isRemoved(header, region)) {
       // Only an operator's addition uses the name again.
       if (evicted || changedAt !== null) return false;
-      recordRemoval(header, region, nextRemoval(header, region));
+      this.#advanceRemoval(region);
     }
     const known = header.regions.get(region);
     const isNewer = known === undefined || changedAt === null || compareStamps(changedAt, known.changedAt) > 0;
@@ -279,8 +282,18 @@ export class Regions {
   /** Records a removal from another region or partition. With null, it removes an evicted region. Returns true if anything changed. */
   remove(region: RegionId, removal: Removal | null): boolean {
     const header = this.#header;
-    if (region === this.own || (removal === null && header.regions.get(region)?.evicted !== true)) return false;
-    return recordRemoval(header, region, removal ?? nextRemoval(header, region));
+    if (region === this.own) return false;
+    if (removal !== null) return recordRemoval(header, region, removal);
+    const isEvicted = header.regions.get(region)?.evicted === true;
+    if (isEvicted) this.#advanceRemoval(region);
+    return isEvicted;
+  }
+
+  /** Applies an operator's command that removes the name, or that uses it again. */
+  #advanceRemoval(region: RegionId): void {
+    const header = this.#header;
+    recordRemoval(header, region, nextRemoval(header, region));
+    if (this.#isFirstPartition && isAtLeast(header.clusterVersion, 6)) recordEarlierLives(header, region);
   }
 
   /** True if this partition has applied exactly this much of another log, and all active regions have reported as much. */

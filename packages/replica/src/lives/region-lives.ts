@@ -1,0 +1,231 @@
+import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+import type { LinkedLives, LinkVerdict, RegionCaller } from '../ports/link.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
+import type { Removals } from '../state/regions/departure-records.ts';
+import { hasNewRemovedLives, noLife, removedLivesOf } from '../state/regions/removed-lives.ts';
+import type { Announcement } from '../turn/announcement.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { VotingRegions } from '../voters/voting-regions.ts';
+import { Admissions } from './admissions.ts';
+import { Gate } from './gate.ts';
+import { abridged, encodeIntroduction } from './introduction.ts';
+import { KnownLives } from './known-lives.ts';
+import { LastingRefusals } from './refusals.ts';
+import { Standing } from './standing.ts';
+
+const updateEveryMs = 250;
+/** A longer gap between two ticks means that the process was paused. */
+const pausedMsMin = 1_000;
+
+/**
+ * A node's entry point to the lives of regions (docs/internals/replication.md). It gives the link this node's introductions, judges
+ * those of other regions, and keeps the admitted lives current.
+ */
+export class RegionLives {
+  readonly #turn: Turn;
+  readonly #voters: VotingRegions;
+  readonly #known: KnownLives;
+  readonly #admissions: Admissions;
+  readonly #standing: Standing;
+  readonly #lasting: LastingRefusals;
+  readonly #gate: Gate;
+  /** False until a region has introduced itself. Until then, no other node or region is known to read the admitted lives. */
+  #isInUse = false;
+  #mayHaveChanged = true;
+  #tickedMs: number;
+  #updatedMs = Number.NEGATIVE_INFINITY;
+  /** What the last update saw of partition 0. */
+  #seen: { readonly leader: NodeId | null; readonly own: ReplicaId; readonly removals: Removals | undefined };
+  /** What the link, the peers and the other regions were last told, as text. */
+  readonly #told = { link: '', peers: '', regions: '' };
+
+  constructor(turn: Turn, voters: VotingRegions) {
+    this.#turn = turn;
+    this.#voters = voters;
+    this.#tickedMs = turn.now.monoMs;
+    const known = (this.#known = new KnownLives(voters.view));
+    const admissions = (this.#admissions = new Admissions(turn));
+    const standing = (this.#standing = new Standing(turn));
+    const lasting = (this.#lasting = new LastingRefusals(turn));
+    const decides = (): boolean => this.#decides;
+    const forward = (applicant: RegionCaller): void => this.#sendToLeader({ applicant });
+    this.#gate = new Gate({ voters, known, admissions, standing, lasting, decides, forward });
+    this.#seen = { leader: null, own: noLife, removals: undefined };
+  }
+
+  /** True if a removal has ended this region's life. It then refuses writes, and exchanges nothing with other regions. */
+  get isRemoved(): boolean {
+    return this.#standing.isRemoved;
+  }
+
+  introductionTo(region: RegionId): Uint8Array {
+    const { options } = this.#turn;
+    const admitted = this.#admissions.lifeOf(region);
+    const { generation, lives, awaitsSuccessor } = this.#gate.barOf(region);
+    return encodeIntroduction({
+      life: this.#known.own,
+      ownLives: abridged(this.#known.of(options.region)),
+      yourLives: abridged(this.#known.of(region)),
+      peerUrl: options.urls.peerUrl,
+      isStopped: this.isRemoved || undefined,
+      admitted: admitted === noLife ? undefined : admitted,
+      isAdmittedUp: this.#admissions.isUp(region) || undefined,
+      ...(generation > 0 && { generation: generation - Number(awaitsSuccessor), removedLives: abridged(lives) }),
+    });
+  }
+
+  admit(caller: RegionCaller): LinkVerdict {
+    this.#isInUse ||= caller.introduction !== null;
+    this.#noticeInterruption();
+    this.#observe();
+    const refusal = this.#gate.refusalOf(caller);
+    this.#tell();
+    return refusal ?? { pairing: caller.introduction === null ? null : this.#pairingWith(caller.region) };
+  }
+
+  /** Handles the fields of a peer's announcement that concern lives. Returns false if it has none. */
+  receive(from: NodeId, { applicant, admitted, standing }: Announcement): boolean {
+    if (applicant === undefined && admitted === undefined && standing === undefined) return false;
+    const { isLeader, leader, regionState } = this.#first;
+    if (standing !== undefined && regionState.memberReleases().some(({ node }) => node === from))
+      this.#standing.raise(standing);
+    if (admitted !== undefined && from === leader) this.#admissions.replace(admitted);
+    if (applicant !== undefined && isLeader) {
+      this.admit(applicant);
+      this.#sendAdmitted(from);
+    }
+    this.#tell();
+    return true;
+  }
+
+  peerUp(node: NodeId): void {
+    this.#standing.sendTo(node);
+    if (this.#first.isLeader && this.#isInUse) this.#sendAdmitted(node);
+  }
+
+  tick(): void {
+    const { monoMs } = this.#turn.now;
+    const { leader, state } = this.#first;
+    this.#noticeInterruption();
+    this.#tickedMs = monoMs;
+    const seen = this.#seen;
+    const isSame = leader === seen.leader && this.#known.own === seen.own && state.header.removals === seen.removals;
+    if (isSame && monoMs - this.#updatedMs < updateEveryMs) return;
+    this.#updatedMs = monoMs;
+    if (leader !== seen.leader) this.#told.peers = '';
+    this.#seen = { ...seen, leader, own: this.#known.own };
+    this.#observe();
+    this.#tell();
+  }
+
+  /** Returns what the link must know, if that has changed since the last call. */
+  takeIfChanged({ hasNewRegions }: { readonly hasNewRegions: boolean }): LinkedLives | undefined {
+    if (!this.#mayHaveChanged && !hasNewRegions) return undefined;
+    this.#mayHaveChanged = false;
+    const admitted = this.#voters.view.otherRegions.map((region) => ({
+      region,
+      pairing: this.#pairingWith(region),
+      unintroduced: this.#gate.acceptsUnintroduced(region),
+    }));
+    const hasLife = this.#known.own !== noLife;
+    const lives = { hasLife, isRemoved: this.isRemoved, admitted, refused: this.#lasting.list() };
+    return this.#isNews('link', lives) ? lives : undefined;
+  }
+
+  get #first(): Partition {
+    return this.#voters.view.firstPartition;
+  }
+
+  /** A leader of 0.5 admits no lives, so each of its followers decides for itself. */
+  get #decides(): boolean {
+    const { isLeader, leader } = this.#first;
+    return isLeader || (leader !== null && (this.#turn.versions.releaseOf(leader) ?? 6) < 6);
+  }
+
+  /** Heartbeats arrive only while the process runs and partition 0 has a leader. */
+  #noticeInterruption(): void {
+    const { leader } = this.#first;
+    if (this.#turn.now.monoMs - this.#tickedMs > pausedMsMin || leader === null || leader !== this.#seen.leader)
+      this.#admissions.restartListening();
+  }
+
+  /** Both sides derive the same text if each admits the other's life. */
+  #pairingWith(region: RegionId): string {
+    const lives = [this.#known.own, this.isRemoved ? noLife : this.#admissions.lifeOf(region)];
+    return lives
+      .sort((a, b) => a - b)
+      .map((life) => life.toString(36))
+      .join('.');
+  }
+
+  /** Brings the admissions up to date with the removals, the heartbeats, and the admissions of other regions. */
+  #observe(): void {
+    const { state, links } = this.#first;
+    const { regions, removals } = state.header;
+    const admissions = this.#admissions;
+    const mayAdmit = (region: RegionId, life: ReplicaId): boolean => {
+      const { lives, awaitsSuccessor, isRecorded } = this.#gate.barOf(region);
+      return life !== noLife && !lives.includes(life) && !(awaitsSuccessor && isRecorded);
+    };
+    for (const [region, { generation }] of removals === this.#seen.removals ? [] : (removals ?? []))
+      if (generation !== this.#seen.removals?.get(region)?.generation) this.#endAdmission(region, generation);
+    this.#seen = { ...this.#seen, removals };
+    for (const region of regions.keys()) {
+      if (!mayAdmit(region, admissions.lifeOf(region))) {
+        const committed = this.#known.committed(region);
+        admissions.forget(region);
+        if (mayAdmit(region, committed)) admissions.admit(region, committed, { isProven: true });
+      }
+      const heard = this.#known.latestHeard(region);
+      if (heard !== null && admissions.onHeard(region, heard) && this.#decides && mayAdmit(region, heard.life))
+        admissions.admit(region, heard.life, { isProven: true });
+    }
+    for (const reporter of this.#decides ? regions.keys() : []) {
+      if (!links.heartbeats.isFresh(reporter)) continue;
+      for (const other of links.beats.copies.of(reporter)?.items.lives ?? [])
+        if (regions.has(other.region) && mayAdmit(other.region, other.life)) admissions.follow(other);
+    }
+  }
+
+  /** The name was removed or added again. A life that was removed before its first report was committed is known only here. */
+  #endAdmission(region: RegionId, generation: number): void {
+    const { isLeader, state, proposals } = this.#first;
+    const lives = { generation, lives: [this.#admissions.lifeOf(region)], successor: noLife };
+    this.#admissions.forget(region);
+    if (!isLeader || generation % 2 === 0 || lives.lives.includes(noLife) || !isAtLeast(state.header.clusterVersion, 6)) return;
+    const known = removedLivesOf(state.header, region);
+    if (known !== null && hasNewRemovedLives(state.header, region, lives))
+      proposals.proposeOwn({ kind: 'removedLives', region, lives });
+  }
+
+  /** Passes changes on to the link, and from the leader to the peers and the other regions. */
+  #tell(): void {
+    const { isLeader, links } = this.#first;
+    this.#mayHaveChanged = true;
+    if (!isLeader || !this.#isInUse) return;
+    const all = this.#admissions.list({ withUnproven: true });
+    const ranked = all.map(({ region, life, rank }) => [region, life, rank]);
+    if (this.#isNews('peers', ranked)) for (const node of this.#turn.connected) this.#sendAdmitted(node);
+    const proven = this.#admissions.list({ withUnproven: false });
+    if (this.#isNews('regions', proven) || links.beats.lives === undefined) links.beats.lives = proven;
+  }
+
+  #isNews(to: 'link' | 'peers' | 'regions', facts: unknown): boolean {
+    const before = this.#told[to];
+    this.#told[to] = JSON.stringify(facts);
+    return this.#told[to] !== before;
+  }
+
+  #sendAdmitted(node: NodeId): void {
+    this.#turn.send(node, {
+      kind: 'announcement',
+      fields: { admitted: this.#admissions.list({ withUnproven: true }) },
+    });
+  }
+
+  #sendToLeader(fields: Announcement): void {
+    const { leader } = this.#first;
+    if (leader !== null && this.#turn.connected.has(leader)) this.#turn.send(leader, { kind: 'announcement', fields });
+  }
+}

@@ -1,0 +1,43 @@
+import type { NodeId, ReplicaId } from '@skerry/base';
+import { count, decoded, encoded } from '../state/record.ts';
+import { standingKey } from '../store/keys.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Introduction } from './introduction.ts';
+
+/**
+ * Whether this region was removed from its cluster. Each node stores that itself and passes it to its peers, because a removed region
+ * need not have a quorum or the cluster version 0.6.
+ *
+ * The value is twice the latest removal counter of the region's name, plus 1 if this life was ended then. The highest value wins, so
+ * a region that has not heard of a removal or of a later `region add` changes nothing.
+ */
+export class Standing {
+  readonly #turn: Turn;
+  #value: number;
+
+  constructor(turn: Turn) {
+    this.#turn = turn;
+    this.#value = decoded(count, turn.store.get(standingKey)) ?? 0;
+  }
+
+  get isRemoved(): boolean {
+    return this.#value % 2 === 1;
+  }
+
+  /** Takes the word of a related region. `own` is this region's life. */
+  learn({ generation = 0, removedLives = [], admitted }: Introduction, own: ReplicaId): void {
+    if (removedLives.includes(own)) this.raise(2 * generation + 1);
+    else if (generation % 2 === 0 && (!this.isRemoved || admitted === own)) this.raise(2 * generation);
+  }
+
+  raise(value: number): void {
+    if (value <= this.#value || !Number.isSafeInteger(value)) return;
+    this.#value = value;
+    this.#turn.store.put(standingKey, encoded(count, value));
+    for (const node of this.#turn.connected) this.sendTo(node);
+  }
+
+  sendTo(node: NodeId): void {
+    if (this.#value > 0) this.#turn.send(node, { kind: 'announcement', fields: { standing: this.#value } });
+  }
+}

@@ -1,0 +1,66 @@
+import type { RegionId } from '@skerry/base';
+import type { LinkedLives, RefusedRegion } from '@skerry/replica';
+import type { Warning } from '../runtime/warning.ts';
+
+const seeIdentity = '(docs/identity.md)';
+const rejoin = 'Stop this region, or add it again (docs/failover.md#remove-a-region).';
+
+/** Describes a refusal that keeps recurring. `own` is this node's region. */
+export function refusalWarning({ region, reason }: RefusedRegion, own: string): Warning {
+  switch (reason) {
+    case 'stranger':
+      return {
+        what: `Replication with ${region} is refused: the region that responds under that name belongs to a separate cluster.`,
+        todo: `Check which cluster uses the addresses of ${region} and ${own}, and give each cluster its own name ${seeIdentity}.`,
+      };
+    case 'duplicate':
+      return {
+        what: `A second region named ${region} is running, and is refused while the admitted one is up.`,
+        todo: `Stop the one that should not run; skerry status in the refused one says that it is refused ${seeIdentity}.`,
+      };
+    case 'replaced':
+      return {
+        what: `${region} refuses this region, because another region named ${own} is up. Writes here do not replicate.`,
+        todo: `Stop the one that should not run. This one is admitted as soon as the other is down ${seeIdentity}.`,
+      };
+    case 'unnamed':
+      return {
+        what: `${region} remembers a region named ${own}, but is refused, because neither the settings nor another region name it.`,
+        todo: `If it belongs to this cluster, run: skerry region add ${region} ${seeIdentity}.`,
+      };
+    case 'removed':
+      return {
+        what: `A region named ${region} that was removed is still running, and is refused.`,
+        todo: `Stop its nodes ${seeIdentity}.`,
+      };
+    case 'elsewhere':
+      return {
+        what: `A region named ${region} is refused, because it is not at the addresses that skerry region add gave for that name.`,
+        todo: `Stop it, or run skerry region add ${region} with its address ${seeIdentity}.`,
+      };
+  }
+}
+
+/** `removedBy` are the regions that refuse this one as removed, whether or not the removal has ended this life of it. */
+export function removalWarning({ isRemoved }: LinkedLives, removedBy: readonly RegionId[]): Warning | null {
+  if (isRemoved)
+    return {
+      what: 'This region was removed from the cluster, so it refuses writes and does not replicate.',
+      todo: rejoin,
+    };
+  if (removedBy.length === 0) return null;
+  return {
+    what: `This region was removed from the cluster, so its writes no longer replicate (refused by ${removedBy.join(', ')}).`,
+    todo: `Do not evict the other regions here. ${rejoin}`,
+  };
+}
+
+export function lifeMetrics({ isRemoved, refused }: LinkedLives): Readonly<Record<string, number>> {
+  const countOf = (...reasons: RefusedRegion['reason'][]): number =>
+    refused.filter(({ reason }) => reasons.includes(reason)).length;
+  return {
+    region_removed: Number(isRemoved),
+    region_strangers: countOf('stranger'),
+    region_duplicates: countOf('duplicate', 'replaced', 'elsewhere'),
+  };
+}
