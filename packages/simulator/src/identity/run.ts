@@ -1,8 +1,9 @@
-import { assertPresent, randomChance, randomInt, randomShuffle, type SeededRandom } from '@skerry/base';
+import { assertPresent, randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
 import { Faults } from '../faults.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { IdentityEvent, IdentityPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
+import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { IdentityJudge } from './judge.ts';
@@ -54,11 +55,21 @@ export class IdentityRun {
         await this.#run(event, cast);
         faults.heal();
         await this.#checkReplication();
+        if (randomChance(this.#random, 0.3)) await this.#finalize();
       }
+      await this.#finalize();
     } catch (error) {
       if (!(error instanceof Stalled)) throw error;
       this.violations.push({ invariant: 'liveness', message: error.message });
     }
+    for (const site of this.#system.worlds) site.isGone = !this.#judge.members.includes(site);
+  }
+
+  async #finalize(): Promise<void> {
+    const { members } = this.#judge;
+    if (members.every(({ machines }) => [...machines.values()].every(isFinalized))) return;
+    await this.#sites.order(randomPick(this.#random, members), { kind: 'finalizeUpgrade' });
+    await this.#checkReplication();
   }
 
   /** The regions start in any order, and each writes before it has met the others. */
