@@ -157,6 +157,36 @@ tests:
             exp_annotations:
               summary: 'north: south has not confirmed its writes for 3m 0s'
               runbook_url: docs/operations.md#skerryunconfirmedwrites
+  - name: a lasting refusal and a removal fire one alert for each region, but a brief refusal fires none
+    interval: 1m
+    input_series:
+      - { series: 'skerry_region_strangers{region="north",node="a"}', values: '1x5' }
+      - { series: 'skerry_region_duplicates{region="south",node="a"}', values: '1x5' }
+      - { series: 'skerry_region_removed{region="east",node="a"}', values: '1x5' }
+      - { series: 'skerry_region_strangers{region="north",node="b"}', values: '1x5' }
+      - { series: 'skerry_region_duplicates{region="west",node="a"}', values: '0 0 0 1 0 0' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerrySeparateCluster
+        exp_alerts:
+          - exp_labels: { severity: critical, region: north }
+            exp_annotations:
+              summary: 'north: a region of a separate cluster responds under a known name'
+              runbook_url: docs/operations.md#skerryseparatecluster
+      - eval_time: 3m
+        alertname: SkerryDuplicateRegion
+        exp_alerts:
+          - exp_labels: { severity: critical, region: south }
+            exp_annotations:
+              summary: 'south: two regions of one name are running'
+              runbook_url: docs/operations.md#skerryduplicateregion
+      - eval_time: 3m
+        alertname: SkerryRegionRemoved
+        exp_alerts:
+          - exp_labels: { severity: warning, region: east }
+            exp_annotations:
+              summary: 'east: this region was removed from its cluster, but is still running'
+              runbook_url: docs/operations.md#skerryregionremoved
   - name: timestamps in the future fire one alert for each region, but a small lead fires none
     interval: 1m
     input_series:

@@ -91,6 +91,27 @@ groups:
         annotations:
           summary: '{{ $labels.region }} has been unable to reach region {{ $labels.remote_region }} for 5 minutes'
           runbook_url: docs/operations.md#skerryregiondown
+      - alert: SkerrySeparateCluster
+        expr: max by (region) (skerry_region_strangers) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.region }}: a region of a separate cluster responds under a known name'
+          runbook_url: docs/operations.md#skerryseparatecluster
+      - alert: SkerryDuplicateRegion
+        expr: max by (region) (skerry_region_duplicates) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.region }}: two regions of one name are running'
+          runbook_url: docs/operations.md#skerryduplicateregion
+      - alert: SkerryRegionRemoved
+        expr: max by (region) (skerry_region_removed) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: this region was removed from its cluster, but is still running'
+          runbook_url: docs/operations.md#skerryregionremoved
       - alert: SkerryRegionLag
         expr: max by (region, remote_region) (skerry_region_lag_seconds) > 60
         for: 5m

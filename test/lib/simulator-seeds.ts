@@ -67,6 +67,12 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 7_946, flags: '--survivors', reaches: ['sole survivor', 'sole survivor behind another region'] },
     { seed: 2_130, flags: '--voters' },
     { seed: 39, flags: '--sessions', reaches: ['session read while entries were held back'] },
+    { seed: 5, flags: '--identity', reaches: ['separate cluster refused', 'earlier life of a reused name refused'] },
+    {
+      seed: 143,
+      flags: '--identity',
+      reaches: ['removed region added again with its disks', 'duplicate region refused'],
+    },
     { seed: 1_021_156_981, flags: '--front-ends' },
     {
       seed: 157,

@@ -2,6 +2,7 @@ import { ageBugs } from './bugs-age.ts';
 import { clientBugs } from './bugs-client.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
+import { identityBugs } from './bugs-identity.ts';
 import { instanceBugs } from './bugs-instances.ts';
 import { lockBugs } from './bugs-locks.ts';
 import { mergeBugs } from './bugs-merge.ts';
@@ -30,5 +31,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...instanceBugs,
   ...ageBugs,
   ...topologyBugs,
+  ...identityBugs,
   ...storageBugs,
 ];

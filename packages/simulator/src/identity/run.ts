@@ -14,6 +14,8 @@ type Cast = readonly [bystander: World, neighbor: World, subject: World];
 
 /** Longer than it takes for a region to count as down. */
 const outageMs = 4_500;
+/** A node that keeps crashing never listens long enough to see that a life is down, so an event's faults must end. */
+const faultsMsMax = 20_000;
 
 /** Runs the `--identity` mode (I28): an operator makes ordinary mistakes with copied settings, old disks and reused addresses. */
 export class IdentityRun {
@@ -51,9 +53,7 @@ export class IdentityRun {
       for (const event of this.#plan.events) {
         const cast = randomShuffle(this.#random, [...this.#judge.members]) as unknown as Cast;
         this.#system.trace.line(`event ${event} ${cast.map(({ region }) => region).join(' ')}`);
-        const faults = new Faults(cast[0], this.#random.fork());
-        await this.#run(event, cast);
-        faults.heal();
+        await this.#runWithFaults(event, cast);
         await this.#checkReplication();
         if (randomChance(this.#random, 0.3)) await this.#finalize();
       }
@@ -90,6 +90,17 @@ export class IdentityRun {
     for (const [at, site] of members.entries()) await this.#sites.write(site, assertPresent(keys[at], 'a key'));
     await this.#sites.settle(members);
     for (const key of keys) this.#judge.requireEverywhere(key, 'although the regions have settled');
+  }
+
+  async #runWithFaults(event: IdentityEvent, cast: Cast): Promise<void> {
+    let faults: Faults | null = new Faults(cast[0], this.#random.fork());
+    const heal = (): void => {
+      faults?.heal();
+      faults = null;
+    };
+    this.#system.queue.after(randomInt(this.#random, outageMs, faultsMsMax), heal);
+    await this.#run(event, cast);
+    heal();
   }
 
   #run(event: IdentityEvent, cast: Cast): Promise<void> {

@@ -1,0 +1,3 @@
+import { testSeparateClusters } from './separate-clusters.ts';
+
+testSeparateClusters('nats');

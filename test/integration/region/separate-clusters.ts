@@ -1,0 +1,64 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { Cluster, type LinkKind } from '../../harness/cluster.ts';
+import { skerry } from '../../harness/in-process.ts';
+import { hasNatsServer } from '../../harness/nats-broker.ts';
+import type { RegionNode } from '../../harness/node.ts';
+import { portsPerNode } from '../../harness/settings.ts';
+import { freePorts } from '../../lib/ports.ts';
+
+const eventually = { timeout: 30_000, interval: 100 };
+
+async function contentsAt({ clientUrl }: RegionNode): Promise<Record<string, string>> {
+  const keys = ['database', 'only-in-production', 'only-in-test'];
+  const read = await Promise.all(keys.map((key) => skerry(clientUrl, ['kv', 'get', key])));
+  return Object.fromEntries(keys.flatMap((key, at) => (read[at]?.code === 0 ? [[key, read[at].out.trim()]] : [])));
+}
+
+/** Declares the test of two clusters with the same settings for one kind of link. */
+export function testSeparateClusters(link: LinkKind): void {
+  // NATS needs a real nats-server.
+  test.skipIf(link === 'nats' && !hasNatsServer)(
+    `I28: over the link ${link}, a test cluster's region at the address of production's exchanges nothing, and both say why (skipped without nats-server)`,
+    async () => {
+      const ports = [await freePorts(portsPerNode), await freePorts(portsPerNode)];
+      const start = async (name: string): Promise<Cluster> => {
+        const cluster = await Cluster.start({ link, sizes: [1, 1], ports });
+        onTestFinished(async () => {
+          await cluster.stop();
+          cluster.remove();
+        });
+        const db = await cluster.region(1).client();
+        await db.set('database', name);
+        await db.set(`only-in-${name}`, 'yes', { regions: 'all' });
+        await db.close();
+        return cluster;
+      };
+      const other = await start('test');
+      await other.stop();
+      const production = await start('production');
+      const [north, south] = production.nodes as [RegionNode, RegionNode];
+
+      await south.stop();
+      south.start({ env: { SKERRY_DATA_FOLDER: other.region(1).node(south.name).dataFolder } });
+      await production.region(1).ready();
+      expect(await skerry(south.clientUrl, ['kv', 'set', 'database', 'test, again'])).toMatchObject({ code: 0 });
+      expect(await skerry(north.clientUrl, ['kv', 'set', 'only-in-production', 'still'])).toMatchObject({ code: 0 });
+      for (const node of [north, south]) {
+        const warnings = async (): Promise<string> => (await skerry(node.clientUrl, ['status'])).err;
+        await expect.poll(warnings, eventually).toContain('belongs to a separate cluster');
+        expect(await node.metric('skerry_region_strangers')).toBe(1);
+        expect(node.log).toContain('separate cluster');
+        expect((await node.status())?.regions.map(({ state }) => state).sort()).toEqual(['down', 'self']);
+      }
+      const expected = { database: 'production', 'only-in-production': 'still' };
+      expect(await contentsAt(north)).toEqual(expected);
+      expect(await contentsAt(south)).toEqual({ database: 'test, again', 'only-in-test': 'yes' });
+
+      await south.stop();
+      south.start();
+      await production.joined();
+      await production.level();
+      for (const node of [north, south]) expect(await contentsAt(node)).toEqual(expected);
+    },
+  );
+}
