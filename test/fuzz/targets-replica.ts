@@ -16,6 +16,7 @@ import { decodePending, encodePending } from '../../packages/replica/src/state/p
 import { MemoryStorage } from '../../packages/replica/src/store/memory-storage.ts';
 import { decodeLinkFrame, partitionOfFrame } from '../../packages/replica/src/regions/link-message.ts';
 import { StagedStore } from '../../packages/replica/src/store/staged-store.ts';
+import { encodeIntroduction, tryDecodeIntroduction } from '../../packages/replica/src/lives/introduction.ts';
 import { decodeBatch } from '../../packages/replica/src/state/batch.ts';
 import { Digests } from '../../packages/replica/src/state/values/digests.ts';
 import { decodeChanges } from '../../packages/replica/src/state/values/feed.ts';
@@ -48,6 +49,7 @@ export function replicaTargets({ peerFrames, linkFrames, entryLists, records }: 
   return [
     ofBytes('peer frame', peerFrames, decodePeerFrame),
     ofBytes('link frame', linkFrames, (bytes) => [partitionOfFrame(bytes), decodeLinkFrame(bytes)]),
+    ofBytes('introduction', [introductionBytes()], tryDecodeIntroduction),
     ofBytes('list of region entries', [...entryLists, ...logs], decodeEntryList),
     ofBytes('region entry', regionEntries, decodeRegionEntry),
     ofBytes('log entry', bodies, (bytes) => decodeEntry(new ByteReader(bytes))),
@@ -149,4 +151,17 @@ function contextBytes(): Uint8Array {
     [101, 102].map((replica) => ({ replica: replicaId(replica), sequence })),
   );
   return written((w) => CausalContext.of(dots).encode(w));
+}
+
+function introductionBytes(): Uint8Array {
+  const [life, other] = [replicaId(21), replicaId(22)];
+  const removal = { generation: 2, removedLives: [other], isStopped: true } as const;
+  return encodeIntroduction({
+    life,
+    ownLives: [life],
+    yourLives: [other],
+    peerUrl: 'ws://n1',
+    admitted: other,
+    ...removal,
+  });
 }

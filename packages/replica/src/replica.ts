@@ -127,11 +127,7 @@ export class Replica {
     });
     this.#placementReconciler = new PlacementReconciler(this.#turn, this.#partitions, this.#places);
     this.#leaderBalancer = new LeaderBalancer(this.#turn, this.#partitions, this.#places);
-    this.#transactions = new Transactions(this.#partitions, {
-      isRemote: (partition) => this.#places.isRemote(partition),
-      leaderOf: (partition) => this.#places.leaderOf(partition),
-      readKey: (key, responder) => this.#router.readRemoteKey(key, responder),
-    });
+    this.#transactions = this.#newTransactions();
     this.#readCache = new ReadCache(this.#turn, this.#partitions);
     this.#watches = new Watches(this.#turn, this.#partitions, this.#readCache);
     const peerRequests = new PeerRequests(this.#turn);
@@ -155,6 +151,14 @@ export class Replica {
     // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
     // other nodes.
     this.#places.tick();
+  }
+
+  #newTransactions(): Transactions {
+    return new Transactions(this.#partitions, {
+      isRemote: (partition) => this.#places.isRemote(partition),
+      leaderOf: (partition) => this.#places.leaderOf(partition),
+      readKey: (key, responder) => this.#router.readRemoteKey(key, responder),
+    });
   }
 
   #newRouter(peerRequests: PeerRequests): RequestRouter {

@@ -15,6 +15,7 @@ function startNode(directory: string, flags: readonly string[] = []): Program {
   return killedAtEnd(startNodeProgram(flags, { wrapper: ['unshare', ...container], env: singleNode(directory) }));
 }
 
+// Namespaces need root.
 test.skipIf(!canIsolate)(
   'one container at a time holds a data directory, until it is killed or loses the directory (skipped without root)',
   async () => {

@@ -20,6 +20,7 @@ const fixtures = [
   { fixture: 'release-0.4-regions', hasRoles: false },
   { fixture: 'format-9-directory', hasRoles: false },
   { fixture: 'release-0.5-regions', hasRoles: true },
+  { fixture: 'format-9-lives', hasRoles: true },
 ];
 
 describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {

@@ -1,4 +1,4 @@
-// The fixtures `release-VERSION-regions`, `format-9-finalized` and `format-9-directory`: regions of one node, with every feature in use that stores state of its own.
+// The fixtures `release-VERSION-regions`, `format-9-finalized`, `format-9-directory` and `format-9-lives`: regions of one node, with every feature in use that stores state of its own.
 import { join } from 'node:path';
 import { connect as ownConnect } from '@skerry/client';
 import { lock } from '@skerry/recipes';

@@ -193,7 +193,8 @@ export class RegionLives {
     const { isLeader, state, proposals } = this.#first;
     const lives = { generation, lives: [this.#admissions.lifeOf(region)], successor: noLife };
     this.#admissions.forget(region);
-    if (!isLeader || generation % 2 === 0 || lives.lives.includes(noLife) || !isAtLeast(state.header.clusterVersion, 6)) return;
+    if (!isLeader || generation % 2 === 0 || lives.lives.includes(noLife) || !isAtLeast(state.header.clusterVersion, 6))
+      return;
     const known = removedLivesOf(state.header, region);
     if (known !== null && hasNewRemovedLives(state.header, region, lives))
       proposals.proposeOwn({ kind: 'removedLives', region, lives });

@@ -346,6 +346,9 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       ops: [{ dot: dot(3), stamp: stamp(1), body: { type: 'flag', action: 'disable', observed: [dot(2)] } }],
     },
   ],
+  removedLives: [
+    { kind: 'removedLives', region: r2, lives: { generation: 2, lives: [replicaId(21)], successor: replicaId(22) } },
+  ],
 };
 
 const results: readonly CommandResult[] = [

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { partitionOf, type After, type Answer, type Operation } from '@skerry/api';
+import { partitionOf, type After, type Answer, type ClientRequest } from '@skerry/api';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { k0, k1, k2, partitionCount, put, read, txn } from '../../testing/spanning.ts';
 import { isSplit } from '../../testing/splits.ts';
 import { get, set, swap, valueOf, type Call } from '../../testing/world.ts';
+
+type Operation = ClientRequest['operation'];
 
 const list: Operation = { kind: 'list', prefix: '', after: '', limit: 10, consistent: false, keysOnly: false };
 const watch = (key: string): Operation => ({ kind: 'watch', key, prefix: false, cursor: '' });
