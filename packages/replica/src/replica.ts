@@ -619,7 +619,7 @@ export class Replica {
     if (this.#saveSchedule.shouldSave(now.monoMs, store, this.#partitions)) this.#saveState();
     const batch = store.takeBatch();
     if (batch !== null) this.#batchesInFlight.push({ id: batch.id, sinceMs: now.monoMs });
-    const answers = this.#regions.synchronization.markAnswers(this.#router.takeAnswers());
+    const answers = this.#regions.synchronization.markAnswers(this.#router.takeAnswers(), this.#lives);
     const directory = this.#admin.takeDirectory();
     if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
     const messages = this.#turn.takeMessages();

@@ -65,7 +65,13 @@ class Removal {
     expect(await third.isReady('local')).toBe(false);
     const write = await fetch(`${third.clientUrl.replace('ws', 'http')}/v1/kv/late`, { method: 'PUT', body: 'v' });
     expect([write.status, await write.text()]).toEqual([503, expect.stringContaining('removed')]);
-    expect(await valueAt(third, 'from-third')).toBe('overwritten after the last contact');
+    const { etcd, consul } = third.frontEndPorts;
+    expect((await fetch(`http://127.0.0.1:${etcd}/health`)).status).toBe(503);
+    expect(await (await fetch(`http://127.0.0.1:${consul}/v1/status/leader`)).json()).toBe('');
+    expect(await skerry(third.clientUrl, ['kv', 'get', 'from-third'])).toMatchObject({
+      out: 'overwritten after the last contact\n',
+      err: expect.stringContaining('is behind'),
+    });
     const backup = join(this.#cluster.folder, 'removed.jsonl');
     expect(await skerry(third.clientUrl, ['backup', 'save', backup])).toMatchObject({ code: 0 });
     expect(readFileSync(backup, 'utf8')).toContain('from-third');
@@ -122,7 +128,7 @@ class Removal {
 
     successor.pause();
     third.start();
-    await expect.poll(() => warningsAt(first), eventually).toContain('region-3 that was removed is still running');
+    await expect.poll(() => warningsAt(first), eventually).toContain(`region-3 at ${third.peerUrl} is refused`);
     const all = await db.set('for-all', 'v', { regions: 'all', blocking: false, timeoutMs: 1_000 });
     expect(all.replicatedTo).toEqual(['region-1', 'region-2']);
     successor.resume();
@@ -145,7 +151,12 @@ export function testRegionRemoval(link: LinkKind): void {
   test.skipIf(link === 'nats' && !hasNatsServer)(
     `I28: over the link ${link}, a removed region stops, gives its data to nobody, and cannot stand in for a new region of its name (skipped without nats-server)`,
     async () => {
-      const cluster = await Cluster.start({ link, sizes: [1, 1, 1], settings: { timing } });
+      const cluster = await Cluster.start({
+        link,
+        sizes: [1, 1, 1],
+        settings: { timing },
+        frontEnds: ['etcd', 'consul'],
+      });
       onTestFinished(async () => {
         await cluster.stop();
         cluster.remove();

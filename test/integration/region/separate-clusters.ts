@@ -54,11 +54,18 @@ export function testSeparateClusters(link: LinkKind): void {
       expect(await contentsAt(north)).toEqual(expected);
       expect(await contentsAt(south)).toEqual({ database: 'test, again', 'only-in-test': 'yes' });
 
-      await south.stop();
-      south.start();
-      await production.joined();
-      await production.level();
-      for (const node of [north, south]) expect(await contentsAt(node)).toEqual(expected);
+      // Both regions return at other addresses, which only their corrected settings name.
+      await Promise.all([north.stop(), south.stop()]);
+      const moved = await Cluster.plan({ link, sizes: [1, 1] });
+      onTestFinished(async () => {
+        await moved.stop();
+        moved.remove();
+      });
+      for (const [at, { dataFolder }] of [north, south].entries())
+        moved.nodes[at]?.start({ env: { SKERRY_DATA_FOLDER: dataFolder } });
+      await moved.joined(30_000);
+      await moved.level();
+      for (const node of moved.nodes) expect(await contentsAt(node)).toEqual(expected);
     },
   );
 }

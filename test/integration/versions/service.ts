@@ -52,7 +52,7 @@ export async function binsOf(needed: readonly Version[]): Promise<(version: Vers
 }
 
 export async function startNode(version: Version): Promise<Region> {
-  return startRegion({ nodes: 1, bin: await binOfVersion(version) });
+  return startRegion({ nodes: 1, bin: await binOfVersion(version), connect: (await librariesOf(version)).connect });
 }
 
 export interface Instance {

@@ -7,6 +7,7 @@ import {
   knowsAddedFields,
   knowsLaterTypes,
   protocolVersion,
+  lifeIn,
   regionRemovedFeature,
   renewalTimeIn,
   schemasFeature,
@@ -95,6 +96,8 @@ export class Link {
   voters: AnnouncedVoters | null = null;
   /** True while the node reports that its region was removed from the cluster. */
   isRegionRemoved = false;
+  /** The life of the node's region: 0 while it has none, and null if the node does not say. */
+  life: number | null = null;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -335,6 +338,7 @@ export class Link {
       this.#isSupported ||= message.features.includes(wholeFeature);
       this.#acceptsForce ||= message.features.includes(forceFeature);
       this.voters = votersIn(message.features);
+      this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }

@@ -250,6 +250,12 @@ export class Dispatcher {
       this.#alarm.at(nowMs + responseMsMax);
       return this.#apply(entry, entry.call.tick(nowMs));
     }
+    if (entry.requestId === null && entry.life !== null && entry.call.mayBeApplied) {
+      // Only the life that got a write can recognize its retry. Any other region of that name would apply it again.
+      const life = this.#open.routeOf(entry).link?.life ?? entry.life;
+      if (life !== entry.life)
+        return this.#apply(entry, life === 0 ? entry.call.tick(nowMs) : entry.call.regionLost(nowMs));
+    }
     this.#writeIds.refresh(entry);
     this.#apply(entry, entry.call.ready(nowMs), nowMs);
   }
@@ -322,6 +328,7 @@ export class Dispatcher {
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail));
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
+    entry.life = link.life === 0 ? null : link.life;
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;

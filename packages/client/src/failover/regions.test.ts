@@ -1,4 +1,4 @@
-import { partitionOf, type Answer } from '@skerry/protocol';
+import { lifeField, nodeFeatures, partitionOf, type Answer } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
 import type { Client } from '../client.ts';
 import type { ConnectOptions } from '../connect.ts';
@@ -19,6 +19,27 @@ async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cluster: 
   cluster.onRequest = ({ request }) => answer(request.operation);
   return { cluster, db };
 }
+
+describe('a write whose connection was lost', () => {
+  it.each([
+    ['is retried in the same life of its region', 7, 'applied', 2],
+    ['is undecided in another region of that name', 8, 'undecided', 1],
+    ['waits while the next node knows no life', 0, undefined, 1],
+  ])('%s', async (_, life, outcome, attempts) => {
+    const cluster = new FakeCluster(layout);
+    cluster.afterWelcome = (node) => [
+      { kind: 'features', features: [...nodeFeatures.features, lifeField(node === 'a' ? 7 : life)] },
+    ];
+    const db = await cluster.connect({ endpoints: ['ws://a'] });
+    cluster.onRequest = ({ node }) => (node === 'a' ? undefined : applied);
+    const sent = track(db.set('k', 'v'));
+    await cluster.host.settle();
+    cluster.dead.add('a');
+    cluster.cut('a');
+    await cluster.host.advance(500);
+    expect([sent.value?.outcome, cluster.requests.length]).toEqual([outcome, attempts]);
+  });
+});
 
 describe('when its region is down, a client', () => {
   it.each([

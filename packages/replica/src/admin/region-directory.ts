@@ -136,12 +136,12 @@ export class RegionDirectory {
     const configured = this.#first.regionState.configuredRegions().filter(({ region }) => !known.has(region));
     return [
       own,
-      ...Array.from(known.values(), ({ region, evicted, nodes, urls, report }) => ({
+      ...Array.from(known.values(), ({ region, evicted, nodes, report }) => ({
         region,
         self: false,
         evicted,
         nodes,
-        urls,
+        urls: this.#first.regionState.urlsOf(region),
         ...((nodes.length > 0 || report !== null || voters.regions.includes(region)) && {
           isEstablished: true as const,
         }),

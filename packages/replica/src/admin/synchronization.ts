@@ -54,9 +54,9 @@ export class Synchronization {
       this.setSynchronized();
   }
 
-  /** Marks responses that contain state as `behind`, until the region is synchronized. Watches mark their own pages. */
-  markAnswers(answers: Effects['answers']): Effects['answers'] {
-    if (this.#turn.isSynchronized) return answers;
+  /** Marks responses that contain state as `behind`, until the region is synchronized and once it is removed. Watches mark their own pages. */
+  markAnswers(answers: Effects['answers'], { isRemoved }: { readonly isRemoved: boolean }): Effects['answers'] {
+    if (this.#turn.isSynchronized && !isRemoved) return answers;
     return answers.map(({ handle, answer }) => ({
       handle,
       answer: answer.kind === 'watch' ? answer : markBehind(answer),

@@ -35,6 +35,12 @@ export class RegionState {
     return regions.filter(({ region }) => region !== own && this.header.removals?.has(region) !== true);
   }
 
+  /** A region's addresses from `region add` and from the settings, which may have changed since the region was recorded. */
+  urlsOf(region: RegionId): readonly string[] {
+    const configured = this.configuredRegions().find((one) => one.region === region)?.urls ?? [];
+    return [...new Set([...(this.regions.get(region)?.urls ?? []), ...configured])];
+  }
+
   /** The names of the other regions, including those that are configured and not recorded yet. */
   otherRegions({ withEvicted }: { readonly withEvicted: boolean }): RegionId[] {
     const all = new Set([...this.regions.keys(), ...this.configuredRegions().map(({ region }) => region)]);

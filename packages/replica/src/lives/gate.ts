@@ -63,7 +63,7 @@ export class Gate {
     if (shown === null) return refusals.malformed;
     if (shown.life === noLife || known.own === noLife) return refusals.pending;
     const kinship = known.kinshipWith(region, shown);
-    if (kinship === 'strangers') return lasting.record(region, 'stranger');
+    if (kinship === 'strangers') return lasting.record({ region, shown }, 'stranger');
     const isRelated = kinship === 'related';
     if (isRelated && !this.#wasEverRemoved(region, shown.life)) standing.learn(shown, known.own);
     if (standing.isRemoved) return refusals.stopped;
@@ -73,7 +73,7 @@ export class Gate {
     if (refusal !== null) return refusal;
     // The other side would close the connection at once.
     if (shown.isStopped === true) return refusals.pending;
-    return shown.isAdmittedUp === true && shown.admitted !== known.own ? lasting.record(region, 'replaced') : null;
+    return shown.isAdmittedUp === true && shown.admitted !== known.own ? lasting.record(candidate, 'replaced') : null;
   }
 
   #refusalOfUnintroduced(caller: RegionCaller): LinkRefusal | null {
@@ -90,15 +90,16 @@ export class Gate {
   }
 
   /** An unknown name is added only if it shares this region's history, or if this may be a rebuilt founder whose settings name nobody. */
-  #refusalOfName({ region, remembersUs, isRelated }: Omit<Candidate, 'shown'>): LinkRefusal | null {
+  #refusalOfName(candidate: Omit<Candidate, 'shown'> & Partial<Candidate>): LinkRefusal | null {
+    const { region, remembersUs, isRelated } = candidate;
     const { voters, known, lasting } = this.#parts;
     const { generation } = this.barOf(region);
-    if (generation % 2 === 1) return lasting.record(region, 'removed');
+    if (generation % 2 === 1) return lasting.record(candidate, 'removed');
     if (voters.view.otherRegions.includes(region)) return null;
     // The addresses from `region add` are about to arrive.
     if (generation > 0) return refusals.pending;
     if (!remembersUs) return refusals.unnamed;
-    if (!isRelated && !known.isAlone) return lasting.record(region, 'unnamed');
+    if (!isRelated && !known.isAlone) return lasting.record(candidate, 'unnamed');
     voters.rememberedBy(region);
     return refusals.pending;
   }
@@ -109,10 +110,10 @@ export class Gate {
     const { region, shown } = candidate;
     const bar = this.barOf(region);
     const isEarlier = this.#isEarlierLife(candidate, bar);
-    if (!bar.awaitsSuccessor) return isEarlier ? lasting.record(region, 'removed') : null;
+    if (!bar.awaitsSuccessor) return isEarlier ? lasting.record(candidate, 'removed') : null;
     // The old machine may advertise the very address that now leads to the new one.
     const isExpected = this.#wasDialed(candidate) || (!isEarlier && this.#urlsOf(region).includes(shown.peerUrl));
-    if (!isExpected) return lasting.record(region, isEarlier ? 'removed' : 'elsewhere');
+    if (!isExpected) return lasting.record(candidate, isEarlier ? 'removed' : 'elsewhere');
     if (!decides()) forward(candidate);
     else if (!bar.isRecorded) admissions.admit(region, shown.life, { isProven: isEarlier });
     else {
@@ -139,7 +140,7 @@ export class Gate {
     const { region, shown, isRelated } = candidate;
     if (admissions.lifeOf(region) === shown.life) return null;
     if (!decides()) forward(candidate);
-    if (admissions.isUp(region)) return lasting.record(region, 'duplicate');
+    if (admissions.isUp(region)) return lasting.record(candidate, 'duplicate');
     if (!decides() || (!isRelated && shown.yourLives.length > 0 && !this.#mayJoin(candidate))) return refusals.pending;
     admissions.admit(region, shown.life, { isProven: false });
     return null;
@@ -164,11 +165,7 @@ export class Gate {
     return address === anyAddress || urls.length === 0 || urls.includes(address);
   }
 
-  /** The addresses from the settings or from `region add`. */
   #urlsOf(region: RegionId): readonly string[] {
-    const { regionState } = this.#parts.voters.view.firstPartition;
-    const named =
-      regionState.regions.get(region) ?? regionState.configuredRegions().find((one) => one.region === region);
-    return named?.urls ?? [];
+    return this.#parts.voters.view.firstPartition.regionState.urlsOf(region);
   }
 }

@@ -38,6 +38,16 @@ interface Attempts extends RefusedRegion {
   readonly endMs: number;
 }
 
+interface Refused {
+  readonly region: RegionId;
+  readonly shown?: { readonly peerUrl: string };
+}
+
+/** The text comes from the refused side and is shown to operators, so only a plain host and port are kept. */
+function addressIn(peerUrl: string): string {
+  return /^wss?:\/\/[\w.:[\]-]{1,260}/.exec(peerUrl)?.[0] ?? '';
+}
+
 /** The refusals that keep recurring at this node, and so need an operator. */
 export class LastingRefusals {
   readonly #turn: { readonly now: Now };
@@ -47,23 +57,23 @@ export class LastingRefusals {
     this.#turn = turn;
   }
 
-  record(region: RegionId, reason: RefusalReason): LinkRefusal {
+  record({ region, shown }: Refused, reason: RefusalReason): LinkRefusal {
     const { monoMs } = this.#turn.now;
     const key = `${region} ${reason}`;
     const known = this.#attempts.get(key);
     if (known !== undefined || this.#attempts.size < refusalsMax) {
-      const { firstMs = monoMs, lastMs = monoMs, endMs = 0 } = known ?? {};
+      const { firstMs = monoMs, lastMs = monoMs, endMs = 0, address = addressIn(shown?.peerUrl ?? '') } = known ?? {};
       const nextEndMs = Math.max(endMs, monoMs + Math.max(endedAfterMsMin, 4 * (monoMs - lastMs)));
-      this.#attempts.set(key, { region, reason, firstMs, lastMs: monoMs, endMs: nextEndMs });
+      this.#attempts.set(key, { region, reason, address, firstMs, lastMs: monoMs, endMs: nextEndMs });
     }
     return refusals[reason];
   }
 
   list(): RefusedRegion[] {
     const lasting: RefusedRegion[] = [];
-    for (const [key, { region, reason, firstMs, lastMs, endMs }] of this.#attempts) {
+    for (const [key, { region, reason, address, firstMs, lastMs, endMs }] of this.#attempts) {
       if (this.#turn.now.monoMs > endMs) this.#attempts.delete(key);
-      else if (lastMs - firstMs > reportAfterMs) lasting.push({ region, reason });
+      else if (lastMs - firstMs > reportAfterMs) lasting.push({ region, reason, address });
     }
     return lasting;
   }

@@ -128,8 +128,7 @@ export class RegionLives {
       pairing: this.#pairingWith(region),
       unintroduced: this.#gate.acceptsUnintroduced(region),
     }));
-    const hasLife = this.#known.own !== noLife;
-    const lives = { hasLife, isRemoved: this.isRemoved, admitted, refused: this.#lasting.list() };
+    const lives = { life: this.#known.own, isRemoved: this.isRemoved, admitted, refused: this.#lasting.list() };
     return this.#isNews('link', lives) ? lives : undefined;
   }
 

@@ -127,12 +127,14 @@ export type RefusalReason = 'stranger' | 'duplicate' | 'replaced' | 'unnamed' | 
 export interface RefusedRegion {
   readonly region: RegionId;
   readonly reason: RefusalReason;
+  /** The peer address of a refused node, or `''` if it showed none. */
+  readonly address: string;
 }
 
 /** Which lives of other regions this node links with. */
 export interface LinkedLives {
-  /** False until this region's log has begun. No other region could admit it before. */
-  readonly hasLife: boolean;
+  /** This region's life. It is 0 until its log has begun, and no other region could admit it before. */
+  readonly life: number;
   /** A removal has ended this region's life. */
   readonly isRemoved: boolean;
   readonly admitted: readonly (LinkAdmission & { readonly region: RegionId })[];

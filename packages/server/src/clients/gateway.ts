@@ -141,6 +141,13 @@ export class ClientGateway implements ConnectionHost {
     for (const connection of this.#connections) connection.stop();
   }
 
+  /** Tells clients the region's life, which is 0 while it has none. */
+  setLife(life: number): void {
+    const before = this.#members.features;
+    this.#members.setLife(life);
+    if (this.#members.features !== before) this.#sendMembers();
+  }
+
   /** Tells clients that the region was removed, or with null that it was added again. Clients that cannot read that are sent away. */
   setRegionRemoval(reason: Pick<GoodbyeMessage, 'code' | 'detail'> | null): void {
     this.#regionRemoval = reason;

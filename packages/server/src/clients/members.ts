@@ -1,6 +1,7 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import {
   nodeFeatures,
+  lifeField,
   regionRemovedFeature,
   votersField,
   type FeaturesMessage,
@@ -21,6 +22,7 @@ export class MembersView {
   features: FeaturesMessage = { kind: 'features', features: fixedFeatures };
   readonly #region: RegionId;
   #voters: readonly string[] = [];
+  #life: readonly string[] = [];
   #isRegionRemoved = false;
   #members: readonly Member[] = [];
   #leaders: readonly (NodeId | null)[];
@@ -44,8 +46,18 @@ export class MembersView {
     this.#updateFeatures();
   }
 
+  setLife(life: number): void {
+    this.#life = [lifeField(life)];
+    this.#updateFeatures();
+  }
+
   #updateFeatures(): void {
-    const features = [...fixedFeatures, ...this.#voters, ...(this.#isRegionRemoved ? [regionRemovedFeature] : [])];
+    const features = [
+      ...fixedFeatures,
+      ...this.#voters,
+      ...this.#life,
+      ...(this.#isRegionRemoved ? [regionRemovedFeature] : []),
+    ];
     if (features.join() !== this.features.features.join()) this.features = { kind: 'features', features };
   }
 

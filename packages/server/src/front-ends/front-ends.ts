@@ -22,6 +22,7 @@ export interface FrontEndSources extends Pick<
   readonly access: NodeAccess;
   readonly origins: Origins;
   readonly status: () => NodeStatus;
+  readonly isRegionRemoved: () => boolean;
   readonly stalenessMs: () => number | undefined;
   readonly directory: () => readonly DirectoryEntry[];
   readonly regions: () => readonly RegionStatus[];
@@ -148,9 +149,9 @@ export class FrontEnds implements ClientApi {
           ? foreignOriginMessage(request as OriginRequest)
           : null,
       unavailable: () => this.#calls.notReadyReason?.detail ?? null,
-      raft: () => raftOf(this.#sources.status()),
+      raft: () => raftOf(this.#sources),
       leaderContact: () => ({
-        hasLeader: raftOf(this.#sources.status()).leader !== null,
+        hasLeader: raftOf(this.#sources).leader !== null,
         stalenessMs: this.#sources.stalenessMs(),
       }),
       members: () =>
@@ -174,8 +175,10 @@ export class FrontEnds implements ClientApi {
   }
 }
 
-function raftOf({ partitions: [group] }: NodeStatus): FrontEndRaft {
+/** A removed region shows no leader, so that the health checks of etcd and Consul fail. */
+function raftOf({ status, isRegionRemoved }: FrontEndSources): FrontEndRaft {
+  const [group] = status().partitions;
   if (group === undefined) return { term: 0, leader: null, commitIndex: 0, appliedIndex: 0 };
   const { term, leader, quorum, commit, applied } = group;
-  return { term, leader: quorum ? leader : null, commitIndex: commit, appliedIndex: applied };
+  return { term, leader: quorum && !isRegionRemoved() ? leader : null, commitIndex: commit, appliedIndex: applied };
 }

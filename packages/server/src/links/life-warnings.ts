@@ -6,16 +6,17 @@ const seeIdentity = '(docs/identity.md)';
 const rejoin = 'Stop this region, or add it again (docs/failover.md#remove-a-region).';
 
 /** Describes a refusal that keeps recurring. `own` is this node's region. */
-export function refusalWarning({ region, reason }: RefusedRegion, own: string): Warning {
+export function refusalWarning({ region, reason, address }: RefusedRegion, own: string): Warning {
+  const named = address === '' ? region : `${region} at ${address}`;
   switch (reason) {
     case 'stranger':
       return {
-        what: `Replication with ${region} is refused: the region that responds under that name belongs to a separate cluster.`,
+        what: `The region ${named} is refused, because it belongs to a separate cluster.`,
         todo: `Check which cluster uses the addresses of ${region} and ${own}, and give each cluster its own name ${seeIdentity}.`,
       };
     case 'duplicate':
       return {
-        what: `A second region named ${region} is running, and is refused while the admitted one is up.`,
+        what: `A second region named ${named} is refused while the admitted one is up.`,
         todo: `Stop the one that should not run; skerry status in the refused one says that it is refused ${seeIdentity}.`,
       };
     case 'replaced':
@@ -25,17 +26,17 @@ export function refusalWarning({ region, reason }: RefusedRegion, own: string): 
       };
     case 'unnamed':
       return {
-        what: `${region} remembers a region named ${own}, but is refused, because neither the settings nor another region name it.`,
+        what: `${named} remembers a region named ${own}, but is refused, because neither the settings nor another region name it.`,
         todo: `If it belongs to this cluster, run: skerry region add ${region} ${seeIdentity}.`,
       };
     case 'removed':
       return {
-        what: `A region named ${region} that was removed is still running, and is refused.`,
-        todo: `Stop its nodes ${seeIdentity}.`,
+        what: `The region ${named} is refused, because a region of that name was removed.`,
+        todo: `If it is the removed one, stop its nodes. If it is new, run skerry region add ${region} ${seeIdentity}.`,
       };
     case 'elsewhere':
       return {
-        what: `A region named ${region} is refused, because it is not at the addresses that skerry region add gave for that name.`,
+        what: `The region ${named} is refused, because it is not at the addresses that skerry region add gave for that name.`,
         todo: `Stop it, or run skerry region add ${region} with its address ${seeIdentity}.`,
       };
   }
@@ -50,8 +51,8 @@ export function removalWarning({ isRemoved }: LinkedLives, removedBy: readonly R
     };
   if (removedBy.length === 0) return null;
   return {
-    what: `This region was removed from the cluster, so its writes no longer replicate (refused by ${removedBy.join(', ')}).`,
-    todo: `Do not evict the other regions here. ${rejoin}`,
+    what: `A region of this name was removed from the cluster, so the writes of this one do not replicate (refused by ${removedBy.join(', ')}).`,
+    todo: `Do not evict the other regions here. If this region is new, run skerry region add in another region. Otherwise stop it ${seeIdentity}.`,
   };
 }
 

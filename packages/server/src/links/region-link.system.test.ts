@@ -73,7 +73,7 @@ test('the inter-region link is given all other regions, including evicted ones, 
   const { links, told } = fakeLink();
   links.setRegions([entry(r1, { self: true }), entry(r2), entry(r3, { evicted: true })]);
   const admitted = [r2, r3].map((region) => ({ region, pairing: `1.${region}`, unintroduced: false }));
-  for (const hasLife of [false, true]) links.setLives({ hasLife, isRemoved: false, admitted, refused: [] });
+  for (const life of [0, 1]) links.setLives({ life, isRemoved: false, admitted, refused: [] });
   const contacts = admitted.map((admits) => ({ region: admits.region, urls: [`ws://${admits.region}:1`], admits }));
   // Nobody is dialed before this region has a life to show.
   expect(told).toEqual([[], [], contacts].map((regions) => ['setRegions', regions]));

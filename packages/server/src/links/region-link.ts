@@ -47,7 +47,7 @@ export class LinkedRegions {
   readonly #disconnected: Set<RegionId> = new Set();
   readonly #log: Logger;
   #entries: readonly RegionDirectoryEntry[] = [];
-  #lives: LinkedLives = { hasLife: false, isRemoved: false, admitted: [], refused: [] };
+  #lives: LinkedLives = { life: 0, isRemoved: false, admitted: [], refused: [] };
   #rejections: ReadonlyMap<RegionId, string> = new Map();
   /** The regions that were rejected while they were down, and so have not received the reason. */
   readonly #uninformed: Set<RegionId> = new Set();
@@ -108,8 +108,8 @@ export class LinkedRegions {
   }
 
   #updateLink(): void {
-    const { hasLife, admitted } = this.#lives;
-    const isAble = hasLife && !this.#entries.some(({ stranded }) => stranded === true);
+    const { life, admitted } = this.#lives;
+    const isAble = life !== 0 && !this.#entries.some(({ stranded }) => stranded === true);
     const contacts = this.#others.flatMap((entry) => {
       const admits = admitted.find(({ region }) => region === entry.region);
       return isAble && admits !== undefined ? [{ ...contactsOf(entry), admits }] : [];

@@ -180,6 +180,7 @@ export class NodeServer {
     this.#frontEnds = new FrontEnds(parts, {
       ...forApis,
       status: () => this.status(),
+      isRegionRemoved: () => this.#regionRemoval !== null,
       stalenessMs: () => this.#replica?.stalenessMs,
       directory: () => this.#directory,
       regions: () => this.#regions(),
@@ -327,6 +328,7 @@ export class NodeServer {
       },
       onLives: (lives) => {
         this.#links?.setLives(lives);
+        this.#gateway.setLife(lives.life);
         this.#setRegionRemoved(lives.isRemoved);
       },
       onFatal: (fatal) => this.#abort(fatal),

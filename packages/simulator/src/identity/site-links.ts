@@ -199,5 +199,5 @@ export class SiteLinks {
 
 /** The regions that the server would give to this node's link. */
 function contactsOf({ isUp, isStranded, lives, regions }: Machine): readonly RegionDirectoryEntry[] {
-  return isUp && !isStranded && lives?.hasLife === true ? regions.filter(({ self }) => !self) : [];
+  return isUp && !isStranded && (lives?.life ?? 0) !== 0 ? regions.filter(({ self }) => !self) : [];
 }
