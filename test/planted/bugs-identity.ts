@@ -1,8 +1,8 @@
-import { seed, type PlantedBug } from './lib/bug.ts';
+import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 const lives = 'packages/replica/src/lives';
 
-/** Faults in how regions recognize each other. */
+/** Faults in how regions, nodes and clients recognize each other. */
 export const identityBugs: readonly PlantedBug[] = [
   {
     name: 'stranger-admitted',
@@ -45,5 +45,47 @@ export const identityBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: seed(143, '--identity'),
+  },
+  {
+    name: 'write-retried-in-another-life',
+    what: 'A client retries a write in another region of the same name, which applies it again.',
+    edits: [
+      {
+        file: 'packages/client/src/dispatch/dispatcher.ts',
+        find: 'entry.life = link.life === 0 ? null : link.life;',
+        replace: 'entry.life = null;',
+      },
+    ],
+    caughtBy: test('packages/client/src/failover/regions.test.ts', 'is undecided in another region of that name'),
+  },
+  {
+    name: 'older-disk-unnoticed',
+    what: 'A follower ignores a heartbeat which shows that it once acknowledged more than its log holds.',
+    edits: [
+      {
+        file: 'packages/raft/src/follower.ts',
+        find: '    core.outdatedBy = message.from;\n    return;',
+        replace: '    return;',
+      },
+    ],
+    caughtBy: test(
+      'packages/replica/src/scenes/older-disks.test.ts',
+      'a follower with an older disk sends nothing, also after a restart under a leader that cannot tell, until it is rebuilt',
+    ),
+  },
+  {
+    name: 'member-change-unchecked',
+    what: 'A voter is removed although the remaining live voters are no majority.',
+    edits: [
+      {
+        file: 'packages/replica/src/admin/quorum-guard.ts',
+        find: 'if (change.force === true) return',
+        replace: 'if (change.force !== false) return',
+      },
+    ],
+    caughtBy: test(
+      'packages/replica/src/scenes/quorum-guard.test.ts',
+      'a paused node counts as down, although its connections are open',
+    ),
   },
 ];
