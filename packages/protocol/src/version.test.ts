@@ -17,7 +17,7 @@ const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
   // Version 2 may gain operations, which an older node rejects with UNKNOWN_OPERATION. It may also gain messages and
   // fields that are sent only after the other side has announced them (`added-fields.ts`).
-  2: 'bbf84137fa5be6a3f71d22fa8a61552f',
+  2: '11d34cd6e0c83bcac81dbc2373f8fa0b',
 };
 
 it('the message layouts match the recorded hash of this protocol version', () => {
