@@ -15,6 +15,7 @@ export type SeedGroup = 'core' | 'store' | 'regions' | 'delivery';
 export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
   core: [
     { seed: 3_270, flags: '--users' },
+    { seed: 5, flags: '--identity', reaches: ['separate cluster refused', 'earlier life of a reused name refused'] },
     {
       seed: 29,
       flags: '--instances',
@@ -67,7 +68,6 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 7_946, flags: '--survivors', reaches: ['sole survivor', 'sole survivor behind another region'] },
     { seed: 2_130, flags: '--voters' },
     { seed: 39, flags: '--sessions', reaches: ['session read while entries were held back'] },
-    { seed: 5, flags: '--identity', reaches: ['separate cluster refused', 'earlier life of a reused name refused'] },
     {
       seed: 143,
       flags: '--identity',
