@@ -52,8 +52,8 @@ export const identityBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/client/src/dispatch/dispatcher.ts',
-        find: 'entry.life = link.life === 0 ? null : link.life;',
-        replace: 'entry.life = null;',
+        find: 'entry.life = link.life === 0 || isOnlyRegion ? null : link.life;',
+        replace: 'entry.life = isOnlyRegion ? link.life : null;',
       },
     ],
     caughtBy: test('packages/client/src/failover/regions.test.ts', 'is undecided in another region of that name'),

@@ -93,7 +93,7 @@ export class CallEntry implements Linked<CallEntry> {
   heldUntilMs = 0;
   /** When a write that a removed region would refuse stops waiting for a failover. */
   failoverDueMs: number | null = null;
-  /** The life of the region that got the last attempt, or null if it is unknown. */
+  /** The life of the region that got the last attempt, or null if any life may get the next one. */
   life: number | null = null;
   /** The writes that the last attempt asked the node to wait for, or null if there were none. */
   awaited: After['partitions'] | null = null;

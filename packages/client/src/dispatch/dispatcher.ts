@@ -328,7 +328,9 @@ export class Dispatcher {
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail));
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
-    entry.life = link.life === 0 ? null : link.life;
+    // In a cluster of one region, a write ends with the life that got it, so a later life may apply it.
+    const isOnlyRegion = this.welcome?.regions.length === 1;
+    entry.life = link.life === 0 || isOnlyRegion ? null : link.life;
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;

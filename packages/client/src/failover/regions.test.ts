@@ -22,11 +22,12 @@ async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cluster: 
 
 describe('a write whose connection was lost', () => {
   it.each([
-    ['is retried in the same life of its region', 7, 'applied', 2],
-    ['is undecided in another region of that name', 8, 'undecided', 1],
-    ['waits while the next node knows no life', 0, undefined, 1],
-  ])('%s', async (_, life, outcome, attempts) => {
-    const cluster = new FakeCluster(layout);
+    ['is retried in the same life of its region', layout, 7, 'applied', 2],
+    ['is undecided in another region of that name', layout, 8, 'undecided', 1],
+    ['is retried in a later life of the only region', { 'region-1': ['a', 'b'] }, 8, 'applied', 2],
+    ['waits while the next node knows no life', layout, 0, undefined, 1],
+  ])('%s', async (...[, regions, life, outcome, attempts]) => {
+    const cluster = new FakeCluster(regions);
     cluster.afterWelcome = (node) => [
       { kind: 'features', features: [...nodeFeatures.features, lifeField(node === 'a' ? 7 : life)] },
     ];
