@@ -20,10 +20,10 @@ const fixtures = [
   { fixture: 'release-0.4-regions', hasRoles: false },
   { fixture: 'format-9-directory', hasRoles: false },
   { fixture: 'release-0.5-regions', hasRoles: true },
-  { fixture: 'format-9-lives', hasRoles: true },
+  { fixture: 'format-9-lives', hasRoles: true, isFinalized: true },
 ];
 
-describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
+describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles, isFinalized = false }) => {
   const { tokens, fencingToken, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const options = linkedRegions(hasRoles);
 
@@ -58,7 +58,7 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
 
     // Finalizing needs a recent announcement from every region.
     const status = () => outputIn(third, ['upgrade', 'status', '--access-token', bootstrapToken]);
-    await expect.poll(status, eventually).toContain('all nodes run');
+    await expect.poll(status, eventually).toContain(isFinalized ? 'the upgrade is finalized' : 'all nodes run');
     await outputIn(third, ['upgrade', 'finalize', '--access-token', bootstrapToken]);
     expect((await operator.history('shop/mode')).entries).toHaveLength(3);
     const hold = await lock(await third.client(third.nodes, asOperator), 'shop/job', { scope: 'global' });

@@ -21,12 +21,8 @@ async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cluster: 
 }
 
 describe('a write whose connection was lost', () => {
-  it.each([
-    ['is retried in the same life of its region', layout, 7, 'applied', 2],
-    ['is undecided in another region of that name', layout, 8, 'undecided', 1],
-    ['is retried in a later life of the only region', { 'region-1': ['a', 'b'] }, 8, 'applied', 2],
-    ['waits while the next node knows no life', layout, 0, undefined, 1],
-  ])('%s', async (...[, regions, life, outcome, attempts]) => {
+  /** The first attempt goes to life 7. Resolves to the outcome and the number of attempts. */
+  async function continueIn(life: number, regions: FakeCluster['layout'] = layout): Promise<unknown[]> {
     const cluster = new FakeCluster(regions);
     cluster.afterWelcome = (node) => [
       { kind: 'features', features: [...nodeFeatures.features, lifeField(node === 'a' ? 7 : life)] },
@@ -38,7 +34,23 @@ describe('a write whose connection was lost', () => {
     cluster.dead.add('a');
     cluster.cut('a');
     await cluster.host.advance(500);
-    expect([sent.value?.outcome, cluster.requests.length]).toEqual([outcome, attempts]);
+    return [sent.value?.outcome, cluster.requests.length];
+  }
+
+  it('is retried in the same life of its region', async () => {
+    expect(await continueIn(7)).toEqual(['applied', 2]);
+  });
+
+  it('is undecided in another region of that name', async () => {
+    expect(await continueIn(8)).toEqual(['undecided', 1]);
+  });
+
+  it('is retried in a later life of the only region', async () => {
+    expect(await continueIn(8, { 'region-1': ['a', 'b'] })).toEqual(['applied', 2]);
+  });
+
+  it('waits while the next node knows no life', async () => {
+    expect(await continueIn(0)).toEqual([undefined, 1]);
   });
 });
 

@@ -94,51 +94,47 @@ test('a partitioned leader is replaced, accepts quorum-less writes, and rejoins 
   for (const name of [leader, ...others]) expect(await region.get(name, 'weak')).toBe('w');
 });
 
-test(
-  'a node that lost its data directory is refused until it is added as a member again',
-  { timeout: 20_000 },
-  async () => {
-    const region = await start();
-    await untilAnnounced(region);
-    await region.set('a', 'k', 'v');
-    const lost = names.find((name) => name !== region.leader()) ?? '';
-    const live = names.find((name) => name !== lost) ?? '';
-    await region.kill(lost);
-    removeTestDirectory(region.node(lost).dataFolder);
-    await region.startNode(lost, { bootstrap: names });
-    const refused = async () =>
-      (await (await fetch(`${region.node(live).server?.adminUrl}/metrics`)).text()).includes('WRONG_INCARNATION');
-    while (!(await refused()));
-    expect(region.node(live).server?.status().peers).not.toContain(lost);
+test('a node that lost its data directory is refused until it is added as a member again', async () => {
+  const region = await start();
+  await untilAnnounced(region);
+  await region.set('a', 'k', 'v');
+  const lost = names.find((name) => name !== region.leader()) ?? '';
+  const live = names.find((name) => name !== lost) ?? '';
+  await region.kill(lost);
+  removeTestDirectory(region.node(lost).dataFolder);
+  await region.startNode(lost, { bootstrap: names });
+  const refused = async () =>
+    (await (await fetch(`${region.node(live).server?.adminUrl}/metrics`)).text()).includes('WRONG_INCARNATION');
+  while (!(await refused()));
+  expect(region.node(live).server?.status().peers).not.toContain(lost);
 
-    await region.kill(lost);
-    removeTestDirectory(region.node(lost).dataFolder);
-    await region.startNode(lost, { join: true });
-    const { replica, peerUrl, clientUrl, adminUrl } = await region.adminStatus(lost);
-    const member = { node: lost, peerUrl, clientUrl, adminUrl, replica };
-    expect(await region.adminPost(live, '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
-    await until(
-      'it is a voter that caught up',
-      () => {
-        const { leader, voters, applied } = region.node(lost).server?.status().partitions[0] ?? {
-          leader: null,
-          voters: [],
-          applied: 0,
-        };
-        return leader !== null && applied > 0 && voters.length === 3;
-      },
-      10_000,
-    );
-    await region.untilReady(lost);
-    expect(await region.get(lost, 'k', 'consistent=false')).toBe('v');
+  await region.kill(lost);
+  removeTestDirectory(region.node(lost).dataFolder);
+  await region.startNode(lost, { join: true });
+  const { replica, peerUrl, clientUrl, adminUrl } = await region.adminStatus(lost);
+  const member = { node: lost, peerUrl, clientUrl, adminUrl, replica };
+  expect(await region.adminPost(live, '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
+  await until(
+    'it is a voter that caught up',
+    () => {
+      const { leader, voters, applied } = region.node(lost).server?.status().partitions[0] ?? {
+        leader: null,
+        voters: [],
+        applied: 0,
+      };
+      return leader !== null && applied > 0 && voters.length === 3;
+    },
+    10_000,
+  );
+  await region.untilReady(lost);
+  expect(await region.get(lost, 'k', 'consistent=false')).toBe('v');
 
-    // Restart with the original flags: a node that has joined must not bootstrap the region again.
-    await region.kill(lost);
-    await region.startNode(lost, { bootstrap: names });
-    await region.untilLeader();
-    expect(await region.get(lost, 'k')).toBe('v');
-  },
-);
+  // Restart with the original flags: a node that has joined must not bootstrap the region again.
+  await region.kill(lost);
+  await region.startNode(lost, { bootstrap: names });
+  await region.untilLeader();
+  expect(await region.get(lost, 'k')).toBe('v');
+});
 
 test('a fourth node joins, and a member leaves', async () => {
   const region = await start();
