@@ -139,6 +139,8 @@ export class Connector {
       inboxPrefix: names.inbox(region),
       reconnect: false,
       noEcho: false,
+      // Otherwise the library captures two stack traces for every ping.
+      noAsyncTraces: true,
       timeout: dialTimeoutMs,
       ignoreClusterUpdates: true,
       pingInterval: serverPingMs,

@@ -13,7 +13,8 @@ export interface ManyRegionsOptions extends Pick<ClusterOptions, 'link' | 'bin' 
   readonly voterCount: number;
 }
 
-const formMsMax = 90_000;
+/** Two dozen regions saturate two cores, so the time that they take to form follows the speed of the machine. */
+const formMsMax = 180_000;
 const callMsMax = 60_000;
 /** Faster polling of dozens of nodes would take the CPU that they need. */
 const pollMs = 250;

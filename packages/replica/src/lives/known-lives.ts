@@ -85,6 +85,8 @@ export class KnownLives {
 
   /** Two regions are strangers if each knows a life under the other's name, and they have no life in common under these two names. */
   kinshipWith(name: RegionId, { ownLives, yourLives }: Introduction): Kinship {
+    const committed = this.committed(name);
+    if (committed !== noLife && ownLives.includes(committed)) return 'related';
     const [theirs, ours] = [this.of(name), this.of(this.#first.turn.options.region)];
     if (ownLives.some((life) => theirs.has(life)) || yourLives.some((life) => ours.has(life))) return 'related';
     return theirs.size > 0 && yourLives.length > 0 ? 'strangers' : 'unknown';

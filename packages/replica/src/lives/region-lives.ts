@@ -75,13 +75,18 @@ export class RegionLives {
     });
   }
 
+  /** Over NATS, this runs for every ping and its response, so it leaves as much as it can to {@link tick}. */
   admit(caller: RegionCaller): LinkVerdict {
-    this.#isInUse ||= caller.introduction !== null;
+    const { region, introduction } = caller;
+    const before = this.#pairingWith(region);
+    this.#isInUse ||= introduction !== null;
     this.#noticeInterruption();
-    this.#observe();
+    this.#observeRemovals();
+    if (!this.#admissions.isUp(region)) this.#observe([region]);
     const refusal = this.#gate.refusalOf(caller);
-    this.#tell();
-    return refusal ?? { pairing: caller.introduction === null ? null : this.#pairingWith(caller.region) };
+    const pairing = this.#pairingWith(region);
+    if (pairing !== before) this.#tell();
+    return refusal ?? { pairing: introduction === null ? null : pairing };
   }
 
   /** Handles the fields of a peer's announcement that concern lives. Returns false if it has none. */
@@ -115,7 +120,8 @@ export class RegionLives {
     this.#updatedMs = monoMs;
     if (leader !== seen.leader) this.#told.peers = '';
     this.#seen = { ...seen, leader, own: this.#known.own };
-    this.#observe();
+    this.#observeRemovals();
+    this.#observe([...state.header.regions.keys()]);
     this.#tell();
   }
 
@@ -158,19 +164,26 @@ export class RegionLives {
       .join('.');
   }
 
-  /** Brings the admissions up to date with the removals, the heartbeats, and the admissions of other regions. */
-  #observe(): void {
+  #observeRemovals(): void {
+    const { removals } = this.#first.state.header;
+    if (removals === this.#seen.removals) return;
+    for (const [region, { generation }] of removals ?? [])
+      if (generation !== this.#seen.removals?.get(region)?.generation) this.#endAdmission(region, generation);
+    this.#seen = { ...this.#seen, removals };
+    this.#mayHaveChanged = true;
+  }
+
+  /** Brings the admissions of these regions up to date with the heartbeats, and with the admissions of other regions. */
+  #observe(names: readonly RegionId[]): void {
     const { state, links } = this.#first;
-    const { regions, removals } = state.header;
+    const { regions } = state.header;
     const admissions = this.#admissions;
     const mayAdmit = (region: RegionId, life: ReplicaId): boolean => {
       const { lives, awaitsSuccessor, isRecorded } = this.#gate.barOf(region);
       return life !== noLife && !lives.includes(life) && !(awaitsSuccessor && isRecorded);
     };
-    for (const [region, { generation }] of removals === this.#seen.removals ? [] : (removals ?? []))
-      if (generation !== this.#seen.removals?.get(region)?.generation) this.#endAdmission(region, generation);
-    this.#seen = { ...this.#seen, removals };
-    for (const region of regions.keys()) {
+    const observed = new Set(names.filter((region) => regions.has(region)));
+    for (const region of observed) {
       if (!mayAdmit(region, admissions.lifeOf(region))) {
         const committed = this.#known.committed(region);
         admissions.forget(region);
@@ -183,7 +196,7 @@ export class RegionLives {
     for (const reporter of this.#decides ? regions.keys() : []) {
       if (!links.heartbeats.isFresh(reporter)) continue;
       for (const other of links.beats.copies.of(reporter)?.items.lives ?? [])
-        if (regions.has(other.region) && mayAdmit(other.region, other.life)) admissions.follow(other);
+        if (observed.has(other.region) && mayAdmit(other.region, other.life)) admissions.follow(other);
     }
   }
 

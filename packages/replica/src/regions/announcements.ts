@@ -54,25 +54,26 @@ export class Announcements {
     const { turn, state } = this.#partition;
     if (state.header.regions.size === 0) return;
     const fingerprint = this.#fingerprint();
+    let fields: Announcement | undefined;
     for (const region of state.header.regions.keys()) {
       const sent = this.#sent.get(region);
       const elapsedMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
       const isChanged =
         sent?.fingerprint !== fingerprint || sent.isRead !== turn.regionVersions.of(region)?.readsAnnouncements;
       const isDue = elapsedMs >= announceEveryMs && !beats.isAcknowledgedBy(region);
-      if (isDue || (isChanged && elapsedMs >= checkEveryMs)) this.announce(region);
+      if (isDue || (isChanged && elapsedMs >= checkEveryMs)) this.announce(region, (fields ??= this.own()));
     }
   }
 
   /** The other region holds back this region's traffic until the first announcement, so one precedes the first heartbeat. */
-  announce(region: RegionId): void {
+  announce(region: RegionId, fields: Announcement = this.own()): void {
     const { turn, state, regionState } = this.#partition;
     const other = turn.regionVersions.of(region);
     const isRead = other?.readsAnnouncements;
     this.#sent.set(region, { fingerprint: this.#fingerprint(), isRead, atMs: turn.now.monoMs });
     const isFinal = isAtLeast(regionState.header.clusterVersion, 4);
     const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= 4) === true;
-    if (isFinal || other?.readsAnnouncements === true) this.#send(region, { kind: 'announcement', fields: this.own() });
+    if (isFinal || other?.readsAnnouncements === true) this.#send(region, { kind: 'announcement', fields });
     if (!isFinal && !isCurrent) this.#send(region, featuresPull(usesCausalMerge(state.header)));
   }
 
