@@ -47,7 +47,7 @@ export class CausalityWaits {
     const { after, operation } = request;
     const { state } = this.#partition;
     const own = this.#forThisPartition(after);
-    if (own === null || state.regions.isReplacing()) return false;
+    if (own === null || state.regions.isReplacing() || this.#hasSeenDiscarded(after)) return false;
     const { positions, dots } = this.#missingFrom(own, showsPending(operation));
     return positions.length + dots.length === 0 && !this.#holdsBack(request, own);
   }
@@ -107,11 +107,20 @@ export class CausalityWaits {
     for (const dot of dots) this.#missedDots.add(dotToText(dot));
   }
 
-  /** True if `after` has a position beyond the end of a retired log, so that waiting would not help. */
-  isBeyondRetiredLog(after: Causality): boolean {
+  /** True if `after` has a position beyond the end of a retired log, or beyond a discarded entry, so that waiting would not help. */
+  isUnreachable(after: Causality): boolean {
+    if (this.#hasSeenDiscarded(after)) return true;
     const { header, regions } = this.#partition.state;
     const positions = header.retired === undefined ? [] : (this.#forThisPartition(after)?.positions ?? []);
     return positions.some(({ origin, sequence }) => isRetired(header, origin) && regions.taken(origin) < sequence);
+  }
+
+  /** Marks do not count here, because a session gets them in a region that has not applied the entries either. */
+  #hasSeenDiscarded(after: Causality): boolean {
+    const { state, slice, turn } = this.#partition;
+    if (state.header.discardedFrom === undefined) return false;
+    const positions = causalityForSlice(after, slice, turn.slices.roots)?.positions ?? [];
+    return positions.some(({ origin, sequence }) => sequence > state.regions.sessionLimit(origin));
   }
 
   /** True if `after` includes a write that an earlier wait timed out on, and that is still missing. */

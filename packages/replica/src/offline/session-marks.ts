@@ -32,7 +32,8 @@ export function sessionPositions(replica: ReplicaView): Position[] {
   const { header, regions } = replica.state;
   const own: Position[] = [];
   for (const origin of header.origins.keys())
-    if (!isRetired(header, origin)) own.push({ origin, sequence: regions.applied(origin) });
+    if (!isRetired(header, origin))
+      own.push({ origin, sequence: Math.min(regions.applied(origin), regions.sessionLimit(origin)) });
   if (header.ahead === undefined && regions.arrivals.isEmpty && replica.newerRemoteValues.positions.size === 0)
     return own;
   const marks = scopesOf(replica).flatMap(({ scope, positions }) =>

@@ -123,6 +123,8 @@ export interface StateHeader {
    * where the reports in `regions` cover only this region's own log.
    */
   stable?: Positions | undefined;
+  /** For each lost log, its first entry that went to the conflict ledger instead of being applied. Only from cluster version 0.6. */
+  discardedFrom?: Positions | undefined;
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
   removals?: Removals | undefined;
   retired?: RetiredLogs | undefined;
@@ -210,7 +212,14 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
 
 type TaggedFields = Pick<
   StateHeader,
-  'clusterVersion' | 'voters' | 'revisionBeforeRestore' | 'ahead' | 'uncompared' | 'dotTerm' | 'stable'
+  | 'clusterVersion'
+  | 'voters'
+  | 'revisionBeforeRestore'
+  | 'ahead'
+  | 'uncompared'
+  | 'dotTerm'
+  | 'stable'
+  | 'discardedFrom'
 >;
 
 const taggedFields = tagged<TaggedFields>({
@@ -221,6 +230,7 @@ const taggedFields = tagged<TaggedFields>({
   revisionBeforeRestore: [6, count],
   dotTerm: [10, count],
   stable: [15, positionsLayout],
+  discardedFrom: [16, positionsLayout],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { regionId } from '@skerry/base';
 import { partitionOf, type After, type Answer, type ClientRequest } from '@skerry/api';
+import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { k0, k1, k2, partitionCount, put, read, txn } from '../../testing/spanning.ts';
 import { isSplit } from '../../testing/splits.ts';
@@ -124,6 +126,28 @@ describe('a session whose write another region has received but holds back (I13)
     expect(waitedMs()).toBeGreaterThanOrEqual(500);
     expect(waitedMs()).toBeLessThan(10);
   });
+});
+
+it('once held-back entries of a lost region are discarded, only the sessions that had seen them get `behind`, and at once', () => {
+  const world = regions({ nodes: [1, 1] });
+  const writer = writeHalfReplicated(world);
+  const [early, late] = [new Session(world), new Session(world)];
+  early.ask('r2/n1', get(k1));
+  world.stopRegion('r1');
+  evict(world, 'r2', 'r1');
+  world.ask('r2', { kind: 'forceVoters', region: regionId('r1'), voting: false });
+  expect(world.ask('r2', { kind: 'removeRegion', region: regionId('r1') })).toEqual({ kind: 'done' });
+  const { state } = world.world('r2').replica('n1').partitionsForTests[1]!;
+  for (const isReached of [() => state.regions.arrivals.isEmpty, () => state.header.retired !== undefined]) {
+    world.until(isReached, 45_000);
+    const startMs = world.nowMs;
+    for (const operation of [get(k1, false), get(k1), get(k1, false)]) {
+      const answers = [writer, early, late].map((session) => session.ask('r2/n1', operation, { waitMs: 5_000 }));
+      expect(answers.map(valueOf)).toEqual(['old', 'old', 'old']);
+      expect(answers.map((answer) => 'behind' in answer)).toEqual([true, false, false]);
+    }
+    expect(world.nowMs - startMs).toBeLessThan(1_000);
+  }
 });
 
 describe('a session that began in a region which holds back entries', () => {

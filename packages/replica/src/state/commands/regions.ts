@@ -102,7 +102,7 @@ export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
   discardHeld: {
     code: 71,
     fields: { origin: replica },
-    apply: ({ regions: replication }, { origin }) => replication.arrivals.discard(origin),
+    apply: ({ regions: replication }, { origin }) => replication.discardHeld(origin),
   },
   voterRecord: {
     code: 121,

@@ -120,6 +120,20 @@ export class Regions {
     return this.arrivals.appliedUpTo(origin, this.taken(origin)) >= sequence;
   }
 
+  /** The highest position in a log at which this region can serve a session. It ends before the first discarded entry. */
+  sessionLimit(origin: ReplicaId): number {
+    return (this.#header.discardedFrom?.get(origin) ?? Infinity) - 1;
+  }
+
+  /** Moves the held-back entries of a lost log to the conflict ledger. */
+  discardHeld(origin: ReplicaId): void {
+    const header = this.#header;
+    const first = Math.min(this.applied(origin), this.sessionLimit(origin)) + 1;
+    if (isAtLeast(header.clusterVersion, 6) && this.arrivals.countOf(origin) > 0)
+      header.discardedFrom = new Map(header.discardedFrom).set(origin, first);
+    this.arrivals.discard(origin);
+  }
+
   /**
    * The positions that some values reflect although {@link positions} is lower. Such values came by anti-entropy, or
    * overtook a held-back entry.
