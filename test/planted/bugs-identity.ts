@@ -74,6 +74,36 @@ export const identityBugs: readonly PlantedBug[] = [
     ),
   },
   {
+    name: 'older-disk-reuses-dot',
+    what: 'A node takes a quorum-less write before its peers have reported the dots that it has issued.',
+    edits: [
+      {
+        file: 'packages/replica/src/requests/wait-stage.ts',
+        find: 'this.#parts.issuedDots.isAwaited && isQuorumlessWrite(operation)',
+        replace: 'false && isQuorumlessWrite(operation)',
+      },
+    ],
+    caughtBy: test(
+      'packages/replica/src/scenes/older-disks.test.ts',
+      'a write that reaches an older disk before its peers do does not reuse the ID of an earlier write',
+    ),
+  },
+  {
+    name: 'discarded-counts-as-applied',
+    what: 'A session reads past entries of a lost region that went to the conflict ledger, without `behind`.',
+    edits: [
+      {
+        file: 'packages/replica/src/state/regions/regions.ts',
+        find: '(this.#header.discardedFrom?.get(origin) ?? Infinity) - 1',
+        replace: 'origin + Infinity',
+      },
+    ],
+    caughtBy: test(
+      'packages/replica/src/scenes/regions/held-back-sessions.test.ts',
+      'once held-back entries of a lost region are discarded, only the sessions that had seen them get `behind`, and at once',
+    ),
+  },
+  {
     name: 'member-change-unchecked',
     what: 'A voter is removed although the remaining live voters are no majority.',
     edits: [

@@ -1,5 +1,5 @@
 import { assert, randomInt, type NodeId } from '@skerry/base';
-import { checkConfigState, isVoter } from './config-change.ts';
+import { checkConfigState, hasSoleVoter, isVoter } from './config-change.ts';
 import { RaftLog } from './log.ts';
 import type { Message } from './messages.ts';
 import { settingsOf, type RaftSettings } from './options.ts';
@@ -182,9 +182,10 @@ export class RaftCore {
   /**
    * True if disk writes are outstanding and none has completed for two election timeouts, unless the disk is full. The
    * test is for progress, not for the age of the oldest write, because a slow disk under load lags but still works.
+   * A sole voter keeps no other node from leading, so only its caller decides when it has waited long enough.
    */
   get persistHangs(): boolean {
-    if (this.storageFull) return false;
+    if (this.storageFull || hasSoleVoter(this.config)) return false;
     const oldest = this.log.persists.oldestTick;
     return oldest !== null && this.ticks - Math.max(oldest, this.persistedAtTick) > 2 * this.settings.electionTicksMax;
   }

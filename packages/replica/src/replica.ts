@@ -1,5 +1,6 @@
 import { assert, type Latency, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
+import { hasSoleVoter } from '@skerry/raft';
 import { Admin } from './admin/admin.ts';
 import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
 import { Upgrade } from './admin/upgrade.ts';
@@ -19,6 +20,7 @@ import { LeaderBalancer } from './placement/leader-balancer.ts';
 import { placementWarnings, type PlacementWarning } from './placement/warnings.ts';
 import { PlacementReconciler } from './placement/placement-reconciler.ts';
 import { Places } from './placement/places.ts';
+import { IssuedDots } from './offline/issued-dots.ts';
 import { QuorumlessWrites } from './offline/quorumless.ts';
 import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
 import type { LinkVerdict, LogBatch, RegionCaller } from './ports/link.ts';
@@ -52,6 +54,8 @@ import type { Release } from './state/cluster-version.ts';
  * to notice their own full disks, which they check once a second.
  */
 const fullHandOverMs = 3_000;
+/** A sole voter has no successor, and stepping down only adds work to a slow node. It waits this many times `storageStallMs`. */
+const soleVoterStallFactor = 10;
 
 /**
  * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and {@link
@@ -63,6 +67,7 @@ export class Replica {
   readonly #clock: HybridClock;
   readonly #partitions: Partition[] = [];
   readonly #host: PartitionHost;
+  readonly #issuedDots: IssuedDots;
   readonly #quorumless: QuorumlessWrites;
   readonly #readCache: ReadCache;
   readonly #watches: Watches;
@@ -106,7 +111,8 @@ export class Replica {
       replicasOf: (partition) => this.#places.replicasOf(partition),
     };
     this.#clock = new HybridClock(options.replica);
-    this.#quorumless = new QuorumlessWrites(this.#turn, this.#clock);
+    this.#issuedDots = new IssuedDots(this.#turn, this.#partitions, () => this.#admin.members);
+    this.#quorumless = new QuorumlessWrites(this.#turn, this.#clock, this.#issuedDots);
     this.#saveSchedule = new SaveSchedule(options, now.monoMs);
     this.#openAll();
     this.#isFounded = this.#host.regionState.header.origin !== 0;
@@ -168,6 +174,7 @@ export class Replica {
       peerRequests,
       transactions: this.#transactions,
       quorumless: this.#quorumless,
+      issuedDots: this.#issuedDots,
       watches: this.#watches,
       keyReads: this.#keyReads,
       lists: this.#lists,
@@ -289,7 +296,7 @@ export class Replica {
     if (this.outdatedBy !== null) return;
     if (this.#turn.versions.isTooOld(from)) return;
     if (message.kind === 'announcement') {
-      if (this.#lives.receive(from, message.fields)) return;
+      if (this.#lives.receive(from, message.fields) || this.#issuedDots.receive(from, message.fields)) return;
       const { rememberedBy } = message.fields;
       return rememberedBy === undefined
         ? this.#upgrade.receive(from, message.fields)
@@ -357,6 +364,7 @@ export class Replica {
     this.#host.regionState.time.sendTo([node]);
     this.#regions.synchronization.peerUp(node);
     this.#lives.peerUp(node);
+    this.#issuedDots.peerUp(node);
   }
 
   /**
@@ -554,7 +562,9 @@ export class Replica {
     const isHealthy = stalledMs <= options.timing.storageStallMs || storageFull;
     if (isHealthy && this.#isStorageHealthy) return;
     this.#isStorageHealthy = isHealthy;
-    for (const partition of this.#partitions) partition.setStorageHealthy(isHealthy);
+    const isHung = stalledMs > soleVoterStallFactor * options.timing.storageStallMs;
+    for (const partition of this.#partitions)
+      partition.setStorageHealthy(isHealthy || (!isHung && hasSoleVoter(partition.config)));
   }
 
   /** Batch `id` and all before it are durable. */

@@ -235,7 +235,7 @@ export class World {
     const machine = this.machine(name);
     const { life } = machine;
     this.queue.after(this.#clientDelayMs(), () => {
-      if (!machine.isUp || machine.life !== life || machine.hasOlderDisk) {
+      if (!machine.isUp || machine.life !== life) {
         this.queue.after(this.#clientDelayMs(), () => caller.onLost());
         return;
       }

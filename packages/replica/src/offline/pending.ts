@@ -233,6 +233,13 @@ export class PendingWrites {
     return this.#byDot.get(replica)?.get(sequence) ?? null;
   }
 
+  /** The highest sequence number among a writer's pending writes, or 0. */
+  lastOf(replica: ReplicaId): number {
+    let last = 0;
+    for (const sequence of this.#byDot.get(replica)?.keys() ?? []) last = Math.max(last, sequence);
+    return last;
+  }
+
   /** The earlier attempt of a retried write, if this node has it. */
   findWrite(client: ClientId, sequence: number): HeldWrite | null {
     return this.#byClientSequence.get({ client, sequence }) ?? null;

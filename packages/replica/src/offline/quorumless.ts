@@ -21,6 +21,7 @@ import { nodeRecordKey } from '../store/keys.ts';
 import { limitDetail } from '../writes/limit-detail.ts';
 import { formatReceipt, versionOf } from '../state/public-ids.ts';
 import type { OfflineCore } from './core.ts';
+import type { IssuedDots } from './issued-dots.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';
 import type { Acknowledgement, HeldWrite, WriteHeld, WriteSettled } from './pending.ts';
@@ -55,14 +56,16 @@ type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'u
 export class QuorumlessWrites {
   readonly #turn: Turn;
   readonly #clock: HybridClock;
+  readonly #issued: IssuedDots;
   /** The last sequence number for each hash range. Each range counts separately, so that its dots have no gaps. */
   readonly #lastSequences: number[];
   readonly #limits: ValueLimits;
   /** The last timestamp assigned in this turn, or null if there was none. */
   #lastStamp: Stamp | null = null;
 
-  constructor(turn: Turn, clock: HybridClock) {
+  constructor(turn: Turn, clock: HybridClock, issued: IssuedDots) {
     this.#turn = turn;
+    this.#issued = issued;
     this.#clock = clock;
     this.#lastSequences = [];
     this.#limits = { ...defaultLimits, valueBytesMax: turn.options.limits.valueBytesMax };
@@ -170,16 +173,19 @@ export class QuorumlessWrites {
   }
 
   /**
-   * A node that was restored from a backup without `--restored` has issued more dots than its disk records. Its region
-   * learns of those from other regions. They are skipped, because a write that reused one would count as already
+   * A node that was restored from a backup without `--restored` has issued more dots than its disk records. It learns of
+   * those from its peers and from other regions. They are skipped, because a write that reused one would count as already
    * promoted.
    */
   #nextDot({ id, state: { header } }: QuorumlessPartition): Dot {
     const { slices, restored } = this.#turn;
     const slice = slices.of(id);
     const replica = writerIdForRank(restored.writer, rankOf(slice, slices.roots));
-    const last = Math.max(this.lastSequenceIn(slice), header.context.lastOf(replica), header.takenAway.lastOf(replica));
-    return { replica, sequence: last + 1 };
+    const issued = Math.max(this.lastSequenceIn(slice), this.#issued.lastReportedIn(slices.numberOf(id)));
+    return {
+      replica,
+      sequence: Math.max(issued, header.context.lastOf(replica), header.takenAway.lastOf(replica)) + 1,
+    };
   }
 
   /** Records the dot and timestamp so that they are never reused, even after a restart with the clock set back. */

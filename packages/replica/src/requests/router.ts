@@ -22,14 +22,15 @@ import { regionCallOf, RegionStage } from './region-stage.ts';
 import { partitionsOf, routeOf, type Route } from './route.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { LocalVisibility } from './local-visibility.ts';
-import { WaitStage } from './wait-stage.ts';
+import { WaitStage, type WaitParts } from './wait-stage.ts';
 
 /** The delay before an unlimited wait is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
 
 const tooManyWatches = 'too many watches; raise limits.watchersMax';
 
-export interface RequestRouterParts extends ServeParts, Pick<SubRequestServer, 'seen' | 'onSeen'> {
+export interface RequestRouterParts
+  extends ServeParts, Pick<WaitParts, 'issuedDots'>, Pick<SubRequestServer, 'seen' | 'onSeen'> {
   readonly places: Places;
   readonly peerRequests: PeerRequests;
 }
@@ -79,7 +80,14 @@ export class RequestRouter {
       park: (open) => this.#park(open),
       proceed: (open, request) => this.#route(this.#successorOf(open, request)),
     });
-    this.#waitStage = new WaitStage(turn, { partitions, places, forwarder, keyReads, proceed });
+    this.#waitStage = new WaitStage(turn, {
+      partitions,
+      places,
+      forwarder,
+      keyReads,
+      issuedDots: parts.issuedDots,
+      proceed,
+    });
     this.#serveStage = new ServeStage(turn, parts, (responder) => this.#historyStatus(responder));
     this.#descendants = new DescendantRequests(turn, forwarder, () =>
       (partitions[0] as Partition).regionState.time.nowMs(),

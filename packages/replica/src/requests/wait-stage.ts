@@ -1,5 +1,6 @@
 import type { PartitionId } from '@skerry/base';
 import type { After, Answer, Causality } from '@skerry/api';
+import type { IssuedDots } from '../offline/issued-dots.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { monotonicWaitMsMax, responseSlackMs, type RequestForwarder } from '../placement/request-forwarder.ts';
@@ -19,6 +20,7 @@ export interface WaitParts {
   readonly places: Places;
   readonly forwarder: RequestForwarder;
   readonly keyReads: KeyReads;
+  readonly issuedDots: IssuedDots;
   /** The next stage. */
   readonly proceed: (open: OpenRequest, request: SubRequest, route: Route) => void;
 }
@@ -77,8 +79,8 @@ export class WaitStage {
     const { forwarder, proceed } = this.#parts;
     const request =
       route === 'forward' ? forwarder.withMonotonicReads(open.request, partitionsOf(open, this.#turn)) : open.request;
-    if (request.after === undefined && (request.id === undefined || this.#queues.size === 0))
-      proceed(open, request, route);
+    const isNext = request.id === undefined || (this.#queues.size === 0 && !this.#awaitsDots(request));
+    if (request.after === undefined && isNext) proceed(open, request, route);
     else this.#wait(open, request, route);
   }
 
@@ -133,7 +135,7 @@ export class WaitStage {
           { isOpen: isWanted, done: (isApplied) => report(id, isApplied) },
         );
       else if (causality.isSatisfied(wanted)) missing.delete(id);
-      else if (limitMs === 0 || causality.isBeyondRetiredLog(positions)) report(id, false);
+      else if (limitMs === 0 || causality.isUnreachable(positions)) report(id, false);
       else if (after.once === true && causality.hasTimedOutBefore(positions)) report(id, false);
       else causality.wait(wanted);
     }
@@ -155,7 +157,6 @@ export class WaitStage {
   #wait(open: OpenRequest, request: SubRequest, route: Route): void {
     const own = partitionsOf(open, this.#turn);
     const { operation } = request;
-    const after = afterOf(request, (own[0] ?? 0) % this.#turn.slices.roots);
     // A watch can move from one serving node to another, so the receiving node waits for it.
     const isDelegated = route !== 'serve' && request.after !== undefined && operation.kind !== 'watch';
     const delegatedAfter = isDelegated ? request.after : undefined;
@@ -168,19 +169,10 @@ export class WaitStage {
       lateAnswer: null,
     };
     const isFirst = (waiter.queue?.push(waiter) ?? 1) === 1;
-    if (after === null) waiter.isReady = true;
-    else {
-      const partitions = [...(isDelegated ? [] : own), ...this.#otherPartitionsOf(open, own)];
-      const limitMs = this.#waitMsMaxOf(open, after, route);
-      // A watch that starts from now would miss the changes made while it waits.
-      const isFromNow = operation.kind === 'watch' && operation.cursor === null && request.waitOnly !== true;
-      const condition = { request, after, partitions, limitMs: isFromNow ? 0 : limitMs, isOpen: () => open.open };
-      this.waitUntilApplied(condition, (isReached) => this.#end(waiter, isReached));
-      const partition = this.#parts.partitions[own[0] ?? -1];
-      const usesDeadline = limitMs !== null && limitMs === request.timeoutMs && request.waitOnly !== true;
-      if (!waiter.isReady && usesDeadline && route === 'serve' && isKeyRead(operation) && partition !== undefined)
-        waiter.lateAnswer = this.#parts.keyReads.prepareFallback(partition, operation, () => open.open);
-    }
+    const awaitSession = (): void => this.#awaitSession(waiter, request, own);
+    // The session's wait may take half of the request's time, and the later stages need some too.
+    if (this.#awaitsDots(request)) this.#parts.issuedDots.whenKnown((request.timeoutMs ?? Infinity) / 4, awaitSession);
+    else awaitSession();
     if (waiter.isReady && isFirst) {
       waiter.queue?.pop();
       return this.#proceed(waiter);
@@ -192,6 +184,27 @@ export class WaitStage {
         () => open.open,
         () => this.#endUpTo(waiter),
       );
+  }
+
+  #awaitsDots({ operation }: SubRequest): boolean {
+    return this.#parts.issuedDots.isAwaited && isQuorumlessWrite(operation);
+  }
+
+  #awaitSession(waiter: Waiter, request: SubRequest, own: readonly PartitionId[]): void {
+    const { open, route, delegatedAfter } = waiter;
+    const { operation } = request;
+    const after = afterOf(request, (own[0] ?? 0) % this.#turn.slices.roots);
+    if (after === null) return this.#end(waiter, true);
+    const partitions = [...(delegatedAfter === undefined ? own : []), ...this.#otherPartitionsOf(open, own)];
+    const limitMs = this.#waitMsMaxOf(open, after, route);
+    // A watch that starts from now would miss the changes made while it waits.
+    const isFromNow = operation.kind === 'watch' && operation.cursor === null && request.waitOnly !== true;
+    const condition = { request, after, partitions, limitMs: isFromNow ? 0 : limitMs, isOpen: () => open.open };
+    this.waitUntilApplied(condition, (isReached) => this.#end(waiter, isReached));
+    const partition = this.#parts.partitions[own[0] ?? -1];
+    const usesDeadline = limitMs !== null && limitMs === request.timeoutMs && request.waitOnly !== true;
+    if (!waiter.isReady && usesDeadline && route === 'serve' && isKeyRead(operation) && partition !== undefined)
+      waiter.lateAnswer = this.#parts.keyReads.prepareFallback(partition, operation, () => open.open);
   }
 
   #end(waiter: Waiter, isReached: boolean): void {

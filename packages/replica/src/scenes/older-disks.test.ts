@@ -1,7 +1,7 @@
 import { nodeId, replicaId, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { StorageRecord } from '../ports/storage.ts';
-import { get, set, World, type WorldOptions } from '../testing/world.ts';
+import { get, set, valueOf, World, type WorldOptions } from '../testing/world.ts';
 
 /* I28: a node that returns with an older copy of its data directory leaves the region until it is rebuilt. */
 
@@ -82,6 +82,43 @@ it('a node with an older disk catches up under a leader to which it has acknowle
   world.run(300);
   for (const key of ['before', 'after'])
     expect(world.settle(world.call('n3', get(key)))).toMatchObject({ value: expect.any(Uint8Array) });
+});
+
+it('a write that reaches an older disk before its peers do does not reuse the ID of an earlier write', () => {
+  for (const isPromoted of [true, false]) {
+    const world = new World();
+    lead(world, 'n1');
+    const copy = world.backup('n3');
+    world.passes = (_from, _to, { kind }) => isPromoted || !kind.startsWith('raft');
+    world.settle(world.call('n3', set('before', 'v', false)));
+    world.run(2_000);
+    world.crash('n3');
+    if (isPromoted) lead(world, 'n2');
+    world.restore('n3', copy);
+    world.start('n3');
+    const startMs = world.nowMs;
+    expect(world.settle(world.call('n3', set('after', 'v', false)))).toMatchObject({ valid: true });
+    expect(world.nowMs - startMs).toBeLessThan(100);
+    world.passes = () => true;
+    world.run(5_000);
+    for (const key of ['before', 'after'])
+      expect(valueOf(world.settle(world.call('n1', get(key)))), `${key}, promoted: ${isPromoted}`).toBe('v');
+  }
+});
+
+it('a node that starts alone takes quorum-less writes within their deadline, and at once after half a second', () => {
+  const world = new World();
+  lead(world, 'n1');
+  for (const name of world.names) world.crash(name);
+  world.start('n3');
+  const writeMs = (options = {}): number => {
+    const startMs = world.nowMs;
+    expect(world.settle(world.call('n3', set('k', 'v', false), options))).toMatchObject({ valid: true });
+    return world.nowMs - startMs;
+  };
+  expect(writeMs({ timeoutMs: 200 })).toBeLessThan(100);
+  expect(writeMs()).toBeLessThan(550);
+  expect(writeMs()).toBeLessThan(20);
 });
 
 it('a disk that is older than its replica of a partition is detected', () => {

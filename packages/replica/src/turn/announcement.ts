@@ -1,4 +1,4 @@
-import type { NodeId, RegionId } from '@skerry/base';
+import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
 import type { RegionCaller } from '../ports/link.ts';
 import {
   clusterVersionLayout,
@@ -9,7 +9,7 @@ import {
   type Release,
 } from '../state/cluster-version.ts';
 import { features } from '../state/features.ts';
-import { count, list, node, oneOf, optional, record, region, type Field } from '../state/record.ts';
+import { count, list, map, node, oneOf, optional, record, region, replica, type Field } from '../state/record.ts';
 import { flag, tagged } from '../state/tagged.ts';
 import { admittedLivesLayout, callerLayout, type AdmittedLife } from './admitted-life.ts';
 
@@ -41,6 +41,9 @@ export interface Announcement {
   readonly admitted?: readonly AdmittedLife[] | undefined;
   /** Sent to peers; see `Standing`. */
   readonly standing?: number | undefined;
+  /** Sent to peers after a start: the writer ID of the node's dots. A peer responds with `lastDots`; see `IssuedDots`. */
+  readonly writer?: ReplicaId | undefined;
+  readonly lastDots?: ReadonlyMap<number, number> | undefined;
 }
 
 /** The encoding dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
@@ -60,6 +63,8 @@ const encodedLayout = tagged<EncodedAnnouncement>({
   applicant: [13, callerLayout],
   admitted: [14, admittedLivesLayout],
   standing: [15, count],
+  writer: [16, replica],
+  lastDots: [17, map(count, count)],
 });
 
 export const announcementLayout: Field<Announcement> = {

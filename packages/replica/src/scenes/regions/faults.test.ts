@@ -43,6 +43,19 @@ describe('faults of a region', () => {
     expect(valueOf(world.settle(world.call(leader, get('k'))))).toBe('v');
   });
 
+  it('a sole voter keeps leading through a stall of its disk, and steps down once that lasts for 8 s', () => {
+    const world = new World({ nodeCount: 1 });
+    const leader = world.awaitLeader();
+    world.hangDisk(leader, true);
+    const call = world.call(leader, set('k', 'v'));
+    world.run(7_000);
+    expect(world.leader()).toBe(leader);
+    world.run(1_500);
+    expect(world.leader()).toBeNull();
+    world.hangDisk(leader, false);
+    expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
+  });
+
   it('a paused leader answers no stale read when it wakes (etcd #20418)', () => {
     const world = new World();
     const leader = world.awaitLeader();

@@ -1,0 +1,84 @@
+import type { NodeId, ReplicaId } from '@skerry/base';
+import { rankOf, writerIdForRank } from '../state/slice.ts';
+import type { Announcement } from '../turn/announcement.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { OfflineCore } from './core.ts';
+
+/** How long after its start a node waits for peers that do not respond. It must take quorum-less writes without them. */
+const waitMsMax = 500;
+
+/**
+ * A node that starts with an older copy of its disk has issued more dots than that disk records. A write that reused one would count
+ * as already promoted, and be lost. After each start, the node therefore asks its peers for the last dots that they know of it.
+ */
+export class IssuedDots {
+  readonly #turn: Turn;
+  readonly #partitions: readonly OfflineCore[];
+  readonly #members: () => readonly { readonly node: NodeId }[];
+  readonly #untilMs: number;
+  /** The peers that have responded, or are too old to. */
+  readonly #heard: Set<NodeId> = new Set();
+  /** The highest sequence number that a peer has reported, by the number of the hash range. */
+  readonly #reported: Map<number, number> = new Map();
+  readonly #waiting: Set<() => void> = new Set();
+  #isAwaited = true;
+
+  constructor(turn: Turn, partitions: readonly OfflineCore[], members: () => readonly { readonly node: NodeId }[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+    this.#members = members;
+    this.#untilMs = turn.now.monoMs + waitMsMax;
+  }
+
+  /** True while quorum-less writes should wait for the response of some peer. */
+  get isAwaited(): boolean {
+    const { now, options } = this.#turn;
+    this.#isAwaited &&=
+      now.monoMs < this.#untilMs && this.#members().some(({ node }) => node !== options.node && !this.#heard.has(node));
+    return this.#isAwaited;
+  }
+
+  /** Calls `run` once, when the wait has ended or after `limitMs`. */
+  whenKnown(limitMs: number, run: () => void): void {
+    const once = (): void => void (this.#waiting.delete(once) && run());
+    this.#waiting.add(once);
+    this.#turn.at(Math.min(this.#untilMs, this.#turn.now.monoMs + limitMs), once);
+  }
+
+  lastReportedIn(sliceNumber: number): number {
+    return this.#reported.get(sliceNumber) ?? 0;
+  }
+
+  peerUp(node: NodeId): void {
+    const { versions, restored } = this.#turn;
+    if ((versions.releaseOf(node) ?? 6) < 6) this.#onHeard(node);
+    if (!this.#heard.has(node)) this.#turn.send(node, { kind: 'announcement', fields: { writer: restored.writer } });
+  }
+
+  /** Handles the fields of a peer's announcement that concern dots. Returns false if it has none. */
+  receive(from: NodeId, { writer, lastDots }: Announcement): boolean {
+    if (writer !== undefined)
+      this.#turn.send(from, { kind: 'announcement', fields: { lastDots: this.#lastDotsOf(writer) } });
+    if (lastDots === undefined) return writer !== undefined;
+    for (const [slice, sequence] of lastDots) this.#reported.set(slice, Math.max(sequence, this.lastReportedIn(slice)));
+    this.#onHeard(from);
+    return true;
+  }
+
+  #onHeard(node: NodeId): void {
+    this.#heard.add(node);
+    if (!this.isAwaited) for (const run of this.#waiting) run();
+  }
+
+  #lastDotsOf(writer: ReplicaId): Map<number, number> {
+    const { slices } = this.#turn;
+    const lastDots = new Map<number, number>();
+    for (const { id, state, pending } of this.#partitions) {
+      const replica = writerIdForRank(writer, rankOf(slices.of(id), slices.roots));
+      const { context, takenAway } = state.header;
+      const last = Math.max(context.lastOf(replica), takenAway.lastOf(replica), pending.lastOf(replica));
+      if (last > 0) lastDots.set(slices.numberOf(id), last);
+    }
+    return lastDots;
+  }
+}
