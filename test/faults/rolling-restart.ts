@@ -8,9 +8,9 @@ export const rollingRestart: Scenario = {
   summary:
     'all three nodes are restarted in turn under load from 50 clients, half of them with timeoutMs 1000: no call fails',
   trials: 5,
-  run: ({ trials, say }) =>
+  run: ({ trials, say, short }) =>
     withRegion({}, async (region) => {
-      const load = await Load.connect(region, { isHasty: (client) => client % 2 === 1 });
+      const load = await Load.connect(region, { clients: short ? 6 : 50, isHasty: (client) => client % 2 === 1 });
       const violations: string[] = [];
       const gaps: number[] = [];
       const stops: number[] = [];

@@ -22,7 +22,6 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       reaches: [
         'transaction across partitions',
         'instance restarted without its home region',
-        'instance crashed on a candidate with a hotfix',
         'delivery checked while another partition has no quorum',
         'cluster restored in place',
         'instance took the state after a loss',
@@ -104,7 +103,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
         'instance reported a lagging node',
       ],
     },
-    { seed: 19, flags: '--instances' },
+    { seed: 19, flags: '--instances', reaches: ['instance crashed on a candidate with a hotfix'] },
     { seed: 63, flags: '--instances' },
   ],
 };

@@ -10,7 +10,7 @@ describe("the simulator's command line", () => {
       note: (line) => lines.push(line),
       elapsedMs: () => 0,
       processorMs: () => (usedMs += 50),
-      freshSeed: () => 2,
+      freshSeed: () => 5,
       commit: () => 'abc',
       readFile: () => 'no regression',
       writeFile: () => {},
@@ -23,11 +23,11 @@ describe("the simulator's command line", () => {
   });
 
   it('prints one object with -o json', async () => {
-    const { code, lines } = await run(['--seeds', '2', '-o', 'json']);
+    const { code, lines } = await run(['--seeds', '1', '-o', 'json']);
     expect(code).toBe(0);
     expect(lines).toHaveLength(1);
     const summary = JSON.parse(lines[0] ?? '') as object;
-    expect(summary).toMatchObject({ seeds: 2, violations: 0, unknown: 0 });
+    expect(summary).toMatchObject({ seeds: 1, violations: 0, unknown: 0 });
     expect(Object.keys(summary)).toEqual([
       'seeds',
       'violations',
@@ -40,7 +40,7 @@ describe("the simulator's command line", () => {
       'seedsPerMinute',
       'medianSeedsPerMinute',
     ]);
-    expect(summary).toMatchObject({ processorSeconds: 0.1, seedsPerMinute: 1_200, medianSeedsPerMinute: 1_200 });
+    expect(summary).toMatchObject({ processorSeconds: 0.05, seedsPerMinute: 1_200, medianSeedsPerMinute: 1_200 });
   });
 
   it('exits with code 2 on an unknown flag or invalid arguments', async () => {

@@ -44,6 +44,9 @@ interface Machine {
   paused: boolean;
   /** True if the last flush had no effects and left no work, and nothing has reached the node since. */
   isIdle: boolean;
+  /** The ticks for which the node needs no turn unless an event arrives, and the ticks that it has skipped so far. */
+  restTicks: number;
+  owedTicks: number;
   /** True if the storage was replaced with a backup. */
   readonly isRestored?: true;
 }
@@ -152,6 +155,8 @@ export class World {
         monoOffsetMs: 0,
         paused: false,
         isIdle: false,
+        restTicks: 0,
+        owedTicks: 0,
       });
     }
     for (const name of this.#machines.keys()) this.start(name);
@@ -165,7 +170,7 @@ export class World {
     return this.#nowMs;
   }
 
-  /** An idle node notices a direct change only at its next tick. Use {@link linkEvent} for an event. */
+  /** An idle node notices a direct change only at the next tick that it needs. Use {@link linkEvent} for an event. */
   replica(name: string): Replica {
     const { replica } = this.#machine(name);
     if (replica === null) throw new Error(`${name} is down`);
@@ -224,6 +229,7 @@ export class World {
   crash(name: string): void {
     const machine = this.#machine(name);
     machine.replica = null;
+    machine.owedTicks = 0;
     machine.storage.crash();
     machine.batches = [];
     this.#frames = this.#frames.filter((frame) => frame.to !== name && frame.from !== name);
@@ -448,11 +454,12 @@ export class World {
     }
   }
 
-  /** Like the server's event loop, this does not flush an idle node between its ticks. */
+  /** Like the server's event loop, this does not flush an idle node between its ticks, and batches the ticks that it does not need. */
   #turn(machine: Machine, replica: Replica): void {
     const isSyncDue = !machine.hangs && this.#nowMs % this.syncEveryMs === 0 && machine.batches.length > 0;
     const isTickDue = this.#nowMs % defaultTiming.tickMs === 0;
-    if (machine.isIdle && !isSyncDue && !isTickDue) return;
+    if (isTickDue) machine.owedTicks++;
+    if (machine.isIdle && !isSyncDue && !(isTickDue && machine.owedTicks >= machine.restTicks)) return;
     const now = this.#now(machine);
     if (isSyncDue) {
       for (const id of machine.batches.splice(0)) {
@@ -460,13 +467,13 @@ export class World {
         replica.onDurable(id, now);
       }
     }
-    if (isTickDue) replica.tick(now);
     let left = this.piecesPerTurn;
     const effects = replica.flush(now, () => --left > 0);
     replica.assertNoMissedWakeUp();
     if (replica.outdatedBy !== null && machine.isRestored !== true)
       throw new Error(`${replica.outdatedBy} shows that ${machine.name} has lost committed entries`);
     machine.isIdle = effects === null && !replica.isBehind;
+    machine.restTicks = machine.isIdle ? replica.idleTicks() : 0;
     this.deliver(machine.name, effects);
   }
 
@@ -497,11 +504,15 @@ export class World {
     return this.#cuts.size > 0 && this.#cuts.has(`${a}|${b}`);
   }
 
-  /** Reads the node's clocks for an event, which the node's next turn must flush. */
+  /** Reads the node's clocks for an event, which the node's next turn must flush. The skipped ticks precede the event. */
   #now(machine: Machine): Now {
     machine.isIdle = false;
     const monoMs = this.#nowMs + this.#skippedMs;
-    return { wallMs: startWallMs + monoMs + machine.wallOffsetMs, monoMs: monoMs + machine.monoOffsetMs };
+    const now = { wallMs: startWallMs + monoMs + machine.wallOffsetMs, monoMs: monoMs + machine.monoOffsetMs };
+    const count = machine.owedTicks;
+    machine.owedTicks = 0;
+    if (count > 0) machine.replica?.tick(now, count);
+    return now;
   }
 
   #machine(name: string): Machine {
