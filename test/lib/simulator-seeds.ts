@@ -43,8 +43,8 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 4_177, flags: '--bank' },
     { seed: 1, flags: '--bank', reaches: ['money moved between partitions'] },
     { seed: 5_695, flags: '--placement' },
-    { seed: 490, flags: '--splits', reaches: ['partitions split'] },
-    { seed: 8_306, flags: '--history' },
+    { seed: 1, flags: '--splits', reaches: ['partitions split'] },
+    { seed: 3, flags: '--history' },
     {
       seed: 33,
       flags: '--age',

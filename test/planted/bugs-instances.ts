@@ -57,7 +57,7 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: 'this.#stepToWanted()',
       },
     ],
-    caughtBy: seed(29, '--instances'),
+    caughtBy: seed(19, '--instances'),
   },
   {
     name: 'instance-mixes-restored',

@@ -76,7 +76,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
       },
     ],
-    caughtBy: seed(490, '--splits'),
+    caughtBy: seed(1, '--splits'),
   },
   {
     name: 'split-leaves-pending-behind',

@@ -87,7 +87,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: seed(6, '--older-disks'),
   },
   {
     name: 'retried-copy-promoted-too',
@@ -184,7 +184,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'next !== undefined && index >= 0;',
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: seed(1_135),
   },
   {
     name: 'consistent-call-skips-pending',
@@ -211,7 +211,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'void conflicts;\n    void Object(\n      encodeConflict(',
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: seed(11_674),
   },
   {
     name: 'stamp-not-above-committed',
@@ -260,7 +260,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'const expiresMs = clusterMs + Math.floor(ttlMs / 2);',
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: seed(33, '--age'),
   },
   {
     name: 'not-applied-though-sent',
@@ -329,6 +329,6 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'positions.slice(0, 0),',
       },
     ],
-    caughtBy: seed(6_783),
+    caughtBy: seed(29, '--instances'),
   },
 ];

@@ -48,7 +48,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (withheld.confirmingReads.size === 0) return tell(waiter, outcome);',
       },
     ],
-    caughtBy: seed(1_009, '--bank'),
+    caughtBy: seed(1, '--bank'),
   },
   {
     name: 'spanning-half-replicated',
@@ -68,8 +68,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/offline/session-marks.ts',
-        find: 'sequence: regions.applied(origin)',
-        replace: 'sequence: regions.received(origin)',
+        find: 'Math.min(regions.applied(origin),',
+        replace: 'Math.min(regions.received(origin),',
       },
     ],
     caughtBy: seed(39, '--sessions'),
