@@ -7,7 +7,7 @@ const partitionCount = 12;
 
 /** A region whose elections and first entries are over. */
 function idleWorld(count = partitionCount): World {
-  const world = new World({ partitionCount: count });
+  const world = new World({ partitionCount: count, ticksIdleNodes: true });
   for (let partition = 0; partition < count; partition++) world.awaitLeader(partition);
   world.run(1_500);
   return world;
@@ -93,7 +93,7 @@ test('a missed wake-up for a write is detected, and the next periodic upkeep com
 
 test('the leftover timeout of a finished call does not wake an idle node until that timeout is due', () => {
   const restsWith = (timeoutMs: number | null): number[] => {
-    const world = new World({ nodeCount: 1, timing: { heartbeatTicks: 19 } });
+    const world = new World({ nodeCount: 1, ticksIdleNodes: true, timing: { heartbeatTicks: 19 } });
     const node = world.awaitLeader();
     world.run(1_500);
     const list = { kind: 'list', prefix: '', after: '', limit: 1, keysOnly: true, consistent: true } as const;

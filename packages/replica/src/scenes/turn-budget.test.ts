@@ -93,7 +93,7 @@ const add = (key: string, element: string): Operation => ({
 /** A node must decode a set before it can change it, which takes about 1 ms per 8 KiB. */
 describe('work on many large values', () => {
   it('is spread over several log entries, unless the values (CRDT sets) are already decoded in memory', () => {
-    const world = new World({ nodeCount: 1 });
+    const world = new World({ nodeCount: 1, ticksIdleNodes: true });
     const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
     /** Adds `element` to every set, and returns how many log entries that took. */
     const entries = (element: string): number => {
@@ -149,7 +149,7 @@ describe('work on many large values', () => {
   it.each(deletes)(
     'is spread over several event-loop iterations for a listing, and over several log entries for deletes: %s',
     (_, remove) => {
-      const world = new World({ nodeCount: 1 });
+      const world = new World({ nodeCount: 1, ticksIdleNodes: true });
       const applied = (): number => world.replica('n1').status().partitions[0]?.applied ?? 0;
       world.awaitLeader();
       for (let i = 0; i < 40; i++)

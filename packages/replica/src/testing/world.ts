@@ -59,6 +59,8 @@ interface Frame {
 }
 
 export interface WorldOptions {
+  /** Delivers each tick at its time, also to a node that could rest. */
+  readonly ticksIdleNodes?: boolean;
   readonly nodeCount?: number;
   readonly partitionCount?: number;
   readonly seed?: number;
@@ -473,7 +475,7 @@ export class World {
     if (replica.outdatedBy !== null && machine.isRestored !== true)
       throw new Error(`${replica.outdatedBy} shows that ${machine.name} has lost committed entries`);
     machine.isIdle = effects === null && !replica.isBehind;
-    machine.restTicks = machine.isIdle ? replica.idleTicks() : 0;
+    machine.restTicks = machine.isIdle && this.#options.ticksIdleNodes !== true ? replica.idleTicks() : 0;
     this.deliver(machine.name, effects);
   }
 

@@ -21,7 +21,7 @@ function write(ask: Ask, indexes: readonly number[], value: string | null): void
 
 /** A node with a front end, whose index covers `count` keys in three directories, and keys on both sides of them. */
 function withKeys(count: number, options: WorldOptions = {}): { world: World; ask: Ask } {
-  const { world, ask } = withRevisions({ nodeCount: 1, ...options });
+  const { world, ask } = withRevisions({ nodeCount: 1, ticksIdleNodes: true, ...options });
   world.crash('n1');
   world.start('n1', { hasFrontEnd: true });
   world.awaitLeader();

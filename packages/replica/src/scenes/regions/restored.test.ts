@@ -93,6 +93,8 @@ describe('a region whose nodes were all restored from a backup that predates its
     for (const key of ['deleted', 'kept', 'changed']) world.ask('r1', set(key, '1'));
     world.until(() => world.isConverged());
     world.run(1_000);
+    // A region can tell that a log has ended only if it has committed a report of that log.
+    world.until(() => headers(world, 'r2').every(({ regions }) => regions.get('r1' as RegionId)!.report !== null));
     const first = origins(world);
     const backups = old.names.map((name) => [name, old.backup(name)] as const);
     connectOnly(world, 'r2r3');
