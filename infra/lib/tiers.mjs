@@ -1,11 +1,12 @@
 // The commands that CI runs. `test-files.mjs` selects their files.
+import { relative, resolve } from 'node:path';
 import { compileTestProgram } from './build.mjs';
 import { noTests } from './counts.mjs';
 import { invariantProblems, readInvariants } from './invariants.mjs';
-import { run, runTool } from './process.mjs';
+import { CommandError, root, run, runTool } from './process.mjs';
 import { asOneTest, runSteps } from './steps.mjs';
 import { extendPath, missingPrograms, printMissing, programsOfTier } from './system-programs.mjs';
-import { coreFiles, remainingFiles } from './test-files.mjs';
+import { coreFiles, filesOfKind, remainingFiles } from './test-files.mjs';
 import { runTsc, runTypeAwareLint } from './typescript.mjs';
 import { vitestReport } from './vitest.mjs';
 
@@ -33,7 +34,19 @@ export async function testTier(args) {
   if (args.length === 0) return runSteps([coreStep]);
   extendPath();
   if (args.join() === '--all') return runSteps([coreStep, virtualStep, ...systemSteps({ needsPrograms: false })]);
+  const files = [...filesOfKind('virtual'), ...filesOfKind('system')];
+  const [path = ''] = args;
+  if (!path.startsWith('-') && !files.some((file) => file.toLowerCase().includes(filterOf(path))))
+    throw new CommandError(`no test file of CI has ${path} in its path`);
   return runSteps([['tests', () => vitest([...ciProjects, ...args])]]);
+}
+
+/**
+ * The text that vitest looks for in the paths of the files. An argument can be absolute, and can end with a line number.
+ * @param {string} path
+ */
+function filterOf(path) {
+  return relative(root, resolve(root, path.replace(/:\d+$/, ''))).toLowerCase();
 }
 
 export function checkTier() {

@@ -97,7 +97,7 @@ function addConnectionOptions(command: Command): void {
     .addOption(new Option('--failover', 'fail over to another region when the home region is unreachable').hideHelp())
     .option(
       '--no-failover',
-      'do not fail over when the home region is unreachable; wait or time out instead (environment: ' +
+      'wait for an unreachable home region instead of failing over, except with --local (environment: ' +
         'SKERRY_FAILOVER=false)',
     )
     .option('--tls-ca <file>', 'PEM file of CA certificates to trust for wss:// endpoints (environment: SKERRY_TLS_CA)')
@@ -259,7 +259,7 @@ export async function runSession(
   const db = await context.connect(endpoints, terminal.interrupted, {
     ...route,
     onSearch,
-    ...warnings(terminal),
+    ...warnings(terminal, settings),
     ...bound,
   });
   try {
@@ -289,7 +289,7 @@ function remainingTimeout({ timeout }: TimedFlags, passedMs: number): Partial<De
 }
 
 /** Each warning goes to standard error once, so the output and the exit code that scripts use stay the same. */
-function warnings(terminal: Terminal): Required<Pick<ConnectOptions, 'onAway' | 'onBehind'>> {
+function warnings(terminal: Terminal, { failover }: Settings): Required<Pick<ConnectOptions, 'onAway' | 'onBehind'>> {
   const printed = new Set<string>();
   const warn = (text: string): void => {
     if (!printed.has(text)) terminal.err(`Warning: ${text}\n`);
@@ -299,7 +299,7 @@ function warnings(terminal: Terminal): Required<Pick<ConnectOptions, 'onAway' | 
     onAway: (region, home, known) =>
       warn(
         known.includes(home)
-          ? `${home} is unreachable, so this response comes from ${region} (use --no-failover to wait for ${home})`
+          ? `${home} is unreachable, so this response comes from ${region} (${failover ? `use --no-failover to wait for ${home}` : '--no-failover does not apply to --local'})`
           : `no region named ${home} is known, so this response comes from ${region} (known regions: ${known.toSorted().join(', ')})`,
       ),
     onBehind: () => warn('the node or its region is behind, so this response may lack data; see skerry status'),

@@ -39,7 +39,7 @@ export function notSynchronized(regions: readonly RegionStatus[]): string | null
   const others = regions.filter((one) => one !== own).map(({ region, state }) => `${region} is ${state}`);
   return (
     `region ${own.region} started empty and has not synchronized with another region${others.length === 0 ? '' : ` (${others.join(', ')})`}, ` +
-    'so it may lack data and its reads are marked behind. Restore a link and wait, or run skerry region declare-first if no other region has data'
+    'so it may lack data and its reads are marked behind. Restore a link or resolve any refusal that skerry status shows, and wait. Run skerry region declare-first only if no other region has data'
   );
 }
 

@@ -7,6 +7,8 @@ export interface NotReadyReason {
   readonly detail: string;
 }
 
+const rebuildAdvice = 'start it with --rebuild, and with --via and the client address of a running node';
+
 /** The reason until the data directory has been read. */
 export const starting: NotReadyReason = { code: 'STOPPING', detail: 'the node is starting' };
 
@@ -17,7 +19,7 @@ export function lostDataDirectory(
 ): NotReadyReason {
   const remedy = autoJoin
     ? 'this happens automatically once every partition has a healthy majority, unless the directory holds outdated data, which needs --rebuild'
-    : 'start it with --rebuild';
+    : rebuildAdvice;
   return {
     code: 'WRONG_INCARNATION',
     detail:
@@ -35,7 +37,7 @@ export function outdatedDataDirectory(
     code: 'WRONG_INCARNATION',
     detail:
       `${node} has lost its data: ${knownBy} has shown that it lacks committed entries, as when ${dataFolder} is an older copy. It cannot vote or ` +
-      'serve requests until it is rebuilt from its peers: start it with --rebuild. If the region has lost its quorum, see docs/lost-disks.md',
+      `serve requests until it is rebuilt from its peers: ${rebuildAdvice}. If the region has lost its quorum, see docs/lost-disks.md`,
   };
 }
 
