@@ -88,9 +88,7 @@ const sharing = [
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
   'packages/cli/src/{{agent,backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
   'test/integration/{agent,chart,cli,deploy,errors,faults,http,link-nats,monitoring,region,schemas,secure,storage,versions}/!(login).system.test.ts',
-  'packages/{client,delivery,link-direct,link-nats,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
-  'test/integration/{console,packages,secrets}/*.system.test.ts',
-  'test/{compat,faults,planted,soak}/**/*.system.test.ts',
+  'packages/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
 ];
 
 /** `vi.mock` cannot replace an import of a compiled module, so these files always run on the sources. */

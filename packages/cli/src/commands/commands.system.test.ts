@@ -98,22 +98,28 @@ test('no command connects without an endpoint or a running dev cluster', async (
   // The test loads all commands, which is slow on a busy machine.
 }, 120_000);
 
-test('a failover causes one warning on standard error, and changes neither the output nor the exit code', async () => {
-  const terminal = testTerminal({ env: { SKERRY_FAILOVER: 'true' } });
-  const db = new MemoryDatabase();
-  db.values.set('k', Buffer.from('v'));
-  const told: unknown[] = [];
-  const code = await runCli(['kv', 'get', 'k', '--home', 'region-1', '--no-failover'], terminal, (_, __, options) => {
-    told.push(options?.home, options?.failover);
-    options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
-    options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
-    return Promise.resolve(db);
-  });
-  expect([code, terminal.printed(), told]).toEqual([0, 'v\n', ['region-1', false]]);
-  expect(terminal.errors()).toBe(
-    'Warning: region-1 is unreachable, so this response comes from region-2 (use --no-failover to wait for region-1)\n',
-  );
-});
+test.each([
+  ['--failover', true, 'use --no-failover to wait for region-1'],
+  ['--no-failover', false, '--no-failover does not apply to --local'],
+])(
+  'with %s, a failover causes one warning on standard error, and changes neither the output nor the exit code',
+  async (flag, failover, hint) => {
+    const terminal = testTerminal({ env: { SKERRY_FAILOVER: `${!failover}` } });
+    const db = new MemoryDatabase();
+    db.values.set('k', Buffer.from('v'));
+    const told: unknown[] = [];
+    const code = await runCli(['kv', 'get', 'k', '--local', '--home', 'region-1', flag], terminal, (_, __, options) => {
+      told.push(options?.home, options?.failover);
+      options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
+      options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
+      return Promise.resolve(db);
+    });
+    expect([code, terminal.printed(), told]).toEqual([0, 'v\n', ['region-1', failover]]);
+    expect(terminal.errors()).toBe(
+      `Warning: region-1 is unreachable, so this response comes from region-2 (${hint})\n`,
+    );
+  },
+);
 
 describe('status', () => {
   test('prints a row per node and partition, and a row for an unreachable node', async () => {
