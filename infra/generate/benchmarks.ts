@@ -15,6 +15,8 @@ import {
 } from '../../test/bench/figures.ts';
 import type { FleetData } from '../../test/bench/fleet/measure.ts';
 import { fleetFigures, fleetReport, fleetTable, legendOf, workloadOf } from '../../test/bench/fleet/report.ts';
+import { runsOf } from '../../test/bench/fleet/records.ts';
+import { summaryTable } from '../../test/bench/fleet/scenario-report.ts';
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
 import { pageOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
@@ -104,6 +106,7 @@ const headlineComparisons: readonly Comparison[] = [
   { id: 'event-native', measure: 'Server CPU per watch event', peer: 'etcd' },
   { id: 'join-native', measure: 'Server CPU per starting instance', peer: 'etcd' },
   latency,
+  { id: 'idle-fleet-vs-etcd', measure: 'Server CPU for 2,000 idle instances', peer: 'etcd' },
   { id: 'idle-vs-etcd', measure: 'CPU of idle nodes', peer: 'etcd' },
   quorumlessWrites,
 ];
@@ -142,7 +145,7 @@ export function headlineFigures(files: Files): string {
     comparisonTable(headlineComparisons, figures),
     `All processes shared one machine with ${quick.cores} cores. [Performance](docs/performance.md) has the workloads, the commands and more figures.`,
     ...clientWarningsOf(quick),
-    ...(fleet === null ? [] : doubtsAbout(fleet)),
+    ...(fleet === null ? [] : [...doubtsAbout(fleet), ...doubtsAboutScenarios(fleet)]),
     ...doubtsAbout(quick),
   ].join('\n\n');
 }
@@ -172,15 +175,30 @@ const titles: Readonly<Record<Run['name'], string>> = {
   figures: 'Throughput and latency',
 };
 
-const fleetRows = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs', 'idleCpuPercent'] as const;
+const fleetRows = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs'] as const;
 
 function fleetSection(fleet: Saved<FleetData>): string[] {
+  const { records = [] } = fleet;
   return [
     `## ${titles.fleet}`,
     `${workloadOf(fleet)} ${legendOf(fleet)}`,
     fleetTable(fleet, { rows: fleetRows, systems: ['skerry', 'skerry-etcd', 'etcd'] }),
     `${provenanceOf(fleet)} See the [full results](benchmarks/fleet.md).`,
+    ...(records.length === 0
+      ? []
+      : [
+          'Registered instances also hold a lease of 15 s with a key. The [full results](benchmarks/fleet.md#registered-instances) describe each scenario, and name its command.',
+          summaryTable(records),
+          ...doubtsAboutScenarios(fleet),
+        ]),
   ];
+}
+
+/** The scenarios of a fleet may come from several runs, which the full results list. */
+function doubtsAboutScenarios({ records = [] }: FleetData): string[] {
+  return runsOf(records).some((run) => run.changed || isBusy(run))
+    ? ['**Some figures of registered instances are hints: the machine was busy, or the code had uncommitted changes.**']
+    : [];
 }
 
 function throughputSection(quick: Published['quick']): string[] {

@@ -9,14 +9,14 @@ describe('figuresOf', () => {
   });
 
   test.each([
-    ['get-vs-etcd', 20, 'aim'],
-    ['get-vs-etcd', 19.99, 'reach'],
-    ['get-vs-etcd', 8, 'reach'],
-    ['get-vs-etcd', 7.99, 'missed'],
+    ['local-get-vs-redis', 2, 'aim'],
+    ['local-get-vs-redis', 1.99, 'reach'],
+    ['local-get-vs-redis', 1.2, 'reach'],
+    ['local-get-vs-redis', 1.19, 'missed'],
     ['set-vs-etcd', 0.1, 'no target'],
-    ['single-set-latency-vs-etcd', 0.8, 'aim'],
-    ['single-set-latency-vs-etcd', 0.81, 'reach'],
-    ['single-set-latency-vs-etcd', 1.21, 'missed'],
+    ['restart', 1, 'aim'],
+    ['restart', 1.01, 'reach'],
+    ['restart', 3.01, 'missed'],
     ['ramp-success', 1, 'aim'],
     ['ramp-success', 0.89999, 'missed'],
     ['set-vs-previous', 9, 'reach'],
@@ -36,10 +36,10 @@ describe('figureSections', () => {
 
   test('shows the verdict, the value with its quartiles, the target, the stretch target and the value before the warm-up', () => {
     const spread = { median: 26.123, q1: 25.5, q3: 27, min: 25, max: 27.5 };
-    expect(rowOf({ 'get-vs-etcd': { value: 26.123, spread, cold: 2 } }, 'get throughput, relative to etcd')).toEqual([
+    expect(rowOf({ 'local-get-vs-redis': { value: 26.123, spread, cold: 2 } }, 'relative to Redis GET')).toEqual([
       'Targets met',
       '26.12× (25.5× to 27×)',
-      '≥ 8×; stretch ≥ 20×',
+      '≥ 1.2×; stretch ≥ 2×',
       'stretch target met; 2× before warm-up',
     ]);
   });

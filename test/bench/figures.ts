@@ -13,7 +13,7 @@ export interface FigureKind {
 }
 
 const higher = { unit: 'ratio', lowerIsBetter: false } as const;
-/** A configuration store is rarely saturated with writes, so that throughput has a target only relative to the previous release. */
+/** For figures that are published, but whose changes a user of a configuration store would rarely notice. */
 const noTarget = { reach: null, aim: null } as const;
 
 export const figureKinds = {
@@ -31,8 +31,7 @@ export const figureKinds = {
   },
   'get-vs-etcd': {
     label: 'consistent get throughput, relative to etcd linearizable get',
-    reach: 8,
-    aim: 20,
+    ...noTarget,
     ...higher,
   },
   'weak-set-vs-redis-always': {
@@ -48,8 +47,7 @@ export const figureKinds = {
   },
   'single-set-latency-vs-etcd': {
     label: 'median latency of sequential consistent sets, relative to etcd',
-    reach: 1.2,
-    aim: 0.8,
+    ...noTarget,
     unit: 'ratio',
     lowerIsBetter: true,
   },
@@ -85,8 +83,7 @@ export const figureKinds = {
   },
   'single-set-bytes': {
     label: 'disk writes per sequential set, total of three nodes',
-    reach: 25,
-    aim: 16,
+    ...noTarget,
     unit: 'KB',
     lowerIsBetter: true,
   },

@@ -24,7 +24,7 @@ test('each benchmark mode has its own defaults, and flags override them', () => 
   expect(readFlags(['--experiment', 'fleet', '--against', 'previous', '--json'])).toMatchObject({
     only: null,
     rounds: 3,
-    instances: 2_000,
+    fleet: { instances: null, rounds: null },
     json: true,
   });
   expect(readFlags(['--experiment', 'regions'])).toMatchObject({

@@ -1,14 +1,17 @@
 import { parseArgs } from 'node:util';
 import type { LinkKind } from '../harness/cluster.ts';
+import { scenarioNames, scenarios, type ScenarioName } from './fleet/scenarios.ts';
 import type { Distribution } from './lib/keys.ts';
 import { quickParts, type QuickPart } from './quick/part.ts';
 import { workloadNames, workloads, type WorkloadName } from './lib/workloads.ts';
 
 export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [--workload set,get,…] [options]
 
-  --experiment fleet    let --instances (2000) load and watch a prefix, --starting (200) at a time, and deliver --writes
-                        (40) to them; measures skerry, skerry-etcd (its etcd port), etcd and nats-always, --rounds times;
-                        --against adds a baseline; --profile writes a profile for each round, process and phase
+  --experiment fleet    measure a fleet of instances beside etcd, in each --scenario (all; listed below); takes about 30
+                        minutes; --only, --instances, --rounds, --seconds and --warm-up replace the defaults of each
+                        scenario; instances join --starting (200) at a time; --against adds the systems baseline and
+                        baseline-clients (these nodes with the baseline's clients); --save keeps the saved results of
+                        other scenarios, systems and sizes; --profile writes a profile for each round, process and phase
   --experiment paging   time etcd ranges of --keys (20000) with and without a limit, and page through three times as
                         many keys with --page-size (500); accepts --nodes, --rounds and --against
   --experiment regions  run --regions (3,12,24) regions of one node over each --link (direct,nats): rest for --warm-up (40),
@@ -70,6 +73,9 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
 
 etcd and NATS are measured through their Go clients. Without Go, their Node clients are used, which flatters Skerry.
 
+Scenarios of the fleet:
+${scenarioNames.map((name) => `  ${name.padEnd(14)} ${scenarios[name].title}`).join('\n')}
+
 Workloads:
 ${workloadNames.map((name) => `  ${name.padEnd(12)} ${workloads[name].summary}`).join('\n')}
 `;
@@ -102,6 +108,15 @@ const defaultTimes = {
   // The rest outlasts a burst of work about 30 s after a node's start, which would inflate the figure of a small cluster.
   regions: { ...usual, rounds: 1, seconds: 10, warmUpSeconds: 40 },
 };
+
+/** Where a number is null, each scenario of the fleet uses its own default. */
+export interface FleetFlags {
+  readonly scenarios: readonly ScenarioName[];
+  readonly instances: number | null;
+  readonly rounds: number | null;
+  readonly seconds: number | null;
+  readonly warmUpSeconds: number | null;
+}
 
 export interface Flags {
   readonly against: string | null;
@@ -137,7 +152,7 @@ export interface Flags {
   /** null: no limit. */
   readonly minutesMax: number | null;
   readonly rampSeconds: number;
-  readonly instances: number;
+  readonly fleet: FleetFlags;
   readonly starting: number;
   readonly writes: number;
   readonly pageSize: number;
@@ -167,7 +182,8 @@ const options = {
   'in-flight': { type: 'string', default: '256' },
   value: { type: 'string', default: '256' },
   keys: { type: 'string' },
-  instances: { type: 'string', default: '2000' },
+  scenario: { type: 'string' },
+  instances: { type: 'string' },
   starting: { type: 'string', default: '200' },
   writes: { type: 'string' },
   regions: { type: 'string', default: '3,12,24' },
@@ -204,6 +220,8 @@ export function readFlags(args: readonly string[]): Flags {
   const experiment = values.experiment === undefined ? null : oneOf('--experiment', values.experiment, experiments);
   if ((values.long || values.minutes !== undefined) && !values.full)
     throw new Error('--long and --minutes go with --full');
+  if (values.scenario !== undefined && experiment !== 'fleet')
+    throw new Error('--scenario goes with --experiment fleet');
   const mode = modeOf(values, experiment);
   const times = defaultTimes[mode];
   const workload = mode === 'allocation' ? 'set' : mode === 'against' ? 'set,weak-set,local-get' : 'set,get';
@@ -222,7 +240,10 @@ export function readFlags(args: readonly string[]): Flags {
     warmUpSeconds: secondsOf('--warm-up', values['warm-up'] ?? String(times.warmUpSeconds)),
     primeSeconds: secondsOf('--prime', values.prime ?? String(times.primeSeconds)),
     rampSeconds: countOf('--ramp-seconds', values['ramp-seconds'] ?? String(times.rampSeconds)),
-    ...fleetFlagsOf({ writes: experiment === 'regions' ? '100' : '40', ...values }),
+    fleet: fleetFlagsOf(values),
+    starting: countOf('--starting', values.starting),
+    writes: countOf('--writes', values.writes ?? (experiment === 'regions' ? '100' : '40')),
+    pageSize: countOf('--page-size', values['page-size']),
     regionCounts: listOf(values.regions).map(regionCountOf),
     links: listOf(values.link).map((name) => oneOf('--link', name, ['direct', 'nats'] as const)),
     trials: countOf('--trials', values.trials),
@@ -256,13 +277,16 @@ export function readFlags(args: readonly string[]): Flags {
 }
 
 function fleetFlagsOf(
-  values: Readonly<Record<'instances' | 'starting' | 'writes' | 'page-size', string>>,
-): Pick<Flags, 'instances' | 'starting' | 'writes' | 'pageSize'> {
+  values: Readonly<Partial<Record<'scenario' | 'instances' | 'rounds' | 'seconds' | 'warm-up', string>>>,
+): FleetFlags {
+  const { scenario, instances, rounds, seconds, 'warm-up': warmUp } = values;
   return {
-    instances: countOf('--instances', values.instances),
-    starting: countOf('--starting', values.starting),
-    writes: countOf('--writes', values.writes),
-    pageSize: countOf('--page-size', values['page-size']),
+    scenarios:
+      scenario === undefined ? scenarioNames : listOf(scenario).map((name) => oneOf('--scenario', name, scenarioNames)),
+    instances: instances === undefined ? null : countOf('--instances', instances),
+    rounds: rounds === undefined ? null : countOf('--rounds', rounds),
+    seconds: seconds === undefined ? null : lengthOf('--seconds', seconds),
+    warmUpSeconds: warmUp === undefined ? null : secondsOf('--warm-up', warmUp),
   };
 }
 

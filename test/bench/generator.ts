@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import type { RangeOrder } from './experiments/paging.ts';
 import { Instances } from './fleet/instances.ts';
-import type { FleetOrder } from './fleet/orders.ts';
+import type { FleetOrder, RegistrationOrder } from './fleet/orders.ts';
 import { keyOf } from './lib/keys.ts';
 import { closedLoop, openLoops, withOpenMax, type Call, type LoadResult } from './lib/load.ts';
 import { callOf, valuesOf, type WorkloadName, type WorkloadOptions } from './lib/workloads.ts';
@@ -17,7 +17,7 @@ export type Order =
   | Query;
 
 /** An order that ends with an `outcome`. */
-export type Query = FleetOrder | RangeOrder;
+export type Query = FleetOrder | RegistrationOrder | RangeOrder;
 
 interface FillOrder {
   readonly order: 'fill';
@@ -74,14 +74,24 @@ function say(report: Report): void {
 }
 
 async function respond(order: Order): Promise<Report> {
-  if (order.order === 'join' && order.target.client === 'skerry') {
-    const joiner = await (await import('./fleet/native.ts')).nativeJoiner(order.target, order.fleet.prefix);
-    return { report: 'outcome', outcome: await instances.join(order.fleet, joiner) };
+  switch (order.order) {
+    case 'open':
+    case 'fill':
+    case 'run':
+    case 'close':
+      return { report: 'done', result: await obey(order) };
+    default:
+      return { report: 'outcome', outcome: await outcomeOf(order) };
   }
-  if (order.order === 'publish')
-    return { report: 'outcome', outcome: await instances.publish(order.fleet, (sessions[0] as Session).set) };
-  if (order.order === 'join' || order.order === 'range') throw new Error('this system needs the Go load generator');
-  return { report: 'done', result: await obey(order) };
+}
+
+async function outcomeOf(query: Query): Promise<unknown> {
+  if (query.order === 'range' || ('target' in query && query.target.client !== 'skerry'))
+    throw new Error('this system needs the Go load generator');
+  if (query.order === 'publish') return instances.publish(query.fleet, (sessions[0] as Session).set);
+  if (query.order !== 'join') return (await import('./fleet/native-registered.ts')).respond(query);
+  const joiner = await (await import('./fleet/native.ts')).nativeJoiner(query.target, query.fleet.prefix);
+  return instances.join(query.fleet, joiner);
 }
 
 async function obey(order: Exclude<Order, Query>): Promise<GeneratorResult[] | null> {

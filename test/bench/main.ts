@@ -68,8 +68,9 @@ async function measure(
   const described = systems.map(descriptionOf);
   const subtitle = subtitleOf(now);
   const problems: string[] = [];
-  for await (const results of runMode(flags, { systems, folder, subtitle, say })) {
-    const files = flags.save === null ? [] : saveResults(flags.save, results, now, described);
+  for await (const results of runMode(flags, { systems, folder, circumstances: now, subtitle, say })) {
+    const saved = results.merged ?? { results, circumstances: now, systems: described };
+    const files = flags.save === null ? [] : saveResults(flags.save, saved.results, saved.circumstances, saved.systems);
     if (results.isPartial === true) continue;
     problems.push(...(results.problems ?? []));
     if (flags.json) print(JSON.stringify({ ...now, systems: described, ...results.data }, rounded));

@@ -11,10 +11,10 @@ import { measureSecure } from './experiments/secure.ts';
 import { measureStarts } from './experiments/start.ts';
 import { figuresOf } from './figures.ts';
 import type { Flags } from './flags.ts';
-import { measureFleet } from './fleet/measure.ts';
-import { fleetReport } from './fleet/report.ts';
+import { runFleet } from './fleet/run.ts';
 import type { ClosedRun } from './generator.ts';
 import { guardedFigures, regressionsOf } from './guard.ts';
+import type { Circumstances } from './lib/machine.ts';
 import { descriptionOf, type Results } from './lib/results.ts';
 import type { WorkloadName } from './lib/workloads.ts';
 import { measureMatrix, type Gate } from './matrix.ts';
@@ -28,6 +28,7 @@ export interface ModeContext {
   readonly systems: readonly SystemUnderTest[];
   /** For data; removed at the end. */
   readonly folder: string;
+  readonly circumstances: Circumstances;
   /** Under the titles of plots. */
   readonly subtitle: string;
   readonly say: (line: string) => void;
@@ -72,9 +73,9 @@ export async function matrix(
   return { ...reports.loadsReport(name, { results, leftOut }, systems), problems };
 }
 
-export async function fleet(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {
-  requireGo(systems.filter(({ runsOnNode }) => runsOnNode !== true));
-  return fleetReport(await measureFleet(systems, { ...flags, folder, say }));
+export function fleet(flags: Flags, context: ModeContext): AsyncGenerator<Results, void, undefined> {
+  requireGo(context.systems.filter(({ runsOnNode }) => runsOnNode !== true));
+  return runFleet(context.systems, { ...flags, ...context });
 }
 
 export async function paging(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {

@@ -1,4 +1,5 @@
 import type { Flags } from './flags.ts';
+import { isFleetDefault } from './fleet/scenarios.ts';
 import { full } from './full.ts';
 import type { Results } from './lib/results.ts';
 import {
@@ -19,21 +20,20 @@ import {
 } from './modes.ts';
 import { isCompared } from './quick/comparing.ts';
 
-const fleetSystems = ['skerry', 'skerry-etcd', 'baseline', 'etcd', 'nats-always'];
 const pagingSystems = ['skerry-etcd', 'baseline-etcd', 'etcd'];
 
 /** Whether the mode measures this system, which is installed and which `--only` allows. */
-export function isMeasuredIn({ quick: isQuick, experiment, only }: Flags, system: string): boolean {
+export function isMeasuredIn({ quick: isQuick, experiment, only, fleet: fleetFlags }: Flags, system: string): boolean {
   if (isQuick) return isCompared(system);
   if (experiment === 'paging') return pagingSystems.includes(system);
   if (only !== null) return true;
-  return experiment === 'fleet' ? fleetSystems.includes(system) : !system.endsWith('-etcd');
+  return experiment === 'fleet' ? isFleetDefault(system, fleetFlags.scenarios) : !system.endsWith('-etcd');
 }
 
 /** What `npm run bench` does, by its flags; each result as soon as it is there. */
 export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerator<Results, void, undefined> {
   if (flags.full) yield* full(flags, context);
-  else if (flags.experiment === 'fleet') yield await fleet(flags, context);
+  else if (flags.experiment === 'fleet') yield* fleet(flags, context);
   else if (flags.experiment === 'paging') yield await paging(flags, context);
   else if (flags.experiment === 'regions') yield await regions(flags, context);
   else if (flags.experiment === 'allocation') yield await allocation(flags, context);

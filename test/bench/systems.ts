@@ -31,10 +31,12 @@ export async function installedSystems(flags: Flags, say: (line: string) => void
 
   const build = { partitions: flags.partitions, goGenerator };
   const systems = systemsOfBuild('skerry', repositoryRoot, build);
-  if (flags.against !== null) systems.push(...(await baselineSystems(flags.against, build)));
+  const isFleet = flags.experiment === 'fleet';
+  if (isFleet) systems.push(slowHeartbeatSystem(flags.partitions));
+  if (flags.against !== null) systems.push(...(await baselineSystems(flags.against, build, isFleet)));
   else if ((flags.quick || flags.only !== null) && wants('baseline')) {
     try {
-      systems.push(...(await baselineSystems('previous', build)));
+      systems.push(...(await baselineSystems('previous', build, isFleet)));
     } catch (error) {
       missing.push(`Skipping the previous release: ${(error as Error).message}`);
     }
@@ -79,17 +81,35 @@ function systemsOfBuild(id: string, directory: string, { partitions, goGenerator
   return [native, skerrySystem(`${id}-etcd`, directory, { partitions, goGenerator })];
 }
 
-/** `against` is the directory of a built checkout, or `previous` for the last release, which is built on first use. */
-async function baselineSystems(against: string, options: BuildOptions): Promise<SystemUnderTest[]> {
+/** The election timeout is the shortest that this heartbeat allows. */
+function slowHeartbeatSystem(partitions: number | null): SystemUnderTest {
+  const timing = { heartbeatTicks: 25, electionTicksMin: 50, electionTicksMax: 100 };
+  const system = skerrySystem('skerry-slow-heartbeat', repositoryRoot, { partitions, settings: { timing } });
+  return { ...system, settings: 'a heartbeat of 250 ms, and an election timeout of 500 to 1,000 ms' };
+}
+
+/**
+ * `against` is the directory of a built checkout, or `previous` for the last release, which is built on first use.
+ * `withClients` adds the nodes of this checkout with the client library of the baseline.
+ */
+async function baselineSystems(
+  against: string,
+  options: BuildOptions,
+  withClients: boolean,
+): Promise<SystemUnderTest[]> {
   const isRelease = against === 'previous';
   const obstacle = isRelease ? whyNoBuilds(previousRelease) : null;
   if (obstacle !== null) throw new Error(obstacle);
   const directory = isRelease ? await checkoutOf(previousRelease) : resolve(against);
-  return systemsOfBuild('baseline', directory, options).map((system) => ({
+  const systems = systemsOfBuild('baseline', directory, options).map((system) => ({
     ...system,
     label: 'Skerry baseline',
     version: isRelease ? previousRelease : system.version,
   }));
+  if (!withClients) return systems;
+  const { partitions } = options;
+  const mixed = skerrySystem('baseline-clients', repositoryRoot, { partitions, clientDirectory: directory });
+  return [...systems, { ...mixed, settings: `${mixed.settings}; clients of ${systems[0]?.version}` }];
 }
 
 function goGeneratorOrNull(say: (line: string) => void): string | null {

@@ -34,7 +34,17 @@ export interface RunningCluster {
   readonly target: Omit<Target, 'connections'>;
   /** Of the servers. */
   readonly processIds: () => readonly number[];
+  /** The Raft state of each server, in the order of `processIds`. Only Skerry and etcd report it. */
+  readonly raftStates?: () => Promise<RaftState[]>;
   /** How many keys one call fills, and how many such calls at once. */
   readonly fillPace: { readonly batch: number; readonly inFlight: number };
   readonly stop: () => Promise<void>;
+}
+
+export interface RaftState {
+  readonly isLeader: boolean;
+  readonly term: number;
+  readonly commitIndex: number;
+  /** Disk syncs since the server started. */
+  readonly syncs: number;
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Program } from '../../harness/program.ts';
 import { freePorts } from '../../lib/ports.ts';
-import type { SystemUnderTest } from './cluster.ts';
+import type { RaftState, SystemUnderTest } from './cluster.ts';
 
 /** Its history of revisions grows with every write of a run; the default of 2 GiB would end a long one. */
 const quotaBytes = 8 * 2 ** 30;
@@ -46,6 +46,7 @@ export function etcdSystem(program: string, version: string): SystemUnderTest {
       return {
         target: { client: 'etcd', endpoints: members.map(({ clientUrl }) => clientUrl) },
         processIds: () => servers.map(({ child }) => child.pid ?? 0),
+        raftStates: () => Promise.all(members.map(({ clientUrl }) => raftStateOf(clientUrl))),
         fillPace: { batch: 100, inFlight: 4 },
         stop: async () => {
           await Promise.all(servers.map((server) => server.kill()));
@@ -62,4 +63,18 @@ async function isHealthy(url: string): Promise<boolean> {
   } catch {
     return false;
   }
+}
+
+async function raftStateOf(url: string): Promise<RaftState> {
+  const signal = AbortSignal.timeout(30_000);
+  const response = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}', signal });
+  const { raftTerm, raftIndex } = (await response.json()) as { raftTerm: string; raftIndex: string };
+  const metrics = await (await fetch(`${url}/metrics`, { signal })).text();
+  const metric = (name: string): number => Number(new RegExp(`^etcd_${name} (.+)$`, 'm').exec(metrics)?.[1]);
+  return {
+    isLeader: metric('server_is_leader') === 1,
+    term: Number(raftTerm),
+    commitIndex: Number(raftIndex),
+    syncs: metric('disk_wal_fsync_duration_seconds_count') + metric('disk_backend_commit_duration_seconds_count'),
+  };
 }

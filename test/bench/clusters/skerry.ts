@@ -1,23 +1,26 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { RegionNode } from '../../harness/node.ts';
 import { Region } from '../../harness/region.ts';
-import type { SystemUnderTest } from './cluster.ts';
+import type { RaftState, SystemUnderTest } from './cluster.ts';
 
 export interface SkerryOptions {
   readonly partitions: number | null;
   readonly settings?: object;
   /** The path of the Go load generator. With it, the system is measured through its etcd port. */
   readonly goGenerator?: string;
+  /** The built checkout whose client library is used. Default: that of the nodes. */
+  readonly clientDirectory?: string;
 }
 
 /** The nodes and the client of the built checkout in `directory`. */
 export function skerrySystem(
   id: string,
   directory: string,
-  { partitions, settings: more = {}, goGenerator }: SkerryOptions,
+  { partitions, settings: more = {}, goGenerator, clientDirectory = directory }: SkerryOptions,
 ): SystemUnderTest {
   const bundle = join(directory, 'dist', 'skerry', 'skerry.cjs');
-  const library = join(directory, 'packages', 'client', 'dist', 'index.js');
+  const library = join(clientDirectory, 'packages', 'client', 'dist', 'index.js');
   const absent = [bundle, library].find((file) => !existsSync(file));
   if (absent !== undefined)
     throw new Error(`${directory} is not a built checkout of Skerry: ${absent} is missing. Run npm run build there`);
@@ -44,6 +47,7 @@ export function skerrySystem(
             ? { client: 'skerry', library, endpoints: region.nodes.map(({ clientUrl }) => clientUrl) }
             : { client: 'etcd', endpoints: region.nodes.map((node) => `http://127.0.0.1:${node.frontEndPorts.etcd}`) },
         processIds: () => region.nodes.map(({ pid }) => pid ?? 0),
+        raftStates: () => Promise.all(region.nodes.map(raftStateOf)),
         fillPace: { batch: 100, inFlight: 8 },
         stop: async () => {
           // A CPU profile is written only on a graceful stop.
@@ -53,4 +57,13 @@ export function skerrySystem(
       };
     },
   };
+}
+
+/** The state of the first partition. */
+async function raftStateOf(node: RegionNode): Promise<RaftState> {
+  const partition = (await node.status(30_000))?.partitions[0];
+  if (partition === undefined) throw new Error(`${node.name} did not report its status`);
+  const { role, term, commit } = partition;
+  const syncs = await node.metric('skerry_storage_syncs_total');
+  return { isLeader: role === 'leader', term, commitIndex: commit, syncs };
 }

@@ -14,15 +14,18 @@ export type TimedProfile = CpuProfile & { readonly startTime: number; readonly e
 
 interface PhaseOptions {
   readonly nodeIds: readonly number[];
+  /** The load generator whose profile is kept, if there are several. */
+  readonly clientId?: number;
   readonly phases: Readonly<Record<string, Period>>;
   readonly prefix: string;
 }
 
 /** Splits the main thread's profile of each process in `directory` into files such as `PREFIX-node-1-join.cpuprofile`. */
-export function savePhaseProfiles(directory: string, { nodeIds, phases, prefix }: PhaseOptions): void {
+export function savePhaseProfiles(directory: string, { nodeIds, clientId, phases, prefix }: PhaseOptions): void {
   for (const file of readdirSync(directory)) {
     const owner = ownerOf(file, nodeIds);
-    if (owner === null) continue;
+    const isOtherClient = owner === 'client' && clientId !== undefined && !file.includes(`.${clientId}.0.`);
+    if (owner === null || isOtherClient) continue;
     const profile = JSON.parse(readFileSync(join(directory, file), 'utf8')) as TimedProfile;
     for (const [phase, period] of Object.entries(phases))
       writeFileSync(`${prefix}-${owner}-${phase}.cpuprofile`, JSON.stringify(sliceOf(profile, period)));

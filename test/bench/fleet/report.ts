@@ -2,8 +2,9 @@ import { figureSections, judged, type Figure, type FigureKind, type Finding } fr
 import type { Results } from '../lib/results.ts';
 import { sum } from '../lib/statistics.ts';
 import { textTable } from '../lib/table.ts';
-import { findingOf, medianText, ratioByRound, systemName, systemsOf, valuesByRound, type Turn } from '../lib/turns.ts';
+import { medianText, ratioByRound, systemName, systemsOf, valuesByRound, type Turn } from '../lib/turns.ts';
 import type { FleetData, FleetResult } from './measure.ts';
+import { scenarioFigures, scenarioProblems, scenarioSections } from './scenario-report.ts';
 
 // These functions are pure, so `npm run generate` can apply them to saved data.
 
@@ -11,7 +12,6 @@ const metrics = {
   joinCpuMs: 'server CPU per joining instance, ms',
   eventCpuUs: 'server CPU per delivered event, µs',
   lastWatcherMs: 'median time from a write to the last watcher, ms',
-  idleCpuPercent: 'CPU of the idle nodes, % of a core',
   memoryKB: 'server memory per instance, KB',
   joinSeconds: 'time until all instances have joined, s',
   clientJoinCpuMs: 'client CPU per joining instance, ms',
@@ -23,19 +23,16 @@ export type FleetMetric = keyof typeof metrics;
 interface Target {
   readonly metric: FleetMetric;
   readonly system: string;
-  readonly peer: 'etcd' | 'baseline';
   readonly reach: number | null;
   readonly aim: number;
 }
 
 const targets: Readonly<Record<string, Target>> = {
-  'join-native': { metric: 'joinCpuMs', system: 'skerry', peer: 'etcd', reach: 1.3, aim: 0.8 },
-  'join-etcd-port': { metric: 'joinCpuMs', system: 'skerry-etcd', peer: 'etcd', reach: 1.3, aim: 0.8 },
-  'event-native': { metric: 'eventCpuUs', system: 'skerry', peer: 'etcd', reach: 0.7, aim: 0.4 },
-  'event-etcd-port': { metric: 'eventCpuUs', system: 'skerry-etcd', peer: 'etcd', reach: 0.9, aim: 0.5 },
-  'last-watcher-etcd-port': { metric: 'lastWatcherMs', system: 'skerry-etcd', peer: 'etcd', reach: 1, aim: 0.7 },
-  'idle-vs-previous': { metric: 'idleCpuPercent', system: 'skerry', peer: 'baseline', reach: 1, aim: 1 },
-  'idle-vs-etcd': { metric: 'idleCpuPercent', system: 'skerry', peer: 'etcd', reach: null, aim: 1.5 },
+  'join-native': { metric: 'joinCpuMs', system: 'skerry', reach: 1.3, aim: 0.8 },
+  'join-etcd-port': { metric: 'joinCpuMs', system: 'skerry-etcd', reach: 1.3, aim: 0.8 },
+  'event-native': { metric: 'eventCpuUs', system: 'skerry', reach: 0.7, aim: 0.4 },
+  'event-etcd-port': { metric: 'eventCpuUs', system: 'skerry-etcd', reach: 0.9, aim: 0.5 },
+  'last-watcher-etcd-port': { metric: 'lastWatcherMs', system: 'skerry-etcd', reach: 1, aim: 0.7 },
 };
 
 const failureKind: FigureKind = {
@@ -47,11 +44,15 @@ const failureKind: FigureKind = {
 };
 
 export function fleetFigures(data: FleetData): Figure<string>[] {
-  const ratios = Object.entries(targets).map(([id, { metric, system, peer, reach, aim }]) => {
+  return [...watcherFigures(data), ...scenarioFigures(data.records ?? [])];
+}
+
+function watcherFigures(data: FleetData): Figure<string>[] {
+  const ratios = Object.entries(targets).map(([id, { metric, system, reach, aim }]) => {
     const name = `${metrics[metric].replace(/, [^,]+$/, '')} (${systemName(system).replace('Skerry, ', '')})`;
-    const label = `${name}, relative to ${peer === 'etcd' ? peer : 'the previous release beside it'}`;
+    const label = `${name}, relative to etcd`;
     const kind: FigureKind = { label, reach, aim, unit: 'ratio', lowerIsBetter: true };
-    return judged(id, kind, peer === 'etcd' ? ratioOf(data, metric, [system, peer]) : findingOf(data.idleRatios ?? []));
+    return judged(id, kind, ratioOf(data, metric, [system, 'etcd']));
   });
   const own = data.turns.filter(isOwn);
   const failures = own.length === 0 ? { value: null, note: 'not requested' } : { value: sum(own.map(failuresOf)) };
@@ -119,16 +120,20 @@ function failureLines(turns: FleetData['turns']): string[] {
     });
 }
 
-export function fleetReport({ load, rounds, turns, idleRatios }: FleetData): Results {
-  const data = { load, rounds, turns, idleRatios };
-  const figures = fleetFigures(data);
-  const failures = failureLines(turns).map((line) => `- ${line}`);
-  const page = [
+function watcherSections(data: FleetData): string[] {
+  const failures = failureLines(data.turns).map((line) => `- ${line}`);
+  return [
     `${workloadOf(data)} ${legendOf(data)}`,
-    fleetTable(data, { rows: Object.keys(metrics) as FleetMetric[], systems: systemsOf(turns) }),
-    figureSections(figures),
+    fleetTable(data, { rows: Object.keys(metrics) as FleetMetric[], systems: systemsOf(data.turns) }),
+    figureSections(watcherFigures(data)),
     ...(failures.length === 0 ? [] : ['## Failures', failures.join('\n')]),
-  ].join('\n\n');
-  const problems = failureLines(turns.filter(isOwn));
+  ];
+}
+
+export function fleetReport({ load, rounds, turns, records = [] }: FleetData): Results {
+  const data = { load, rounds, turns, records };
+  const page = [...(turns.length === 0 ? [] : watcherSections(data)), ...scenarioSections(records)].join('\n\n');
+  const problems = [...failureLines(turns.filter(isOwn)), ...scenarioProblems(records)];
+  const figures = fleetFigures(data);
   return { name: 'fleet', title: 'A fleet', page, plots: {}, isTimed: true, data: { ...data, figures }, problems };
 }

@@ -25,6 +25,7 @@ type order struct {
 	Run    runOptions
 	Fleet  fleetOptions
 	Range  rangeOptions
+	registrationOrder
 	// The remaining fields belong to the order "fill".
 	Prefix                            string
 	Keys, ValueBytes, Batch, InFlight int
@@ -80,6 +81,9 @@ func respond(next order) (report, error) {
 		return report{Report: "outcome", Outcome: instances.join(next.Target, next.Fleet)}, nil
 	case "publish":
 		return report{Report: "outcome", Outcome: instances.publish(sessions[0], next.Fleet)}, nil
+	case "register", "census", "start-probe", "stop-probe", "grant", "expired":
+		outcome, err := respondRegistered(next)
+		return report{Report: "outcome", Outcome: outcome}, err
 	case "range":
 		db, isEtcd := sessions[0].(etcdSession)
 		if !isEtcd {

@@ -55,13 +55,16 @@ export class MeasuredSystem {
   readonly system: SystemUnderTest;
   readonly cluster: RunningCluster;
   readonly #generator: GeneratorProcess;
+  readonly #moreGenerators: GeneratorProcess[] = [];
+  readonly #nodeArgs: readonly string[];
   readonly #folder: string;
   readonly #quietMsMax: number;
 
-  private constructor(system: SystemUnderTest, { cluster, generator, folder, quietMsMax }: Parts) {
+  private constructor(system: SystemUnderTest, { cluster, generator, nodeArgs, folder, quietMsMax }: Parts) {
     this.system = system;
     this.cluster = cluster;
     this.#generator = generator;
+    this.#nodeArgs = nodeArgs;
     this.#folder = folder;
     this.#quietMsMax = quietMsMax;
   }
@@ -75,7 +78,7 @@ export class MeasuredSystem {
     const nodeArgs = [...profiling, ...(options.nodeArgs ?? [])];
     const cluster = await system.start({ nodes, folder: home, nodeArgs });
     const generator = new GeneratorProcess(system.goGenerator ?? null, nodeArgs);
-    const measured = new MeasuredSystem(system, { cluster, generator, folder: home, quietMsMax });
+    const measured = new MeasuredSystem(system, { cluster, generator, nodeArgs, folder: home, quietMsMax });
     await measured.#stopIfFails(generator.tell({ order: 'open', target: { ...cluster.target, connections } }, 30_000));
     return measured;
   }
@@ -92,6 +95,13 @@ export class MeasuredSystem {
   /** The load generator, then the servers. */
   processIds(): number[] {
     return [this.#generator.pid, ...this.cluster.processIds()];
+  }
+
+  /** Starts another load generator, which has no session and stops with the system. */
+  addGenerator(): GeneratorProcess {
+    const generator = new GeneratorProcess(this.system.goGenerator ?? null, this.#nodeArgs);
+    this.#moreGenerators.push(generator);
+    return generator;
   }
 
   async fill(keys: number, valueBytes: number, prefix = ''): Promise<void> {
@@ -180,7 +190,7 @@ export class MeasuredSystem {
   }
 
   async stop(): Promise<void> {
-    await this.#generator.stop();
+    await Promise.all([this.#generator, ...this.#moreGenerators].map((generator) => generator.stop()));
     await this.cluster.stop();
   }
 
@@ -205,6 +215,7 @@ export class MeasuredSystem {
 interface Parts {
   readonly cluster: RunningCluster;
   readonly generator: GeneratorProcess;
+  readonly nodeArgs: readonly string[];
   readonly folder: string;
   readonly quietMsMax: number;
 }

@@ -18,6 +18,12 @@ export interface Results {
   readonly isPartial?: boolean;
   /** Failures and regressions. They do not prevent saving, but the run exits with 1. */
   readonly problems?: readonly string[];
+  /** Saved in place of these results, if they were merged with those of earlier runs. */
+  readonly merged?: {
+    readonly results: Results;
+    readonly circumstances: Circumstances;
+    readonly systems: readonly SystemDescription[];
+  };
 }
 
 /** The facts about a measured system that are saved with the results. */

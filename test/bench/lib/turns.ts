@@ -78,6 +78,8 @@ const systemNames: Readonly<Record<string, string>> = {
   'skerry-etcd': 'Skerry, etcd port',
   baseline: 'baseline, native',
   'baseline-etcd': 'baseline, etcd port',
+  'baseline-clients': 'Skerry, baseline clients',
+  'skerry-slow-heartbeat': 'Skerry, 250 ms heartbeat',
   'nats-always': 'NATS KV',
 };
 

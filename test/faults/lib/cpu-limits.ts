@@ -33,6 +33,17 @@ export class CpuLimit {
     return ['sh', '-c', `echo $$ > ${join(this.#group, 'cgroup.procs')} && exec "$@"`, 'sh'];
   }
 
+  /** Moves a running process into the group. */
+  adopt(pid: number): void {
+    writeFileSync(join(this.#group, 'cgroup.procs'), String(pid));
+  }
+
+  /** Removes the group, once its processes have ended. */
+  remove(): void {
+    rmdirSync(this.#group);
+    made.delete(this.#group);
+  }
+
   /** Limits all threads of the group's processes to `percent` of one core in total. */
   hold(percent: number): void {
     const quotaUs = Math.round((periodUs * percent) / 100);
