@@ -9,7 +9,7 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     fenceGraceMs: 'How long a timed-out write waits for its fence before it returns `undecided`.',
     forwardRetryMs: 'Delay before an uncommitted request is forwarded to the leader again.',
     storageStallMs:
-      'A leader steps down when its disk completes no pending write for this long, or ten times as long if it is the only voter.',
+      'A leader steps down when its disk completes no pending write for this long, provided that another voter has a faster disk.',
     maxClockSkewMs: 'Tolerated clock skew. Larger offsets are reported, and timestamps further ahead are clamped.',
     clockJumpMsMax:
       'A running node ignores a larger forward jump of its clock, until other clocks confirm it or it has lasted for 5 to 60 minutes.',

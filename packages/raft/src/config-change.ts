@@ -15,10 +15,6 @@ export function membersOf(config: ConfigState): NodeId[] {
   return sorted(new Set([...config.voters, ...config.votersOutgoing, ...config.learners]));
 }
 
-export function hasSoleVoter({ voters, votersOutgoing }: ConfigState): boolean {
-  return voters.length === 1 && votersOutgoing.length === 0;
-}
-
 /** Builds a non-joint configuration from `voters` and `learners`. */
 export function simpleConfig(voters: readonly NodeId[], learners: readonly NodeId[] = []): ConfigState {
   const config = { voters: sorted(voters), votersOutgoing: [], learners: sorted(learners), learnersNext: [] };

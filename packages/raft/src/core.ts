@@ -1,11 +1,12 @@
 import { assert, randomInt, type NodeId } from '@skerry/base';
-import { checkConfigState, hasSoleVoter, isVoter } from './config-change.ts';
+import { checkConfigState, isVoter } from './config-change.ts';
 import { RaftLog } from './log.ts';
 import type { Message } from './messages.ts';
 import { settingsOf, type RaftSettings } from './options.ts';
 import type { Progress } from './progress.ts';
 import { quorumReached } from './quorum.ts';
 import { ReadQueues } from './read-queues.ts';
+import { SyncTimes } from './sync-times.ts';
 import type {
   ConfigState,
   LogIndex,
@@ -62,8 +63,16 @@ export class RaftCore {
   leaderSuspected = false;
   /** The number of campaigns that this node has started since it last knew a leader or granted a vote. */
   campaigns = 0;
-  /** The responses to the current campaign. A candidate's vote for itself is added only once that vote is durable. */
-  readonly votes: Map<NodeId, boolean> = new Map();
+  /** The responses to the current pre-vote. */
+  readonly preVotes: Map<NodeId, boolean> = new Map();
+  /**
+   * The responses to this node's vote requests in `term`, or null if it has sent none or the election is decided. They
+   * outlast the candidate's timeout, because a vote from a slow disk arrives later. The node's vote for itself is added
+   * only once that vote is durable.
+   */
+  votes: Map<NodeId, boolean> | null = null;
+  /** How many slow disk writes in a row have completed since this node last changed its term or vote. */
+  slowElectionWrites = 0;
 
   /** The replication progress of every other member. Empty unless this node is the leader. */
   readonly peers: Map<NodeId, Progress> = new Map();
@@ -90,14 +99,9 @@ export class RaftCore {
   round = 0;
   readonly reads: ReadQueues;
 
-  /** Whether the disk works, as reported through `Raft.setStorageHealthy`. */
+  /** False while a disk write is stalled, as reported through `Raft.setStorageHealthy`. */
   storageHealthy = true;
-  /**
-   * The caller reported that disk writes are waiting for free space, so their delay does not indicate a failed disk.
-   */
-  storageFull = false;
-  /** The value of `ticks` when a disk write last completed. */
-  persistedAtTick = 0;
+  readonly syncTimes: SyncTimes = new SyncTimes();
   stepDownReason: string | null = null;
   /** The latest term in which this node may have acknowledged entries. Initially, the term that it restored at startup. */
   termLastAcknowledged: Term;
@@ -150,7 +154,7 @@ export class RaftCore {
   /**
    * How far one tick advances every timer except the heartbeat timer. A weight below 1 stretches all those timeouts by
    * the same factor. They stretch until the minimum election timeout covers two round trips, and further while
-   * elections keep failing, as they do when votes wait for slow disks.
+   * elections keep failing.
    */
   get tickWeight(): number {
     const { heartbeatTicks, electionTicksMin, preVote } = this.settings;
@@ -179,20 +183,9 @@ export class RaftCore {
     return !this.leaderSuspected && this.electionElapsed < this.settings.electionTicksMin;
   }
 
-  /**
-   * True if disk writes are outstanding and none has completed for two election timeouts, unless the disk is full. The
-   * test is for progress, not for the age of the oldest write, because a slow disk under load lags but still works.
-   * A sole voter keeps no other node from leading, so only its caller decides when it has waited long enough.
-   */
-  get persistHangs(): boolean {
-    if (this.storageFull || hasSoleVoter(this.config)) return false;
-    const oldest = this.log.persists.oldestTick;
-    return oldest !== null && this.ticks - Math.max(oldest, this.persistedAtTick) > 2 * this.settings.electionTicksMax;
-  }
-
   /** True if this node may campaign: it is a voter, its disk works, and it is not installing a snapshot. */
   get promotable(): boolean {
-    return isVoter(this.config, this.id) && this.storageHealthy && !this.persistHangs && !this.log.snapshotInstalling;
+    return isVoter(this.config, this.id) && this.storageHealthy && !this.log.snapshotInstalling;
   }
 
   send(message: Message): void {

@@ -12,6 +12,7 @@ import { Progress } from './progress.ts';
 import { voteResult } from './quorum.ts';
 import { failReads } from './read-index.ts';
 import { appendAsLeader } from './replication.ts';
+import { awaitsSlowElection, restartElectionWrites } from './slow-election.ts';
 import { logIndex, type LogIndex, type Term } from './types.ts';
 
 /**
@@ -28,8 +29,10 @@ export function becomeFollower(core: RaftCore, term: Term, leader: NodeId | null
   assert(term >= core.term, 'the term must not decrease', { term, current: core.term });
   const timerStays = core.role === 'follower' && leader === null;
   if (term !== core.term) {
+    restartElectionWrites(core);
     core.term = term;
     core.vote = null;
+    core.votes = null;
     core.hardStateDue = true;
     core.campaignDue = false;
   }
@@ -38,12 +41,13 @@ export function becomeFollower(core: RaftCore, term: Term, leader: NodeId | null
   core.leader = leader;
   core.peers.clear();
   core.replicationDue = false;
-  core.votes.clear();
+  core.preVotes.clear();
   core.transferee = null;
   // A higher term does not by itself reset the timer. Otherwise a candidate that cannot win could keep the other nodes
   // from campaigning.
   if (!timerStays) core.resetElectionTimer();
   if (leader !== null) {
+    core.votes = null;
     core.leaderSuspected = false;
     core.campaigns = 0;
     core.termLastLed = term;
@@ -86,7 +90,7 @@ function becomePreCandidate(core: RaftCore): void {
   core.role = 'preCandidate';
   core.resetElectionTimer();
   if (core.leaderSuspected) askAgainSoon(core);
-  core.votes.set(core.id, true);
+  core.preVotes.set(core.id, true);
   for (const to of otherVoters(core)) {
     core.send({
       kind: 'preVote',
@@ -98,7 +102,7 @@ function becomePreCandidate(core: RaftCore): void {
       ...commitKnown(core),
     });
   }
-  countVotes(core);
+  countPreVotes(core);
 }
 
 /**
@@ -114,8 +118,10 @@ function askAgainSoon(core: RaftCore): void {
 function becomeCandidate(core: RaftCore, transfer: boolean): void {
   leaveLeader(core);
   core.role = 'candidate';
+  restartElectionWrites(core);
   core.term = (core.term + 1) as Term;
   core.vote = core.id;
+  core.votes = new Map();
   core.hardStateDue = true;
   core.resetElectionTimer();
   // The candidate's own vote counts once it is durable (see `ownVoteDurable`). The vote requests also wait until that
@@ -136,7 +142,10 @@ function becomeCandidate(core: RaftCore, transfer: boolean): void {
 }
 
 function becomeLeader(core: RaftCore): void {
-  assert(core.role === 'candidate', 'only a candidate becomes leader', { role: core.role });
+  assert(core.vote === core.id && core.leader === null, 'only a candidate of this term becomes leader', {
+    vote: core.vote,
+    leader: core.leader,
+  });
   core.role = 'leader';
   core.leader = core.id;
   core.termLastLed = core.term;
@@ -144,7 +153,8 @@ function becomeLeader(core: RaftCore): void {
   core.campaigns = 0;
   core.heartbeatElapsed = 0;
   core.uncommittedBytes = 0;
-  core.votes.clear();
+  core.preVotes.clear();
+  core.votes = null;
   for (const id of membersOf(core.config)) {
     if (id !== core.id) core.peers.set(id, newProgress(core, id));
   }
@@ -166,9 +176,7 @@ export function newProgress(core: RaftCore, id: NodeId): Progress {
 
 /** Counts a candidate's vote for itself, once the given term and vote have become durable. */
 export function ownVoteDurable(core: RaftCore, term: Term, vote: NodeId | null): void {
-  if (core.role !== 'candidate' || term !== core.term || vote !== core.id || core.votes.has(core.id)) return;
-  core.votes.set(core.id, true);
-  countVotes(core);
+  if (term === core.term && vote === core.id) recordVote(core, core.id, true);
 }
 
 /** Tells a pre-candidate whether this node would vote for it. Responding changes neither the term nor the vote. */
@@ -176,7 +184,7 @@ export function handlePreVote(core: RaftCore, message: PreVoteMessage): void {
   const granted =
     message.term > core.term &&
     !core.inLease &&
-    core.storageHealthy &&
+    !awaitsSlowElection(core) &&
     core.log.isUpToDate(message.lastIndex, message.lastTerm) &&
     !outranks(core, message);
   const term = granted ? message.term : core.term;
@@ -197,7 +205,8 @@ function outranks(core: RaftCore, message: PreVoteMessage): boolean {
 export function handlePreVoteResponse(core: RaftCore, message: PreVoteResponseMessage): void {
   if (core.role !== 'preCandidate') return;
   if (message.granted && message.term !== core.term + 1) return;
-  recordVote(core, message.from, message.granted);
+  if (!core.preVotes.has(message.from)) core.preVotes.set(message.from, message.granted);
+  countPreVotes(core);
   // Nodes do not tick in lockstep, so the voter's leader lease may expire slightly after this node's election timer.
   if (!message.granted && core.role === 'preCandidate') askAgainSoon(core);
 }
@@ -210,6 +219,7 @@ export function handleVote(core: RaftCore, message: VoteMessage): void {
     // Abandon this node's own campaign, which could only take votes from the candidate that it just voted for.
     if (core.role === 'preCandidate') becomeFollower(core, core.term, null);
     if (core.vote === null) {
+      restartElectionWrites(core);
       core.vote = message.from;
       core.hardStateDue = true;
     }
@@ -227,7 +237,7 @@ export function handleVote(core: RaftCore, message: VoteMessage): void {
 }
 
 export function handleVoteResponse(core: RaftCore, message: VoteResponseMessage): void {
-  if (core.role === 'candidate') recordVote(core, message.from, message.granted);
+  recordVote(core, message.from, message.granted);
 }
 
 /**
@@ -254,28 +264,24 @@ export function learnCommit(core: RaftCore, message: CommitKnown): void {
 }
 
 function recordVote(core: RaftCore, from: NodeId, granted: boolean): void {
-  if (!core.votes.has(from)) core.votes.set(from, granted);
-  countVotes(core);
+  const { votes } = core;
+  if (votes === null) return;
+  if (!votes.has(from)) votes.set(from, granted);
+  const result = voteResult(core.config, votes);
+  if (result === 'won') becomeLeader(core);
+  else if (result === 'lost' && core.role === 'candidate') becomeFollower(core, core.term, null);
 }
 
-function countVotes(core: RaftCore): void {
-  switch (voteResult(core.config, core.votes)) {
-    case 'won':
-      if (core.role === 'candidate') becomeLeader(core);
-      else becomeCandidate(core, false);
-      return;
-    case 'lost':
-      if (core.leaderSuspected && core.role === 'preCandidate') return;
-      becomeFollower(core, core.term, null);
-      return;
-    case 'pending':
-  }
+function countPreVotes(core: RaftCore): void {
+  const result = voteResult(core.config, core.preVotes);
+  if (result === 'won') becomeCandidate(core, false);
+  else if (result === 'lost' && !core.leaderSuspected) becomeFollower(core, core.term, null);
 }
 
 function leaveLeader(core: RaftCore): void {
   failReads(core);
   core.leader = null;
-  core.votes.clear();
+  core.preVotes.clear();
 }
 
 function otherVoters(core: RaftCore): NodeId[] {

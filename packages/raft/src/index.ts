@@ -39,7 +39,7 @@ export type {
   VoteMessage,
   VoteResponseMessage,
 } from './messages.ts';
-export { hasSoleVoter, isJoint, isVoter, membersOf, simpleConfig } from './config-change.ts';
+export { isJoint, isVoter, membersOf, simpleConfig } from './config-change.ts';
 export {
   decodeConfigState,
   decodeEntry,

@@ -1,4 +1,4 @@
-import type { NodeId } from '@skerry/base';
+import { emptyBytes, type NodeId } from '@skerry/base';
 import { RaftCore } from './core.ts';
 import { describeStatus } from './describe.ts';
 import { campaign, ownVoteDurable, suspectLeader } from './election.ts';
@@ -6,6 +6,7 @@ import { configRefusal, proposeChange } from './membership.ts';
 import type { Message } from './messages.ts';
 import { takeOutput, type Output } from './output.ts';
 import { appendAsLeader, maybeCommit, peerUnreachable, snapshotReported } from './replication.ts';
+import { countElectionWrite } from './slow-election.ts';
 import { statusOf } from './status.ts';
 import { step } from './step.ts';
 import { restTicks, tick } from './tick.ts';
@@ -111,6 +112,14 @@ export class Raft {
     return { ok: true, index, term };
   }
 
+  /** Appends an entry without data, which every follower must store before it acknowledges it. */
+  proposeNoop(): ProposeResult {
+    const refusal = this.#proposeRefusal();
+    if (refusal !== null) return this.#refused(refusal);
+    const { index, term } = appendAsLeader(this.#core, 'noop', emptyBytes);
+    return { ok: true, index, term };
+  }
+
   /**
    * Proposes a membership change on the leader. If the voters change, the group goes through a joint configuration
    * (section 6), which the leader leaves automatically as soon as it is in effect.
@@ -156,24 +165,17 @@ export class Raft {
     suspectLeader(this.#core);
   }
 
-  /** Reports that the disk hangs. The node stops leading, and does not campaign until `setStorageHealthy(true)`. */
+  /** Makes a leader a follower immediately, and tells the most up-to-date voter to campaign. */
   stepDown(reason: string): void {
-    this.#core.storageHealthy = false;
     standDown(this.#core, reason);
   }
 
-  /** Reports whether this node's disk works. While it does not, the node neither leads nor campaigns. */
-  setStorageHealthy(ok: boolean): void {
-    if (ok) this.#core.storageHealthy = true;
-    else this.stepDown('storage is unhealthy');
-  }
-
   /**
-   * Reports whether the disk is full, in which case writes wait for space. A leader keeps leading, so that reads are
-   * served even if all disks are full. The caller transfers leadership to a node with free space if there is one.
+   * Reports whether this node's disk completes its writes. While it does not, the node does not campaign. A leader keeps
+   * leading, because the other disks may be no better. The caller decides whether to call `stepDown`.
    */
-  setStorageFull(full: boolean): void {
-    this.#core.storageFull = full;
+  setStorageHealthy(ok: boolean): void {
+    this.#core.storageHealthy = ok;
   }
 
   /** Reports that messages to `id` were lost. */
@@ -196,11 +198,13 @@ export class Raft {
   /** Reports that the `Persist` with this `id`, and all earlier ones, are durable. */
   persisted(id: number): void {
     const core = this.#core;
-    core.persistedAtTick = core.ticks;
+    const { oldestTick } = core.log.persists;
+    const syncTicks = oldestTick === null ? null : core.syncTimes.record(oldestTick, core.ticks);
     for (let persist = core.log.persists.takeUpTo(id); persist !== null; persist = core.log.persists.takeUpTo(id)) {
       core.log.durableTo(persist.durableTo, persist.snapshot);
       ownVoteDurable(core, persist.term, persist.vote);
     }
+    if (syncTicks !== null) countElectionWrite(core, syncTicks);
     if (core.role === 'leader') maybeCommit(core);
   }
 

@@ -29,7 +29,7 @@ export function statusOf(core: RaftCore): Status {
     peers,
     quorumActive: core.quorumActive,
     transferee: core.transferee,
-    storageHealthy: core.storageHealthy && !core.persistHangs,
+    storageHealthy: core.storageHealthy,
     stepDownReason: core.stepDownReason,
   };
 }

@@ -3,7 +3,8 @@ import { becomeFollower, campaign } from './election.ts';
 import { outputDue } from './output.ts';
 import { quorumReached } from './quorum.ts';
 import { broadcastHeartbeat, repeatForwarded } from './read-index.ts';
-import { standDown, tickTransfer } from './transfer.ts';
+import { awaitsSlowElection } from './slow-election.ts';
+import { tickTransfer } from './transfer.ts';
 
 /** Advances the logical clock by one tick. */
 export function tick(core: RaftCore): void {
@@ -14,6 +15,7 @@ export function tick(core: RaftCore): void {
 }
 
 function tickElection(core: RaftCore): void {
+  if (awaitsSlowElection(core)) return;
   core.electionElapsed += core.tickWeight;
   if (core.electionElapsed < core.electionTimeoutTicks) return;
   if (!core.promotable) {
@@ -27,11 +29,6 @@ function tickElection(core: RaftCore): void {
 
 function tickLeader(core: RaftCore): void {
   tickTransfer(core);
-  if (core.persistHangs) {
-    // Otherwise its heartbeats would prevent an election for as long as the disk hangs (hashicorp/raft #503).
-    standDown(core, 'a persist hangs');
-    return;
-  }
   if (
     core.settings.checkQuorum &&
     core.ticks - quorumReached(core.config, core.contactOf) > core.settings.electionTicksMax

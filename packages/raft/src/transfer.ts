@@ -25,11 +25,14 @@ export function continueTransfer(core: RaftCore): void {
   else if (peer.match === core.log.lastIndex) sendTimeoutNow(core, peer.id);
 }
 
-/** Aborts a transfer that has lasted an election timeout, so that the leader accepts proposals again. */
+/**
+ * Aborts a transfer that has lasted an election timeout, so that the leader accepts proposals again. The time for two
+ * disk writes is added, because the transferee must finish its current write and then store the rest of the log.
+ */
 export function tickTransfer(core: RaftCore): void {
   if (core.transferee === null) return;
   core.transferElapsed += core.tickWeight;
-  if (core.transferElapsed >= core.settings.electionTicksMin) core.transferee = null;
+  if (core.transferElapsed >= core.settings.electionTicksMin + 2 * core.syncTimes.usualTicks) core.transferee = null;
 }
 
 /** Steps down without changing the term, and sends TimeoutNow to the responsive voter with the highest match index. */

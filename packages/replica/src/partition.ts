@@ -4,6 +4,7 @@ import { logIndex, term, type ConfigState, type Entry, type Output, type Raft } 
 import { CausalityWaits } from './offline/causality.ts';
 import { ClusterTime } from './group/cluster-time.ts';
 import { CommittedEntries } from './group/committed.ts';
+import { DiskFailover } from './group/disk-failover.ts';
 import { ForgottenReplica } from './group/forgotten-replica.ts';
 import { ReplicaRemoval } from './group/replica-removal.ts';
 import { PartitionSplit } from './group/partition-split.ts';
@@ -89,6 +90,7 @@ export class Partition implements OfflineCore {
   /** The node's tick up to which Raft has been ticked. */
   #raftTick: number;
   readonly #forgotten: ForgottenReplica = new ForgottenReplica(this);
+  readonly #diskFailover: DiskFailover = new DiskFailover(this);
   readonly #reads: ReadIndexQueue;
   readonly #snapshotSender: SnapshotSender;
   readonly log: StoredLog;
@@ -329,15 +331,12 @@ export class Partition implements OfflineCore {
     return this.turn.schedule.isAwake(this.id) && this.hasWork ? 0 : this.#raft.restTicks();
   }
 
-  /**
-   * `healthy` is false while a disk write is stalled. The node must not lead then, because its followers would wait for
-   * it indefinitely.
-   */
-  setStorageHealthy(healthy: boolean): void {
-    if (healthy === this.#storageHealthy) return;
-    this.#storageHealthy = healthy;
-    if (!healthy && this.isLeader) this.transferLeadership(null);
-    this.raft.setStorageHealthy(healthy);
+  /** The disk has completed none of its waiting writes for `stalledMs`. A node does not campaign with a stalled disk. */
+  checkStorage(stalledMs: number): void {
+    const isHealthy = stalledMs <= this.turn.options.timing.storageStallMs;
+    if (isHealthy !== this.#storageHealthy) this.raft.setStorageHealthy(isHealthy);
+    this.#storageHealthy = isHealthy;
+    if (this.isLeader) this.#diskFailover.tick(stalledMs);
   }
 
   /**

@@ -1,6 +1,5 @@
 import { assert, type Latency, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
-import { hasSoleVoter } from '@skerry/raft';
 import { Admin } from './admin/admin.ts';
 import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
 import { Upgrade } from './admin/upgrade.ts';
@@ -54,8 +53,6 @@ import type { Release } from './state/cluster-version.ts';
  * to notice their own full disks, which they check once a second.
  */
 const fullHandOverMs = 3_000;
-/** A sole voter has no successor, and stepping down only adds work to a slow node. It waits this many times `storageStallMs`. */
-const soleVoterStallFactor = 10;
 
 /**
  * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and {@link
@@ -90,15 +87,13 @@ export class Replica {
   readonly #lives: RegionLives;
   #stampsAhead = 0;
   #conflictsDropped = 0;
-  /** The storage batches that are not durable yet, oldest first. */
-  readonly #batchesInFlight: { readonly id: number; readonly sinceMs: number }[] = [];
-  #isStorageHealthy = true;
+  /** True if a disk write was waiting at the last tick. */
+  #wasWriting = false;
   /** True if the state of partition 0 includes the region's first entry. */
   #isFounded: boolean;
   /** The generation of partition 0's history setting for which the other partitions were last woken. */
   #historyGeneration = 0;
   readonly #saveSchedule: SaveSchedule;
-  #lastDurableMs = 0;
 
   constructor(options: ReplicaOptions, storage: StorageSource, now: Now) {
     this.#turn = new Turn(options, new StagedStore(storage), now);
@@ -297,6 +292,7 @@ export class Replica {
     if (this.#turn.versions.isTooOld(from)) return;
     if (message.kind === 'announcement') {
       if (this.#lives.receive(from, message.fields) || this.#issuedDots.receive(from, message.fields)) return;
+      if (this.#turn.disks.receive(from, message.fields)) return;
       const { rememberedBy } = message.fields;
       return rememberedBy === undefined
         ? this.#upgrade.receive(from, message.fields)
@@ -377,6 +373,7 @@ export class Replica {
     this.#turn.featuresOf.delete(node);
     this.#turn.versions.peerDown(node);
     this.#turn.roundTrips.peerDown(node);
+    this.#turn.disks.peerDown(node);
     this.#turn.schedule.keepAllAwake();
     for (const partition of this.#partitions) partition.peerDown(node, wasClosedByPeer);
     this.#router.subRequests.peerDown(node);
@@ -508,7 +505,7 @@ export class Replica {
    * delayed by up to the same time, some tens of ms.
    */
   idleTicks(): number {
-    if (this.#router.openCount + this.#voters.openCount > 0 || this.#batchesInFlight.length > 0) return 0;
+    if (this.#router.openCount + this.#voters.openCount > 0 || this.#turn.disks.isWriting) return 0;
     const turn = this.#turn;
     if (turn.storageFull) return 0;
     const untilSave = turn.store.deferredCount > 0 ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
@@ -528,6 +525,9 @@ export class Replica {
   tick(now: Now, count = 1): void {
     this.#turn.now = now;
     const { schedule } = this.#turn;
+    // Ticks that a throttled or paused process misses are dropped, but its followers' election timers keep running.
+    if (this.#turn.runningTime.tick(count))
+      for (const partition of this.#partitions) if (partition.isLeader) partition.raft.heartbeatWithin(1);
     this.#checkStorage();
     schedule.ticks += count;
     for (let id = 0; id < this.#partitions.length; id++)
@@ -556,23 +556,18 @@ export class Replica {
   }
 
   #checkStorage(): void {
-    const { now, options, storageFull } = this.#turn;
-    const oldest = this.#batchesInFlight[0];
-    const stalledMs = oldest === undefined ? 0 : now.monoMs - Math.max(oldest.sinceMs, this.#lastDurableMs);
-    const isHealthy = stalledMs <= options.timing.storageStallMs || storageFull;
-    if (isHealthy && this.#isStorageHealthy) return;
-    this.#isStorageHealthy = isHealthy;
-    const isHung = stalledMs > soleVoterStallFactor * options.timing.storageStallMs;
-    for (const partition of this.#partitions)
-      partition.setStorageHealthy(isHealthy || (!isHung && hasSoleVoter(partition.config)));
+    const { disks, storageFull } = this.#turn;
+    disks.tick();
+    // Writes to a full disk wait for space, which says nothing about the disk's speed.
+    const stalledMs = storageFull ? 0 : disks.stalledMs;
+    if (stalledMs === 0 && !this.#wasWriting) return;
+    this.#wasWriting = stalledMs > 0;
+    for (const partition of this.#partitions) partition.checkStorage(stalledMs);
   }
 
   /** Batch `id` and all before it are durable. */
   onDurable(id: number, now: Now): void {
     this.#turn.now = now;
-    while (this.#batchesInFlight.length > 0 && (this.#batchesInFlight[0] as { id: number }).id <= id)
-      this.#batchesInFlight.shift();
-    this.#lastDurableMs = now.monoMs;
     this.#turn.onDurable(id);
   }
 
@@ -581,7 +576,6 @@ export class Replica {
     if (this.#turn.storageFull === full) return;
     this.#turn.storageFull = full;
     for (const node of this.#turn.connected) this.#turn.send(node, { kind: 'peerState', storageFull: full });
-    for (const { raft } of this.#partitions) raft.setStorageFull(full);
     if (full) this.#turn.at(now.monoMs + fullHandOverMs, () => this.#handOverIfFull());
   }
 
@@ -628,7 +622,7 @@ export class Replica {
     this.#watches.flush();
     if (this.#saveSchedule.shouldSave(now.monoMs, store, this.#partitions)) this.#saveState();
     const batch = store.takeBatch();
-    if (batch !== null) this.#batchesInFlight.push({ id: batch.id, sinceMs: now.monoMs });
+    if (batch !== null) this.#turn.disks.onSubmitted(batch.id);
     const answers = this.#regions.synchronization.markAnswers(this.#router.takeAnswers(), this.#lives);
     const directory = this.#admin.takeDirectory();
     if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
@@ -723,6 +717,7 @@ export class Replica {
       clock_offset_seconds: this.#turn.clocks.offsetMs() / 1_000,
       clock_skewed: this.#turn.clocks.isSkewed ? 1 : 0,
       timestamps_ahead_seconds: this.clockStatus().stampsAheadMs / 1_000,
+      storage_slow_sync_seconds: this.#turn.disks.slowSyncMs / 1_000,
       storage_full: this.#turn.storageFull ? 1 : 0,
       peers_connected: this.#turn.connected.size,
       members_dead: this.#turn.dead?.size ?? 0,

@@ -46,7 +46,10 @@ class Session {
       case 'lost':
         return this.#silently(() => this.#raft(first).leaderLost());
       case 'unhealthy':
-        return this.#silently(() => this.#raft(first).setStorageHealthy(false));
+        return this.#silently(() => {
+          this.#raft(first).setStorageHealthy(false);
+          this.#raft(first).stepDown('the disk hangs');
+        });
       case 'healthy':
         return this.#silently(() => this.#raft(first).setStorageHealthy(true));
       case 'crash':

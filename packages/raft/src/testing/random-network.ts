@@ -211,8 +211,10 @@ export class RandomNetwork {
     for (const node of this.#nodes) {
       if (node.up && randomChance(random, this.#crashRate)) this.#crash(node);
       else if (!node.up && randomChance(random, this.#restartRate)) this.#restart(node);
-      else if (node.up && randomChance(random, 0.003)) node.raft.setStorageHealthy(false);
-      else if (node.up && randomChance(random, 0.05)) node.raft.setStorageHealthy(true);
+      else if (node.up && randomChance(random, 0.003)) {
+        node.raft.setStorageHealthy(false);
+        node.raft.stepDown('the disk hangs');
+      } else if (node.up && randomChance(random, 0.05)) node.raft.setStorageHealthy(true);
     }
     if (randomChance(random, this.#crashRate / 8)) for (const node of this.#nodes) if (node.up) this.#crash(node);
     if (randomChance(random, 0.015)) this.#partition();

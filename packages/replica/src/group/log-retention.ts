@@ -31,12 +31,12 @@ export class LogRetention {
 
   /** The transfer of a snapshot at `index` has started or advanced. */
   retainFor(follower: NodeId, index: number): void {
-    this.#holds.set(follower, { index, progressMs: this.#turn.now.monoMs });
+    this.#holds.set(follower, { index, progressMs: this.#turn.runningTime.ms });
   }
 
   /** The last entry that may be dropped now. Ends the holds of followers that have caught up, stalled or left. */
   compactableIndex(raft: { status(): Status }): number {
-    const { options, now } = this.#turn;
+    const { options, runningTime, disks } = this.#turn;
     const surplusEnd = this.#log.compactionTarget(options.limits);
     let end = Math.min(surplusEnd, this.#log.firstIndex() + stepEntriesMax);
     if (this.#holds.size === 0) return end;
@@ -44,7 +44,8 @@ export class LogRetention {
     const { peers } = raft.status();
     for (const [follower, { index, progressMs }] of this.#holds) {
       const match = peers.find(({ id }) => id === follower)?.match;
-      if (match === undefined || match >= Math.max(index, surplusEnd) || now.monoMs - progressMs > stallTimeoutMs) {
+      const isStalled = runningTime.ms - progressMs > stallTimeoutMs + disks.allowanceMs(follower);
+      if (match === undefined || match >= Math.max(index, surplusEnd) || isStalled) {
         this.#holds.delete(follower);
         continue;
       }

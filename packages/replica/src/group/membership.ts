@@ -25,12 +25,15 @@ export function isMajorityConnected({ options, connected }: Turn, { voters, vote
   return reaches(voters) && (votersOutgoing.length === 0 || reaches(votersOutgoing));
 }
 
-/** Returns the most up-to-date reachable voter as the target of a leadership transfer, or null if there is none. */
-export function successorOf(raft: Raft, { connected, peersFull }: Turn): NodeId | null {
+/**
+ * Returns the most up-to-date reachable voter as the target of a leadership transfer, or null if there is none. Voters
+ * with a slow disk come last.
+ */
+export function successorOf(raft: Raft, { connected, peersFull, disks }: Turn): NodeId | null {
   const { peers, config } = raft.status();
   const candidates = peers
     .filter(({ id, recentActive }) => config.voters.includes(id) && recentActive && connected.has(id))
-    .sort((a, b) => b.match - a.match);
+    .sort((a, b) => Number(disks.isSlow(a.id)) - Number(disks.isSlow(b.id)) || b.match - a.match);
   return candidates.find(({ id }) => !peersFull.has(id))?.id ?? null;
 }
 

@@ -97,7 +97,12 @@ export class ReplicaRemoval {
   requestRemoval(leader: NodeId | null): void {
     const { id, turn } = this.#partition;
     const { monoMs } = turn.now;
-    if (this.#pausedSinceMs !== null && monoMs - this.#pausedSinceMs > turn.roundTrips.attemptTimeoutMs(pauseMsMax)) {
+    // The request waits for this node's disk, and the removal for the disks of the group.
+    const diskMs = turn.disks.allowanceMs(turn.options.node) + (leader === null ? 0 : turn.disks.allowanceMs(leader));
+    if (
+      this.#pausedSinceMs !== null &&
+      monoMs - this.#pausedSinceMs > turn.roundTrips.attemptTimeoutMs(pauseMsMax) + diskMs
+    ) {
       this.#pausedSinceMs = null;
       this.#lastRequestMs = monoMs + pauseMsMax;
       return;

@@ -15,6 +15,7 @@ interface Transfer {
   nextNumber: number;
   acknowledged: number;
   lastSent: boolean;
+  /** In running time, so that a pause of this node does not discard the transfer. */
   lastProgressMs: number;
 }
 
@@ -72,7 +73,7 @@ export class SnapshotSender {
       nextNumber: 0,
       acknowledged: -1,
       lastSent: false,
-      lastProgressMs: this.#turn.now.monoMs,
+      lastProgressMs: this.#turn.runningTime.ms,
     });
   }
 
@@ -85,14 +86,15 @@ export class SnapshotSender {
       return;
     }
     current.acknowledged = Math.max(current.acknowledged, number);
-    current.lastProgressMs = this.#turn.now.monoMs;
+    current.lastProgressMs = this.#turn.runningTime.ms;
     this.#events.onProgress(from, current.meta.index);
     if (current.lastSent && current.acknowledged === current.nextNumber - 1) this.#end(from, true);
   }
 
   tick(): void {
+    const { runningTime, disks } = this.#turn;
     for (const [to, transfer] of this.#transfers) {
-      if (this.#turn.now.monoMs - transfer.lastProgressMs > stallTimeoutMs) this.#end(to, false);
+      if (runningTime.ms - transfer.lastProgressMs > stallTimeoutMs + disks.allowanceMs(to)) this.#end(to, false);
     }
   }
 

@@ -75,11 +75,15 @@ export class Connectivity {
   }
 
   #transferToBetterPeers(): void {
+    const { peersFull, disks, options } = this.#turn;
+    // A peer whose disk is the slower one would give the leadership back.
+    const isUsable = (peer: NodeId): boolean =>
+      !peersFull.has(peer) && (!disks.isSlow(peer) || disks.isSlow(options.node));
     const better = [...this.#reports]
       .filter(([, { atMs, betterSinceMs }]) => betterSinceMs !== null && atMs - betterSinceMs >= confirmMs)
       .sort(([, a], [, b]) => a.unreached.length - b.unreached.length)
       .map(([peer]) => peer)
-      .filter((peer) => !this.#turn.peersFull.has(peer));
+      .filter(isUsable);
     if (better.length === 0) return;
     for (const partition of this.#partitions) {
       if (!partition.isLeader) continue;

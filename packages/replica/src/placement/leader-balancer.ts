@@ -20,7 +20,8 @@ const checkEveryMs = 250;
 
 /**
  * Balances leaders across nodes, because leaders do more work than followers. A node transfers a partition to another
- * of its voters if that voter leads at least two fewer partitions.
+ * of its voters if that voter leads at least two fewer partitions. A voter with a slow disk gets none, because it
+ * would give them back.
  */
 export class LeaderBalancer {
   /** Moves leaders around broken links, which takes precedence over balance. */
@@ -40,7 +41,7 @@ export class LeaderBalancer {
   }
 
   tick(): void {
-    const { now, connected, peersFull, options } = this.#turn;
+    const { now, connected, peersFull, disks, options } = this.#turn;
     if (this.#places.table === null || now.monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = now.monoMs;
     if (!this.#partitions.some(({ isLeader }) => isLeader)) return;
@@ -57,7 +58,11 @@ export class LeaderBalancer {
       voters:
         isLeader && config.votersOutgoing.length === 0
           ? config.voters.filter(
-              (node) => connected.has(node) && !peersFull.has(node) && !this.connectivity.isWorseConnected(node),
+              (node) =>
+                connected.has(node) &&
+                !peersFull.has(node) &&
+                !disks.isSlow(node) &&
+                !this.connectivity.isWorseConnected(node),
             )
           : [],
     }));

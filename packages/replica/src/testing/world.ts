@@ -39,6 +39,8 @@ interface Machine {
   batches: number[];
   /** If true, the disk completes no batches. */
   hangs: boolean;
+  /** The sync in progress on a slow disk. It covers the first `count` batches. */
+  sync: { readonly count: number; readonly endMs: number } | null;
   wallOffsetMs: number;
   monoOffsetMs: number;
   paused: boolean;
@@ -133,6 +135,10 @@ export class World {
   delayMs: (from: NodeId, to: NodeId) => number = () => 1;
   /** Disks complete their batches at multiples of this time. */
   syncEveryMs: number = 2;
+  /** How long a sync that starts now takes on a slow disk, or null for an ordinary disk. Later batches wait for the next sync. */
+  slowSyncMs: (name: NodeId) => number | null = () => null;
+  /** True while a CPU quota freezes the node. It handles nothing, and misses its ticks. */
+  isThrottled: (name: NodeId) => boolean = () => false;
   /** The size of all keys and values that the nodes have written to storage. */
   storedBytes = 0;
   #nowMs = 0;
@@ -153,6 +159,7 @@ export class World {
         replica: null,
         batches: [],
         hangs: false,
+        sync: null,
         wallOffsetMs: 0,
         monoOffsetMs: 0,
         paused: false,
@@ -234,6 +241,7 @@ export class World {
     machine.owedTicks = 0;
     machine.storage.crash();
     machine.batches = [];
+    machine.sync = null;
     this.#frames = this.#frames.filter((frame) => frame.to !== name && frame.from !== name);
     for (const other of this.#machines.values()) other.replica?.peerDown(machine.name, true, this.#now(other));
   }
@@ -442,12 +450,33 @@ export class World {
   step(): void {
     this.#nowMs++;
     if (this.#frames.length > 0) this.#deliverFrames();
-    for (const machine of this.#machines.values())
-      if (machine.replica !== null && !machine.paused) this.#turn(machine, machine.replica);
+    for (const machine of this.#machines.values()) {
+      // The timer that ends a rest keeps running while the node is frozen.
+      if (this.isThrottled(machine.name)) machine.restTicks = 0;
+      else if (machine.replica !== null && !machine.paused) this.#turn(machine, machine.replica);
+    }
+  }
+
+  #isRunning({ name, paused }: Machine): boolean {
+    return !paused && !this.isThrottled(name);
+  }
+
+  /** The number of batches that the node's disk completes now. */
+  #syncedCount(machine: Machine): number {
+    if (machine.hangs || machine.batches.length === 0) return 0;
+    if (machine.sync === null) {
+      const syncMs = this.slowSyncMs(machine.name);
+      if (syncMs === null) return this.#nowMs % this.syncEveryMs === 0 ? machine.batches.length : 0;
+      machine.sync = { count: machine.batches.length, endMs: this.#nowMs + syncMs };
+    }
+    const { count, endMs } = machine.sync;
+    if (this.#nowMs < endMs) return 0;
+    machine.sync = null;
+    return count;
   }
 
   #deliverFrames(): void {
-    const isDue = (frame: Frame): boolean => frame.atMs <= this.#nowMs && !this.#machine(frame.to).paused;
+    const isDue = (frame: Frame): boolean => frame.atMs <= this.#nowMs && this.#isRunning(this.#machine(frame.to));
     const due = this.#frames.filter(isDue);
     if (due.length > 0) this.#frames = this.#frames.filter((frame) => !isDue(frame));
     for (const { from, to, bytes } of due) {
@@ -458,13 +487,14 @@ export class World {
 
   /** Like the server's event loop, this does not flush an idle node between its ticks, and batches the ticks that it does not need. */
   #turn(machine: Machine, replica: Replica): void {
-    const isSyncDue = !machine.hangs && this.#nowMs % this.syncEveryMs === 0 && machine.batches.length > 0;
+    const syncedCount = this.#syncedCount(machine);
+    const isSyncDue = syncedCount > 0;
     const isTickDue = this.#nowMs % defaultTiming.tickMs === 0;
     if (isTickDue) machine.owedTicks++;
     if (machine.isIdle && !isSyncDue && !(isTickDue && machine.owedTicks >= machine.restTicks)) return;
     const now = this.#now(machine);
     if (isSyncDue) {
-      for (const id of machine.batches.splice(0)) {
+      for (const id of machine.batches.splice(0, syncedCount)) {
         machine.storage.flushOne();
         replica.onDurable(id, now);
       }

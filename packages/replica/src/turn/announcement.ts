@@ -44,6 +44,8 @@ export interface Announcement {
   /** Sent to peers after a start: the writer ID of the node's dots. A peer responds with `lastDots`; see `IssuedDots`. */
   readonly writer?: ReplicaId | undefined;
   readonly lastDots?: ReadonlyMap<number, number> | undefined;
+  /** Sent to peers while the node's disk is slow: the duration of a write. See `DiskHealth`. */
+  readonly slowSyncMs?: number | undefined;
 }
 
 /** The encoding dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
@@ -65,6 +67,7 @@ const encodedLayout = tagged<EncodedAnnouncement>({
   standing: [15, count],
   writer: [16, replica],
   lastDots: [17, map(count, count)],
+  slowSyncMs: [18, count],
 });
 
 export const announcementLayout: Field<Announcement> = {

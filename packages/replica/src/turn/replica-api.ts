@@ -149,7 +149,7 @@ export interface ReplicaTiming {
   readonly fenceGraceMs: number;
   /** A forwarded request that was not seen to commit is forwarded again after this long. */
   readonly forwardRetryMs: number;
-  /** A leader steps down if batches are waiting and none has become durable for this long, or ten times as long if it is the only voter. */
+  /** A leader steps down if batches are waiting and none has become durable for this long, provided that another voter has a faster disk. */
   readonly storageStallMs: number;
   readonly maxClockSkewMs: number;
   /** A running node does not follow a larger forward jump of its wall clock immediately. */

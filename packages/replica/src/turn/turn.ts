@@ -1,5 +1,6 @@
 import { assert, Latency, type NodeId } from '@skerry/base';
 import { Clocks } from './clocks.ts';
+import { DiskHealth } from './disk-health.ts';
 import { Epoch } from './epoch.ts';
 import { isRaftGroupMessage, type PeerMessage } from './peer-message.ts';
 import type { Now, ReplicaOptions, RequestHandle } from './replica-api.ts';
@@ -12,6 +13,7 @@ import { OtherWriters } from './other-writers.ts';
 import { Outdated } from './outdated.ts';
 import { RecoveryRecord } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
+import { RunningTime } from './running-time.ts';
 import { Schedule } from './schedule.ts';
 import { HashRanges } from './hash-ranges.ts';
 import { RegionRoutes } from './region-routes.ts';
@@ -66,6 +68,7 @@ export class Turn {
   /** The versions that other regions have announced. */
   readonly regionVersions: RegionVersions;
   now: Now;
+  readonly runningTime: RunningTime;
   /** Checked between steps of deferrable work. If it returns false, the remaining work continues in the next turn. */
   hasTime: () => boolean = () => true;
   /** True if some partition has applied an entry in this turn. The others may then have to wait for the next turn. */
@@ -81,6 +84,8 @@ export class Turn {
   /** The peers that have reported a full disk. */
   readonly peersFull: Set<NodeId> = new Set();
   storageFull = false;
+  /** The speed of this node's disk, and the peers that have reported a slow one. */
+  readonly disks: DiskHealth = new DiskHealth(this);
   /** False while this region may be a rebuilt one that lacks its data; see `admin/synchronization.ts`. */
   isSynchronized = true;
   /** The bytes of snapshot records sent to other nodes. */
@@ -122,6 +127,7 @@ export class Turn {
     this.versions = new Versions(options, store);
     this.regionVersions = new RegionVersions(this.versions);
     this.now = now;
+    this.runningTime = new RunningTime(this);
     this.epoch = new Epoch(this);
     this.#deadlineSlot = this.#slotOf(now.monoMs);
   }
@@ -179,6 +185,7 @@ export class Turn {
   onDurable(batch: number): void {
     assert(batch > this.#durableBatch, 'batches become durable in order', { batch, durable: this.#durableBatch });
     this.#durableBatch = batch;
+    this.disks.onDurable(batch);
     this.store.onDurable(batch);
     let done = 0;
     while (done < this.#waiting.length && (this.#waiting[done] as DeferredEffect).batch <= batch) done++;

@@ -104,6 +104,8 @@ export const metricGroups: readonly MetricGroup[] = [
       storage_full: '1 if the disk is full.',
       storage_sync_duration_seconds: 'Latency until a write batch is durable.',
       storage_last_sync_seconds: 'Duration of the last disk sync.',
+      storage_slow_sync_seconds:
+        'Duration of the current or last sync if it exceeds `timing.storageStallMs`; otherwise 0.',
       storage_pending_seconds: 'Age of the oldest unsynced write.',
       storage_syncs_total: 'Disk syncs.',
       storage_batches_open: 'Write batches not yet durable.',

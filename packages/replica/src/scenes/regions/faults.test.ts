@@ -43,15 +43,13 @@ describe('faults of a region', () => {
     expect(valueOf(world.settle(world.call(leader, get('k'))))).toBe('v');
   });
 
-  it('a sole voter keeps leading through a stall of its disk, and steps down once that lasts for 8 s', () => {
+  it('a sole voter keeps leading through a stall of its disk', () => {
     const world = new World({ nodeCount: 1 });
     const leader = world.awaitLeader();
     world.hangDisk(leader, true);
     const call = world.call(leader, set('k', 'v'));
-    world.run(7_000);
+    world.run(20_000);
     expect(world.leader()).toBe(leader);
-    world.run(1_500);
-    expect(world.leader()).toBeNull();
     world.hangDisk(leader, false);
     expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
   });

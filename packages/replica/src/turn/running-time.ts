@@ -1,0 +1,49 @@
+import type { Now, ReplicaTiming } from './replica-api.ts';
+
+/** The parts of `Turn` that `RunningTime` uses. */
+interface RunningTurn {
+  readonly options: { readonly timing: ReplicaTiming };
+  readonly now: Now;
+}
+
+/** A tick that is later than this shows that the process did not run. */
+const lateMsMax = 100;
+
+/**
+ * A monotonic clock that leaves out the pauses of this process, which it detects by missing ticks. Timeouts that blame
+ * a disk or a peer use it, because neither could have been heard during a pause.
+ */
+export class RunningTime {
+  readonly #turn: RunningTurn;
+  #tickedAtMs: number;
+  /** The reading at the last tick. */
+  #baseMs = 0;
+  /** The time by which ticks have fallen behind the monotonic clock since the last heartbeat. */
+  #lostMs = 0;
+  #ticksSinceHeartbeat = 0;
+
+  constructor(turn: RunningTurn) {
+    this.#turn = turn;
+    this.#tickedAtMs = turn.now.monoMs;
+  }
+
+  get ms(): number {
+    const { now, options } = this.#turn;
+    // An idle node gets no tick for up to two heartbeat intervals.
+    const gapMsMax = 2 * options.timing.heartbeatTicks * options.timing.tickMs + lateMsMax;
+    return this.#baseMs + Math.min(now.monoMs - this.#tickedAtMs, gapMsMax);
+  }
+
+  /** Records `count` ticks. Returns true if so many ticks were dropped that a whole heartbeat interval is missing. */
+  tick(count: number): boolean {
+    const { now, options } = this.#turn;
+    const { tickMs, heartbeatTicks } = options.timing;
+    this.#lostMs += now.monoMs - this.#tickedAtMs - count * tickMs;
+    this.#ticksSinceHeartbeat += count;
+    this.#baseMs = this.ms;
+    this.#tickedAtMs = now.monoMs;
+    const isHeartbeatLate = this.#lostMs >= heartbeatTicks * tickMs;
+    if (isHeartbeatLate || this.#ticksSinceHeartbeat >= heartbeatTicks) this.#lostMs = this.#ticksSinceHeartbeat = 0;
+    return isHeartbeatLate;
+  }
+}
