@@ -9,20 +9,27 @@ import { decodeConflict } from './values/ledger.ts';
 import type { CommandResult } from './result.ts';
 import { sessionCreatedMs } from './sessions.ts';
 
-/** The most records of one kind that one command expires. The leader proposes another command soon for the rest. */
-const expireCountMax = 2_048;
 /**
  * Receipts have a higher limit, because they are deleted a page at a time and quorum-less writes have the highest rate.
  */
 const expireReceiptsMax = 131_072;
 
+/**
+ * The most records of one kind that one command expires, which takes a few milliseconds. The leader proposes another
+ * command soon for the rest. Nodes of 0.5 apply the same commands with a higher limit.
+ */
+function expireCountMax({ clusterVersion }: Machine['header']): number {
+  return isAtLeast(clusterVersion, 6) ? 512 : 2_048;
+}
+
 /** Removes expired leases, lock delays, client sessions, idempotency keys, receipts, conflicts and tombstones. */
 export function expire(state: Machine, retention: Retention, regionMs: number): void {
   const { header, store } = state;
+  const countMax = expireCountMax(header);
   if (header.reseeding === null) {
     // A lease whose keys are locked by a transaction expires after that transaction ends.
     const expired = state.leases
-      .listExpired(header.clusterMs, expireCountMax)
+      .listExpired(header.clusterMs, countMax)
       .filter(
         (lease) =>
           state.crossPartition.isIdle || !state.crossPartition.conflictsWith(locksToEndLease(state.leases, lease)),
@@ -32,11 +39,11 @@ export function expire(state: Machine, retention: Retention, regionMs: number): 
     const ended = expired.map((lease) => ({ lease, keys: isKeyed(lease) ? state.leases.keysOf(lease) : undefined }));
     for (const { lease, keys } of ended) endLease(state, lease, keys);
   }
-  state.leases.lockDelays.collect(header.clusterMs, expireCountMax);
+  state.leases.lockDelays.collect(header.clusterMs, countMax);
   expireSessions(state, retention, regionMs);
-  state.idempotency.expire(expireCountMax);
+  state.idempotency.expire(countMax);
   expireReceipts(state, retention);
-  for (let remaining = expireCountMax; remaining > 0 && header.conflicts.next > header.conflicts.first; remaining--) {
+  for (let remaining = countMax; remaining > 0 && header.conflicts.next > header.conflicts.first; remaining--) {
     const key = state.keys.conflict(header.conflicts.first);
     const record = store.get(key);
     const isOld = record === undefined || decodeConflict(record).clusterMs < header.clusterMs - retention.ledgerAgeMs;
@@ -45,7 +52,7 @@ export function expire(state: Machine, retention: Retention, regionMs: number): 
     header.conflicts.first++;
     if (!isOld) state.outcome.conflictsDropped++;
   }
-  state.regions.collectTombstones(retention.tombstoneKeepMs, expireCountMax);
+  state.regions.collectTombstones(retention.tombstoneKeepMs, countMax);
 }
 
 /**
@@ -76,7 +83,7 @@ function expireSessions({ header, store, sessions }: Machine, retention: Retenti
   };
   raiseHorizons(sessionHorizonMs(clusterMs, sessionIdleMs), sessionHorizonMs(clusterMs, sessionIdleQuorumlessMs));
   for (const range of sessions.idleRanges(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs)) {
-    for (const { key } of [...store.scan({ ...range, limit: expireCountMax })]) {
+    for (const { key } of store.scanQueue({ ...range, limit: expireCountMax(header) })) {
       const client = clientId(key.slice(-32));
       const session = sessions.find(client);
       if (session === null) {

@@ -146,14 +146,14 @@ export class IdempotencyRecords {
 
   /** The index key of the first record that has expired by `clusterMs`, or null if there is none. */
   firstExpired(clusterMs: number): string | null {
-    const [first] = this.#hasExpired(clusterMs) ? this.#store.scan({ ...this.#byExpiry, limit: 1 }) : [];
+    const [first] = this.#hasExpired(clusterMs) ? this.#store.scanQueue({ ...this.#byExpiry, limit: 1 }) : [];
     return first?.key ?? null;
   }
 
   /** Cheap enough for every tick: it reads storage only after records have expired. */
   #hasExpired(clusterMs: number): boolean {
     if (this.#nextExpiryMs === null) {
-      const [first] = this.#store.scan({ ...this.#byExpiry, limit: 1 });
+      const [first] = this.#store.scanQueue({ ...this.#byExpiry, limit: 1 });
       const time = first?.key.slice(this.#byExpiry.from.length).slice(0, timeDigits);
       this.#nextExpiryMs = time === undefined ? Number.POSITIVE_INFINITY : Number.parseInt(time, 16);
     }
@@ -166,7 +166,7 @@ export class IdempotencyRecords {
     if (!this.#hasExpired(clusterMs)) return;
     const { from } = this.#byExpiry;
     const expired = Array.from(
-      this.#store.scan({ from, to: this.#expiryKey(clusterMs + 1), limit }),
+      this.#store.scanQueue({ from, to: this.#expiryKey(clusterMs + 1), limit }),
       ({ key, value }) => ({
         key,
         usage: value.length === 0 ? {} : decoded(usageLayout, value),

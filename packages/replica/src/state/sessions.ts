@@ -205,7 +205,7 @@ export class Sessions {
   /** The index key of the first session that was last active before its horizon, or null if there is none. */
   firstIdle(horizonMs: number, quorumlessHorizonMs: number): string | null {
     for (const range of this.idleRanges(horizonMs, quorumlessHorizonMs))
-      for (const { key } of this.#store.scan({ ...range, limit: 1 })) return key;
+      for (const { key } of this.#store.scanQueue({ ...range, limit: 1 })) return key;
     return null;
   }
 

@@ -115,3 +115,29 @@ it('a write made with deferEarly() triggers no disk batch, and joins the next ba
   store.saveDeferred();
   expect(nextBatch()).toEqual(['s/second']);
 });
+
+it.each([1, 2, 3])('scanQueue() returns what scan() does, after any writes, deletes and saves (seed %i)', (seed) => {
+  const random = new SeededRandom(seed);
+  const memory = new MemoryStorage();
+  const store = new StagedStore(memory);
+  const keyAt = (queue: number, position: number): string => `s/0000/0/y/${queue}/${100 + position}`;
+  for (let step = 0; step < 3_000; step++) {
+    const queue = randomInt(random, 0, 1);
+    const key = keyAt(queue, randomInt(random, 0, 40));
+    const range = { from: keyAt(queue, 0), to: key, limit: randomInt(random, 1, 3) };
+    const dice = randomInt(random, 0, 9);
+    if (dice < 2) store[dice === 0 ? 'put' : 'defer'](key, utf8Encode(key));
+    else if (dice < 9) {
+      const records = store.scanQueue(range);
+      expect(records).toEqual([...store.scan(range)]);
+      if (dice < 4) for (const record of records) store.deferDelete(record.key);
+    } else {
+      store.saveDeferred();
+      const batch = store.takeBatch();
+      if (batch === null) continue;
+      memory.enqueue(batch.writes);
+      memory.flushOne();
+      store.onDurable(batch.id);
+    }
+  }
+});

@@ -1,7 +1,8 @@
-import { assert } from '@skerry/base';
+import { assert, compareText } from '@skerry/base';
 import { mayHoldUserKeys } from './keys.ts';
 import { OrderedMap } from './ordered-map.ts';
 import type { StorageRange, StorageReader, StorageRecord, StorageSource, StorageWrite } from '../ports/storage.ts';
+import { QueueHeads } from './queue-heads.ts';
 import { RecordTable } from './record-table.ts';
 import { scanOver } from './scan-over.ts';
 
@@ -68,6 +69,7 @@ export class StagedStore implements StorageReader {
   readonly #inFlight: { readonly id: number; readonly writes: readonly (StagedWrite | StorageWrite)[] }[] = [];
   #nextBatchId = 1;
   #trackers: readonly ChangeTracker[] = [];
+  readonly #queueHeads = new QueueHeads();
 
   constructor(storage: StorageSource) {
     this.durableSource = storage;
@@ -92,6 +94,19 @@ export class StagedStore implements StorageReader {
     for (const key of this.#registers.takeVolatileKeys()) this.#registerKeys.set(key, true);
     const keys = this.#registerKeys.range(range.from, range.to, range.reverse);
     return scanOver({ scan: (part) => this.#scanOverlay(part) }, range, keys, (key) => this.get(key) ?? null);
+  }
+
+  /**
+   * The first records of a queue; see {@link QueueHeads}. The range must lie within one kind of record, other than the
+   * users' keys, and `from` must be the same in each call.
+   */
+  scanQueue({ from, to, limit }: Required<Omit<StorageRange, 'reverse'>>): StorageRecord[] {
+    const head = this.#queueHeads.get(from);
+    if (compareText(head, to) >= 0) return [];
+    const found = this.#scanOverlay({ from: head, to, limit });
+    const records = Array.from(found, ({ key, value }) => ({ key, value: new Uint8Array(value) }));
+    this.#queueHeads.set(from, records[0]?.key ?? to);
+    return records;
   }
 
   put(key: string, value: Uint8Array): void {
@@ -247,6 +262,7 @@ export class StagedStore implements StorageReader {
 
   #write(key: string, value: Uint8Array | null): void {
     this.#registers.remove(key);
+    if (value !== null) this.#queueHeads.onWrite(key);
     const staged = { key, value, bytes: 0, isDeferred: false, isOvertaken: false };
     this.#nextWrites.push(this.#stage(staged, this.#overlay.get(key)));
   }
@@ -256,6 +272,7 @@ export class StagedStore implements StorageReader {
     this.#deferredBytes += bytes;
     this.#recordChange(key, bytes);
     this.#registers.remove(key);
+    if (value !== null) this.#queueHeads.onWrite(key);
     const before = this.#overlay.get(key);
     if (before?.isDeferred !== true) {
       this.#deferred.push(this.#stage({ key, value, bytes, isDeferred: true, isOvertaken: false }, before));

@@ -53,11 +53,6 @@ export class LeaseExpiry {
   /** Leases that had expired by this cluster time are being removed. Null if no expiry is in progress. */
   #untilMs: number | null = null;
   /**
-   * Leases that expired before this time are already removed. Scanning that range again in each step would cost more
-   * than the step.
-   */
-  #sinceMs = 0;
-  /**
    * Revocations of leases that have too many keys for one turn, by lease. Most keys are deleted before the revocation
    * enters the log.
    */
@@ -152,7 +147,6 @@ export class LeaseExpiry {
     // If the log has no room for the fence, a renewal may be waiting for room too. The next tick retries.
     if (!this.#propose((id) => ({ kind: 'fence', id }))) return true;
     this.#untilMs = clusterMs;
-    this.#sinceMs = 0;
     return true;
   }
 
@@ -182,9 +176,7 @@ export class LeaseExpiry {
 
   #stepExpiry(untilMs: number): void {
     const { state, turn } = this.#partition;
-    const expired = state.leases.listExpired(untilMs, stepMax, this.#sinceMs);
-    this.#sinceMs = state.leases.find(expired[0] ?? '')?.expiresMs ?? 0;
-    const removable = expired.filter((lease) => !this.#isLocked(lease));
+    const removable = this.removableLeases(untilMs);
     if (removable.length === 0) this.#backoff.reset();
     // An expiry without progress ends too, so that the commands which it holds back and the collection of records continue.
     if (removable.length === 0 || !this.#backoff.tryAttempt(this.#describe(removable), turn.now.monoMs)) {

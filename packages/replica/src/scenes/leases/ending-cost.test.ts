@@ -1,6 +1,6 @@
 import type { Operation } from '@skerry/api';
 import { randomInt, SeededRandom } from '@skerry/base';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { withHistory } from '../../testing/history.ts';
 import { grant, keyNames, program, put, revoke, stateAt } from '../../testing/leases.ts';
 import { setOn } from '../../testing/splits.ts';
@@ -57,4 +57,16 @@ it("keysOf() returns a lease's first keys in order, after any sequence of attach
       leases[grows ? 'attach' : 'detach']('l', key);
     }
   }
+});
+
+it('the expiry of many leases with the same deadline reads each record of the expiry index a few times at most', () => {
+  const { world } = withHistory({ nodeCount: 1 });
+  const grants = Array.from({ length: 3_000 }, (_, index) => world.call('n1', grant(`l${index}`, 1_000)));
+  world.until(() => grants.every(({ answer }) => answer !== undefined));
+  const { store, keys, leases } = stateAt(world);
+  const get = vi.spyOn(store, 'get');
+  // The server asks this in every tick, and a turn there has time for only one step.
+  world.until(() => leases.isEmpty);
+  const reads = get.mock.calls.filter(([key]) => key.startsWith(keys.range('y').from));
+  expect(reads.length / grants.length).toBeLessThan(5);
 });

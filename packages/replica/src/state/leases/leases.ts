@@ -13,8 +13,6 @@ import { LockDelays } from './lock-delays.ts';
  */
 export const internalLeasePrefix = '~';
 
-/** The prefix of Skerry's own keys. */
-
 /** A lease with fewer keys ends in one step, so its keys are not cached. */
 const cachedKeysMin = 64;
 
@@ -224,21 +222,11 @@ export class Leases {
     this.#store.deferDelete(this.#keys.lease(lease));
   }
 
-  /**
-   * At most `limit` leases that have expired by `clusterMs`, in order of expiry. The caller knows that none expired
-   * before `sinceMs`.
-   */
-  listExpired(clusterMs: number, limit: number, sinceMs = 0): string[] {
+  /** At most `limit` leases that have expired by `clusterMs`, in order of expiry. */
+  listExpired(clusterMs: number, limit: number): string[] {
     const { from } = this.#keys.range('y');
-    const found: string[] = [];
-    for (const { key } of this.#store.scan({
-      from: this.#keys.leaseExpiry(sinceMs, ''),
-      to: this.#keys.leaseExpiry(clusterMs + 1, ''),
-      limit,
-    })) {
-      found.push(key.slice(from.length + 13));
-    }
-    return found;
+    const expired = this.#store.scanQueue({ from, to: this.#keys.leaseExpiry(clusterMs + 1, ''), limit });
+    return expired.map(({ key }) => key.slice(from.length + 13));
   }
 
   /**
@@ -249,7 +237,7 @@ export class Leases {
     if (this.#nextExpiryMs !== null && clusterMs < this.#nextExpiryMs) return false;
     const { from, to } = this.#keys.range('y');
     this.#nextExpiryMs = Number.POSITIVE_INFINITY;
-    for (const { key } of this.#store.scan({ from, to, limit: 1 })) {
+    for (const { key } of this.#store.scanQueue({ from, to, limit: 1 })) {
       this.#nextExpiryMs = Number.parseInt(key.slice(from.length, from.length + 12), 16);
     }
     return clusterMs >= this.#nextExpiryMs;

@@ -45,7 +45,7 @@ export class LockDelays {
 
   #expiredKeys(clusterMs: number, limit: number): string[] {
     const range = { from: this.#byTime, to: this.#timeIndexKey(clusterMs + 1, ''), limit };
-    return Array.from(this.#store.scan(range), ({ key }) => key);
+    return this.#store.scanQueue(range).map(({ key }) => key);
   }
 
   #untilMs(key: string): number | null {

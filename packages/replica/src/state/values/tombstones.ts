@@ -1,6 +1,7 @@
 import { crc32, replicaId, type ReplicaId } from '@skerry/base';
 import { compareStamps, isTombstone, stampMax, valueStamp, type Stamp, type Value } from '@skerry/crdt';
 import { decoded, encoded, keyValue, record as recordOf, stamp as stampField, uint48 } from '../record.ts';
+import type { StorageRecord } from '../../ports/storage.ts';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { KeyRecord } from './key-record.ts';
@@ -19,6 +20,13 @@ interface Run {
   first: number;
   last: number;
   readonly positions: Positions;
+}
+
+interface StableRange {
+  readonly from: string;
+  readonly to: string;
+  /** Null for the range of a region log. */
+  readonly run: Run | null;
 }
 
 /**
@@ -88,9 +96,9 @@ export class Tombstones {
   ): Stamp | null {
     let highest: Stamp | null = null;
     let exchangedLeft = limit;
-    for (const { from, to, run } of this.#stableRanges(stable)) {
-      const range = { from, to, limit: run === null ? limit : exchangedLeft };
-      for (const { key: indexKey, value: record } of range.limit === 0 ? [] : [...this.#store.scan(range)]) {
+    for (const range of this.#stableRanges(stable)) {
+      const { from, run } = range;
+      for (const { key: indexKey, value: record } of this.#firstRecords(range, run === null ? limit : exchangedLeft)) {
         const tombstone = decoded(recordLayout, record);
         // The later records in this range wait at least as long.
         if (!isCollectable(tombstone, stable, untilMs)) break;
@@ -117,19 +125,23 @@ export class Tombstones {
 
   /** The index key of the first record that {@link collect} may drop, or null if there is none. */
   firstCollectable(stable: Positions, untilMs: number): string | null {
-    for (const { from, to } of this.#stableRanges(stable))
-      for (const { key, value: record } of this.#store.scan({ from, to, limit: 1 }))
+    for (const range of this.#stableRanges(stable))
+      for (const { key, value: record } of this.#firstRecords(range, 1))
         if (isCollectable(decoded(recordLayout, record), stable, untilMs)) return key;
     return null;
+  }
+
+  /** The range of a run already begins at its first record. */
+  #firstRecords({ from, to, run }: StableRange, limit: number): StorageRecord[] {
+    if (limit === 0) return [];
+    return run === null ? this.#store.scanQueue({ from, to, limit }) : [...this.#store.scan({ from, to, limit })];
   }
 
   /**
    * Yields the storage ranges of stable records, each ordered from oldest to newest. Records that still wait are never
    * scanned.
    */
-  *#stableRanges(
-    stable: Positions,
-  ): Generator<{ readonly from: string; readonly to: string; readonly run: Run | null }> {
+  *#stableRanges(stable: Positions): Generator<StableRange> {
     const { tombstone } = this.#keys;
     for (const run of this.#exchangedRuns()) {
       if (isReached(run.positions, stable))
