@@ -48,6 +48,7 @@ export {
 } from './value-types.ts';
 export { partitionOf } from './partition.ts';
 export { leasesPerRequestMax } from './limits.ts';
+export { isRenewal } from './renewals.ts';
 export { acknowledgement, isLargeResult } from './acknowledgement.ts';
 export { parseReceipt, type ReceiptName } from './receipt.ts';
 export { parseTicket, ticketText, type Ticket } from './ticket.ts';

@@ -56,11 +56,6 @@ export function partitionOfQueue(queue: number): number | null {
   return queue < firstPartitionQueue ? null : queue - firstPartitionQueue;
 }
 
-/** A late renewal loses a lock, so renewals are never queued or rejected for load. */
-export function isRenewal({ kind }: Operation | ControlOperation): boolean {
-  return kind === 'leaseKeepAlive' || kind === 'renewLeases';
-}
-
 const intervalMs = 100;
 /** An interval counts as overloaded if this many times more calls joined the queue than left it to be served. */
 const excess = 1.3;

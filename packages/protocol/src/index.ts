@@ -62,7 +62,7 @@ export {
 export { lifeField, lifeIn } from './announced-life.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
-export { creditDefault, isRenewal, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
+export { creditDefault, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';
 export {
   httpDeletedResponseSchema,

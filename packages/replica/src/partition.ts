@@ -314,11 +314,11 @@ export class Partition implements OfflineCore {
   }
 
   get hasWork(): boolean {
-    const waiting =
-      this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#snapshotSender.activeCount;
+    const waiting = this.pending.count + this.#reads.waitingCount + this.#snapshotSender.activeCount;
     if (
       waiting + this.promotions.replicationWaits.count > 0 ||
       this.isBehind ||
+      this.writes.hasWork ||
       this.proposals.hasWork ||
       this.split.hasWork
     )

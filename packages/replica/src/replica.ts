@@ -505,7 +505,7 @@ export class Replica {
    * delayed by up to the same time, some tens of ms.
    */
   idleTicks(): number {
-    if (this.#router.openCount + this.#voters.openCount > 0 || this.#turn.disks.isWriting) return 0;
+    if (this.#router.hasWork || this.#voters.openCount > 0 || this.#turn.disks.isWriting) return 0;
     const turn = this.#turn;
     if (turn.storageFull) return 0;
     const untilSave = turn.store.deferredCount > 0 ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;

@@ -1,5 +1,5 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
-import type { Answer, ChangesOperation, ClientRequest } from '@skerry/api';
+import { isRenewal, type Answer, type ChangesOperation, type ClientRequest } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { DescendantRequests, isDescendantRequest } from '../placement/descendant-requests.ts';
 import { JoinedWatch } from '../placement/joined-watch.ts';
@@ -45,6 +45,8 @@ export class RequestRouter {
   readonly #open: NumberTable<OpenRequest> = new NumberTable();
   /** The number of open requests that wait for other regions. */
   #parkedCount = 0;
+  /** The number of open renewals. */
+  #renewalCount = 0;
   readonly #regionStage: RegionStage;
   readonly #waitStage: WaitStage;
   readonly #serveStage: ServeStage;
@@ -103,8 +105,9 @@ export class RequestRouter {
     });
   }
 
-  get openCount(): number {
-    return this.#open.size;
+  /** True if any open request needs ticks. A renewal waits only for its partition, which knows whether it has work. */
+  get hasWork(): boolean {
+    return this.#open.size > this.#renewalCount;
   }
 
   /** True if work is left for another flush. This is unrelated to the `behind` flag of a response. */
@@ -169,7 +172,7 @@ export class RequestRouter {
   #route(open: OpenRequest): void {
     this.#waitStage.enter(open, routeOf(open, this.#firstPartition, this.#parts.places));
     // A request that completes immediately, such as a local get, never enters the table.
-    if (open.open) this.#open.set(open.handle, open);
+    if (open.open) this.#track(open);
   }
 
   /** Closes the request, and returns a new record with its remaining time. Late callbacks of the earlier stages then have no effect. */
@@ -185,7 +188,7 @@ export class RequestRouter {
   #park(open: OpenRequest): OpenRequest {
     const parked = this.#successorOf(open);
     parked.stage = 'regions';
-    this.#open.set(parked.handle, parked);
+    this.#track(parked);
     this.#parkedCount++;
     return parked;
   }
@@ -268,7 +271,12 @@ export class RequestRouter {
   #close(open: OpenRequest): void {
     if (open.open && open.stage === 'regions') this.#parkedCount--;
     open.open = false;
-    this.#open.delete(open.handle);
+    if (this.#open.delete(open.handle) && isRenewal(open.request.operation)) this.#renewalCount--;
+  }
+
+  #track(open: OpenRequest): void {
+    if (isRenewal(open.request.operation) && !this.#open.has(open.handle)) this.#renewalCount++;
+    this.#open.set(open.handle, open);
   }
 
   /** A consistent read of a key on another node, for a transaction. */

@@ -147,6 +147,12 @@ export function promotedDot(bytes: Uint8Array): Dot | null {
   return codeOf(bytes) === promoteCommands.promote.code ? decodeDot(readerAtOperation(bytes)) : null;
 }
 
+/** The lease that an encoded command renews; null for any other command. */
+export function renewedLease(bytes: Uint8Array): string | null {
+  if (codeOf(bytes) !== leaseCommands.leaseKeepAlive.code) return null;
+  return (decodeCommand(new ByteReader(bytes)) as LeaseCommand).lease;
+}
+
 /** True if an encoded promotion sets a register. */
 export function promotesRegister(bytes: Uint8Array): boolean {
   return isRegisterOperation(readerAtOperation(bytes));

@@ -84,6 +84,8 @@ export class StateMachine implements Machine {
   readonly owns: (key: string) => boolean;
   /** The outcome of the log entry that is being applied. */
   outcome: EntryOutcome = emptyOutcome();
+  /** The last applied index, not counting the entries that only renewed leases. */
+  changedIndex: number;
   readonly #headerWriter: HeaderWriter;
   #headerDirty = false;
 
@@ -98,6 +100,7 @@ export class StateMachine implements Machine {
     const isNew = stored === null || stored.applied < initial.applied;
     this.header = isNew ? emptyHeader(initial.config, initial.applied, initial.term) : stored;
     this.#headerDirty = isNew;
+    this.changedIndex = this.header.applied;
     const owns = keyFilterOf(partition, this.header);
     this.owns = owns;
     this.sessions = new Sessions(this.keys, store, this.header.split.modulus > 0);
@@ -150,12 +153,15 @@ export class StateMachine implements Machine {
   /** Advances the applied index past an entry without commands: a no-op or a configuration change. */
   skip(index: number, term: number, config: ConfigState | null): void {
     this.#advance(index, term);
+    this.changedIndex = index;
     if (config !== null) this.header.config = config;
   }
 
   /** Applies one log entry. `entry` is the data that `batch` was decoded from, if available. */
   apply(index: number, term: number, batch: Batch, entry: Uint8Array | null = null): AppliedBatch {
     this.#advance(index, term);
+    if (batch.commands.length === 0 || !batch.commands.every(({ kind }) => kind === 'leaseKeepAlive'))
+      this.changedIndex = index;
     this.header.clusterMs = Math.max(this.header.clusterMs, batch.clusterMs);
     this.outcome = emptyOutcome();
     this.values.begin(batch);

@@ -5,7 +5,8 @@ interface LogLimits {
 
 /** The progress of one partition. */
 export interface PartitionProgress {
-  readonly state: { readonly applied: number };
+  /** The entries after `changedIndex` have only renewed leases. */
+  readonly state: { readonly applied: number; readonly changedIndex: number };
   /** The applied index of the saved state. The log cannot be compacted beyond it. */
   readonly appliedDurable: number;
   /** A restart replays the log up to `storedCommit`. The entries up to `compactionTarget` exceed the log's limits. */
@@ -62,12 +63,10 @@ export class SaveSchedule {
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;
     const isOld = nowMs - this.#savedMs >= this.#scale * ageMsMax;
-    if (
-      wasIdle ||
-      isOld ||
-      partitions.some(({ log, appliedDurable }) => log.compactionTarget(this.#limits) > appliedDurable)
-    )
+    if (isOld || partitions.some(({ log, appliedDurable }) => log.compactionTarget(this.#limits) > appliedDurable))
       return true;
+    if (hasOnlyUnsavedRenewals(partitions)) return false;
+    if (wasIdle) return true;
     const checked = this.#appliedAtCheck;
     const isBusy = partitions.some(({ state }, id) => state.applied !== checked[id]);
     const isReplayable = partitions.every(
@@ -86,4 +85,12 @@ export class SaveSchedule {
     this.#checkedMs = nowMs;
     this.#appliedAtCheck = partitions.map(({ state }) => state.applied);
   }
+}
+
+/** A restart need not restore renewals at once, because they change no key. A save after each would double a fleet's syncs. */
+function hasOnlyUnsavedRenewals(partitions: readonly PartitionProgress[]): boolean {
+  return (
+    partitions.some(({ state, appliedDurable }) => state.applied > appliedDurable) &&
+    partitions.every(({ state, appliedDurable }) => state.changedIndex <= appliedDurable)
+  );
 }

@@ -94,7 +94,10 @@ export class ExpirySchedule {
     }
     this.#postponedSinceMs = null;
     const command = this.#commandAt(clusterMs);
-    if (command !== null) proposals.proposeTogether([command]);
+    if (command === null) return;
+    // A command that can end leases takes its place in the queue, behind the renewals that wait there.
+    if (isStarved) proposals.proposeOwn(command);
+    else proposals.proposeTogether([command]);
   }
 
   /** The command that removes what is due. Null if nothing can be removed, or the last attempt at it had no effect. */

@@ -6,6 +6,7 @@ import { HousekeepingMonitor } from './housekeeping-monitor.ts';
 import { HistoryUpkeep } from './history-upkeep.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import { LostLeases } from './lost-leases.ts';
+import { RenewalWait } from './renewal-wait.ts';
 import type { PartitionCore, ProposalQueue } from '../group/core.ts';
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
@@ -54,6 +55,7 @@ export class Proposals implements ProposalQueue {
   readonly #pendingIds: Map<Command['kind'], ClientSequenceMap<true>> = new Map();
   #outboxOperations = 0;
   readonly #batching = new ProposalBatching();
+  readonly #renewalWait: RenewalWait;
   readonly #lostLeases: LostLeases;
   readonly #leaseExpiry: LeaseExpiry;
   readonly #expirySchedule: ExpirySchedule;
@@ -65,6 +67,7 @@ export class Proposals implements ProposalQueue {
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
+    this.#renewalWait = new RenewalWait(partition, 'entry');
     this.#lostLeases = new LostLeases(partition);
     this.#leaseExpiry = new LeaseExpiry(partition);
     this.#expirySchedule = new ExpirySchedule(partition, this.#leaseExpiry);
@@ -75,9 +78,11 @@ export class Proposals implements ProposalQueue {
   /** True while commands wait to be proposed, or lease or expiry work is in progress. */
   get hasWork(): boolean {
     const { isRecovering: isNew, isRunning } = this.#leaseExpiry;
-    return (
-      this.#outbox.length > 0 || this.#lostLeases.isScanning || this.#expirySchedule.hasBacklog || isRunning || isNew
-    );
+    return this.#isOutboxDue || this.#lostLeases.isScanning || this.#expirySchedule.hasBacklog || isRunning || isNew;
+  }
+
+  get #isOutboxDue(): boolean {
+    return this.#outbox.length > 0 && !this.#renewalWait.isWaiting;
   }
 
   /**
@@ -167,6 +172,7 @@ export class Proposals implements ProposalQueue {
     this.#heldBack = [];
     this.#outboxBytes = 0;
     this.#outboxOperations = 0;
+    this.#renewalWait.recordSend();
     this.#expirySchedule.stop();
     this.housekeeping.stop();
     this.#leaseExpiry.stop();
@@ -186,7 +192,7 @@ export class Proposals implements ProposalQueue {
     if (expiry.isRunning && !expiry.isRecovering && !expiry.step()) this.#releaseHeldBack();
     // Until this term has committed an entry, a later leader may commit entries of earlier terms under the dots that this term skips.
     if (state.header.dotTerm !== undefined && state.header.term < this.#partition.currentTerm) return;
-    if (this.#outbox.length === 0 || this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs)) return;
+    if (!this.#isOutboxDue || this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs)) return;
     const { batchBytesMax, batchCommandsMax } = turn.options.limits;
     let at = 0;
     while (at < this.#outbox.length && this.#partition.isLeader) {
@@ -218,6 +224,7 @@ export class Proposals implements ProposalQueue {
       this.#batching.recordProposal(proposed.index, operations, turn.now.monoMs);
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
+    if (this.#outbox.length === 0) this.#renewalWait.recordSend();
   }
 
   /** Partition 0 commits the version that this node has decided or learned, and the other partitions follow it. */
@@ -236,11 +243,14 @@ export class Proposals implements ProposalQueue {
     return deletes.reduce((sum, { length }) => sum + length, 0);
   }
 
+  #pushToOutbox(item: QueuedCommand): void {
+    this.#outbox.push(item);
+    this.#outboxOperations += item.operations;
+    this.#renewalWait.add(item.command);
+  }
+
   #releaseHeldBack(): void {
-    for (const item of this.#heldBack) {
-      this.#outbox.push(item);
-      this.#outboxOperations += item.operations;
-    }
+    for (const item of this.#heldBack) this.#pushToOutbox(item);
     this.#heldBack = [];
   }
 
@@ -249,8 +259,7 @@ export class Proposals implements ProposalQueue {
     this.#heldBack = this.#heldBack.filter(({ head }) => head?.kind !== 'fence');
     for (const item of fences) {
       this.#releaseRevocation(item.head as CommandHead);
-      this.#outbox.push(item);
-      this.#outboxOperations += item.operations;
+      this.#pushToOutbox(item);
     }
   }
 
@@ -264,8 +273,7 @@ export class Proposals implements ProposalQueue {
     );
     if (at < 0) return;
     const [item] = this.#heldBack.splice(at, 1) as [QueuedCommand];
-    this.#outbox.push(item);
-    this.#outboxOperations += item.operations;
+    this.#pushToOutbox(item);
   }
 
   /** This leader's reading of the partition's cluster time. */
@@ -352,12 +360,8 @@ export class Proposals implements ProposalQueue {
     };
     this.#outboxBytes += item.command.length;
     this.#partition.turn.schedule.wake(this.#partition.id);
-    if (this.#leaseExpiry.holdsBack(item.command, head?.kind)) {
-      this.#heldBack.push(item);
-      return true;
-    }
-    this.#outbox.push(item);
-    this.#outboxOperations += item.operations;
+    if (this.#leaseExpiry.holdsBack(item.command, head?.kind)) this.#heldBack.push(item);
+    else this.#pushToOutbox(item);
     return true;
   }
 

@@ -7,6 +7,7 @@ export interface WaitingWrite {
   readonly id: CommandId;
   /** The command, encoded for the log. For a ticket that is being resolved, this is its fence. */
   readonly command: Uint8Array;
+  readonly isRenewal: boolean;
   readonly waiters: WriteWaiter[];
   /** True while the write waits for the pending writes of its keys to be promoted. */
   awaitsPromotion: boolean;
@@ -68,6 +69,8 @@ export class WaitingWrites {
   /** The writes that are ready to be sent, in order. Writes that wait for a promotion are not included. */
   #queue: WaitingWrite[] = [];
   #bytesInFlight = 0;
+  /** How many of the writes are renewals. */
+  renewalCount = 0;
 
   get size(): number {
     return this.#byId.size;
@@ -89,6 +92,7 @@ export class WaitingWrites {
 
   add(write: WaitingWrite): void {
     this.#byId.set(write.id, write);
+    if (write.isRenewal) this.renewalCount++;
   }
 
   enqueue(write: WaitingWrite): void {
@@ -109,7 +113,9 @@ export class WaitingWrites {
 
   remove(write: WaitingWrite): void {
     this.clearInFlight(write);
-    if (this.#byId.get(write.id) === write) this.#byId.delete(write.id);
+    if (this.#byId.get(write.id) !== write) return;
+    this.#byId.delete(write.id);
+    if (write.isRenewal) this.renewalCount--;
   }
 
   /**

@@ -3,6 +3,7 @@ import { commandBytes, commandHead, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { InternalCommandIds } from './internal-client.ts';
+import { RenewalWait } from './renewal-wait.ts';
 import { Renewals } from './renewals.ts';
 import {
   tell,
@@ -51,16 +52,24 @@ export class Writes {
   #lastCheckMs = 0;
   #lastForwardNumber = 0;
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
+  readonly #renewalWait: RenewalWait;
 
   constructor(partition: PartitionCore, barriers: WriteBarriers) {
     this.#partition = partition;
     this.#barriers = barriers;
+    this.#renewalWait = new RenewalWait(partition, 'forward');
     this.ownIds = new InternalCommandIds(partition);
     this.renewals = new Renewals(this.ownIds, (write) => this.submit(write));
   }
 
   get waitingCount(): number {
     return this.#waiting.size;
+  }
+
+  /** A fleet always has renewals waiting for their entry. They need no ticks, so they do not keep the node from resting. */
+  get hasWork(): boolean {
+    const { size, renewalCount, queuedCount } = this.#waiting;
+    return size > renewalCount || this.#fences.length > 0 || (queuedCount > 0 && !this.#renewalWait.isWaiting);
   }
 
   submit({ command, keys, retry, timeoutMs, waiter }: WriteRequest): void {
@@ -81,6 +90,7 @@ export class Writes {
       write = {
         id,
         command: commandBytes(command),
+        isRenewal: command.kind === 'leaseKeepAlive',
         waiters: [waiter],
         awaitsPromotion: true,
         sends: 0,
@@ -112,6 +122,7 @@ export class Writes {
   #release(write: WaitingWrite): void {
     write.awaitsPromotion = false;
     this.#waiting.enqueue(write);
+    if (!this.#partition.isLeader) this.#renewalWait.add(write.command);
   }
 
   /** Determines the outcome of the write `id` by proposing its fence. Whichever of the two is applied first decides. */
@@ -166,6 +177,7 @@ export class Writes {
 
   onLeaderChanged(): void {
     this.#waiting.takeQueue();
+    this.#renewalWait.end();
     this.#fences = [];
     for (const write of this.#waiting.all()) {
       this.#waiting.clearInFlight(write);
@@ -183,6 +195,7 @@ export class Writes {
     const commands: Uint8Array[] = [];
     const { turn, proposals, isLeader } = this.#partition;
     const number = ++this.#lastForwardNumber;
+    this.#renewalWait.recordSend();
     for (const write of this.#waiting.takeQueue()) {
       if (write.isFencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
       if (!this.#waiting.tryMarkInFlight(write, bytesInFlightMax)) {
@@ -229,7 +242,9 @@ export class Writes {
 
   #waitsForBatch(): boolean {
     const { isLeader, turn } = this.#partition;
-    if (isLeader || !this.#waiting.isAnyInFlight) return false;
+    if (isLeader) return false;
+    if (this.#renewalWait.isWaiting && this.#fences.length === 0) return true;
+    if (!this.#waiting.isAnyInFlight) return false;
     return this.#batcher.shouldWait(turn.now.monoMs, {
       count: this.#waiting.queuedCount,
       openCount: this.#waiting.size,
@@ -272,6 +287,7 @@ export class Writes {
       if (!write.isFencing) {
         write.isFencing = true;
         this.#fences.push(write);
+        turn.schedule.wake(this.#partition.id);
       }
       turn.at(turn.now.monoMs + fenceGraceMs, () => {
         if (!waiter.open) return;

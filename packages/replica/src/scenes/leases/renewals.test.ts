@@ -1,0 +1,129 @@
+import type { Operation } from '@skerry/api';
+import { describe, expect, it } from 'vitest';
+import { stateAt } from '../../testing/leases.ts';
+import { World, type Call, type WorldOptions } from '../../testing/world.ts';
+
+const renew = (lease: string): Operation => ({ kind: 'leaseKeepAlive', lease, key: 'k' });
+const isRenewed = ({ answer }: Call): boolean => answer?.kind === 'lease' && answer.outcome === 'applied';
+
+function withLeases(count: number, ttlMs: number, options: WorldOptions = {}) {
+  const world = new World(options);
+  const leader = world.awaitLeader();
+  world.run(1_000);
+  const leases = Array.from({ length: count }, (_, index) => `l${index}`);
+  const grants = leases.map((lease) => world.call(leader, { kind: 'leaseGrant', lease, ttlMs, key: 'k' }));
+  world.until(() => grants.every(({ answer }) => answer !== undefined));
+  return { world, leader, follower: world.names.find((name) => name !== leader)!, leases };
+}
+
+/** Renews one lease every `everyMs`, through all nodes in turn, and returns the longest time until a response. */
+function renewInTurn(
+  world: World,
+  leases: readonly string[],
+  { everyMs, count }: { everyMs: number; count: number },
+): number {
+  const open = new Map<Call, number>();
+  let longestMs = 0;
+  for (let step = 0; step < everyMs * count || open.size > 0; step++) {
+    const index = step / everyMs;
+    if (index < count && Number.isInteger(index))
+      open.set(world.call(world.names[index % 3]!, renew(leases[index % leases.length]!)), world.nowMs);
+    world.step();
+    for (const [call, sentMs] of open) {
+      if (call.answer === undefined) continue;
+      expect(isRenewed(call)).toBe(true);
+      longestMs = Math.max(longestMs, world.nowMs - sentMs);
+      open.delete(call);
+    }
+  }
+  return longestMs;
+}
+
+/** The time that a commit takes in this world, with a forward to the leader. */
+const commitMs = 8;
+
+describe('the renewals of a fleet', () => {
+  it.each([5, 6] as const)(
+    'share five entries a second, and as many syncs, at cluster version 0.%i',
+    (initialRelease) => {
+      const { world, leader, leases } = withLeases(500, 15_000, { initialRelease });
+      const batches = (): number => stateAt(world, leader).store.nextBatchId;
+      const before = { applied: stateAt(world, leader).applied, batches: batches() };
+      const longestMs = renewInTurn(world, leases, { everyMs: 4, count: 1_500 });
+      expect((stateAt(world, leader).applied - before.applied) / 6).toBeLessThanOrEqual(5.2);
+      expect((batches() - before.batches) / 6).toBeLessThanOrEqual(6.5);
+      expect(longestMs).toBeLessThanOrEqual(250 + commitMs);
+    },
+  );
+
+  it('wait for at most a twentieth of their TTL', () => {
+    const { world, leases } = withLeases(50, 2_000);
+    const longestMs = renewInTurn(world, leases, { everyMs: 4, count: 250 });
+    expect(longestMs).toBeGreaterThan(50);
+    expect(longestMs).toBeLessThanOrEqual(100 + commitMs);
+  });
+
+  it('let the nodes rest while they wait', () => {
+    const { world, leader, follower, leases } = withLeases(3, 15_000);
+    world.settle(world.call(leader, renew(leases[0]!)));
+    const calls = [world.call(leader, renew(leases[1]!)), world.call(follower, renew(leases[2]!))];
+    let busyMs = 0;
+    world.until(() => {
+      for (const node of [leader, follower]) if (world.replica(node).idleTicks() === 0) busyMs++;
+      return calls.every(isRenewed);
+    });
+    expect(busyMs).toBeLessThan(80);
+  });
+});
+
+describe('a renewal', () => {
+  it('does not wait after a quiet period', () => {
+    const { world, follower } = withLeases(1, 15_000);
+    const call = world.call(follower, renew('l0'));
+    world.run(commitMs);
+    expect(isRenewed(call)).toBe(true);
+  });
+
+  it.each(['leader', 'follower'] as const)(
+    'that waits on the %s is taken along by a write, and does not delay it',
+    (place) => {
+      const region = withLeases(1, 15_000);
+      const { world } = region;
+      world.settle(world.call(region[place], renew('l0')));
+      const waiting = world.call(region[place], renew('l0'));
+      world.run(commitMs);
+      expect(waiting.answer).toBeUndefined();
+      world.settle(world.call(region[place], { kind: 'delete', key: 'k', consistent: true }), commitMs);
+      expect(isRenewed(waiting)).toBe(true);
+    },
+  );
+
+  it('that waits on the leader is committed before the expiry of its lease, even after a pause beyond its TTL', () => {
+    const { world, leader } = withLeases(1, 15_000);
+    world.settle(world.call(leader, renew('l0')));
+    const waiting = world.call(leader, renew('l0'));
+    world.run(commitMs);
+    world.skip(16_000);
+    world.run(1_000);
+    expect([isRenewed(waiting), stateAt(world, leader).leases.find('l0') !== null]).toEqual([true, true]);
+  });
+
+  it('that waits is committed by the next leader if its leader is killed', () => {
+    const { world, leader, follower } = withLeases(1, 15_000);
+    world.settle(world.call(follower, renew('l0')));
+    const waiting = world.call(follower, renew('l0'));
+    world.run(100);
+    world.crash(leader);
+    expect(waiting.answer).toBeUndefined();
+    world.until(() => isRenewed(waiting), 1_000);
+  });
+
+  it('never waits so long that a client which renews 300 leases one after another loses any', () => {
+    const { world, follower, leases } = withLeases(300, 6_000);
+    for (const lease of [...leases, ...leases]) {
+      const call = world.call(follower, renew(lease));
+      world.settle(call);
+      expect(isRenewed(call)).toBe(true);
+    }
+  });
+});
