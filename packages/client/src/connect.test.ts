@@ -136,20 +136,6 @@ describe('connecting', () => {
     expect(cluster.openAt('region-1')).toBe(1);
   });
 
-  it('gives slow nodes more time for the handshake in each round', async () => {
-    const cluster = new FakeCluster();
-    cluster.silent.add('a').add('b');
-    void track(connectWith(cluster.host, { endpoints: ['ws://a', 'ws://b'], connectTimeoutMs: 30_000 }));
-    await cluster.host.advance(260);
-    expect(cluster.dials).toEqual(['a', 'b']);
-    await cluster.host.advance(20_000);
-    const dialled = cluster.dials.length;
-    await cluster.host.advance(5_000);
-    // A second for each, which is openTimeoutMs, both at once, and the pauses between the rounds.
-    expect(cluster.dials.length - dialled).toBeGreaterThanOrEqual(4);
-    expect(cluster.dials.length - dialled).toBeLessThanOrEqual(10);
-  });
-
   it.for([1, 3])('succeeds within connectTimeoutMs if all handshakes of %i nodes take four seconds', async (count) => {
     const nodes = ['a', 'b', 'c'].slice(0, count);
     const cluster = new FakeCluster({ 'region-1': nodes });

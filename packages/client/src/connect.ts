@@ -74,8 +74,9 @@ export interface ConnectOptions {
 /** The client's timeouts and intervals. All values are in milliseconds. */
 export interface ClientTiming {
   /**
-   * The time allowed for connecting to a node and completing the handshake, before the client dials again. The default
-   * is 1000. It grows while dials keep failing. The first connection to a region may take eight times as long.
+   * The time allowed for connecting to a node, before the client dials again. The default is 1000. It grows while dials
+   * keep failing, and the first connection to a region may take eight times as long. Once the node has accepted the
+   * connection, the handshake may take 20 seconds. The client dials the other nodes meanwhile.
    */
   readonly openTimeoutMs: number;
   /** How long a node with open requests may send nothing before the client pings it. The default is 100. */
@@ -87,7 +88,10 @@ export interface ClientTiming {
    * finds one. The default is 100.
    */
   readonly suspectMs: number;
-  /** How long the client waits after a ping before it closes the connection. The default is 550. */
+  /**
+   * How long the client waits after a ping before it counts the connection as lost. The connection stays open until
+   * another replaces it, because a paused node resumes it. The default is 550.
+   */
   readonly pongTimeoutMs: number;
   /**
    * How long past a write's deadline the client waits for the response. It must exceed the nodes' `fenceGraceMs`. The

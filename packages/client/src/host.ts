@@ -56,6 +56,11 @@ export interface Socket {
    * runtime exposes only complete messages. A large message on a slow link then looks like an unresponsive node.
    */
   readonly heardBytes?: () => number;
+  /**
+   * Returns true until a host has accepted the TCP connection. The client gives such a dial up sooner, because that costs
+   * no node anything. Omit it if the runtime cannot tell.
+   */
+  readonly isConnecting?: () => boolean;
   /** Closes the socket. */
   readonly close: () => void;
 }

@@ -35,7 +35,15 @@ function openSocket(
   url: string,
   { tls, accessToken, listener }: SocketOptions & { readonly listener: SocketListener },
 ): Socket {
+  let isConnecting = true;
   const socket = dial(url, {
+    finishRequest: (request) => {
+      request.once('socket', (tcp) => {
+        isConnecting = tcp.connecting;
+        tcp.once('connect', () => (isConnecting = false));
+      });
+      request.end();
+    },
     skipUTF8Validation: true,
     tls,
     headers: {
@@ -125,6 +133,7 @@ function openSocket(
     },
     bufferedBytes: () => waitingBytes + pongsDue * pieceBytes,
     heardBytes: () => transport?.bytesRead ?? 0,
+    isConnecting: () => isConnecting,
     close: () => {
       waiting = [];
       waitingBytes = 0;

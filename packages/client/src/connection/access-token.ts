@@ -52,6 +52,7 @@ export function openerWithTokenFrom(
       get heardBytes() {
         return socket?.heardBytes;
       },
+      isConnecting: () => socket === null || socket.isConnecting?.() === true,
       get accessToken() {
         return sent;
       },

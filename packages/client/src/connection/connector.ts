@@ -1,6 +1,7 @@
-import type { RegionId } from '@skerry/base';
+import { backoffMs, type RegionId } from '@skerry/base';
 import type { MembersMessage, ServerMessage, WelcomeMessage } from '@skerry/protocol';
 import { retryDelayMs } from '../dispatch/call.ts';
+import { Dials } from './dials.ts';
 import { endpointUrls } from './directory.ts';
 import type { Host } from '../host.ts';
 import { Lateness } from './lateness.ts';
@@ -20,7 +21,9 @@ export interface ConnectorListener {
   /** Called when a link has completed its handshake and becomes the link for all requests. */
   readonly onUp: (link: Link, welcome: WelcomeMessage) => void;
   readonly onMessages: (link: Link, messages: readonly ServerMessage[]) => void;
-  /** Called when the current link has closed. `end` is null if another link replaced it. */
+  /** Called when the current link falls silent, and when it responds again. It takes no requests in between. */
+  readonly onSilence: (link: Link, isSilent: boolean) => void;
+  /** Called when the current or the silent link has closed. `end` is null if another link replaced it. */
   readonly onDown: (link: Link, end: LinkEnd | null) => void;
   /** Called when a connection attempt fails while there is no current link. */
   readonly onFailure: (end: LinkEnd, url: string) => void;
@@ -38,10 +41,9 @@ const hastyOpenMs = 250;
 /** The number of round trips allowed for a handshake if the round-trip time is known. It includes a margin. */
 const openRoundTrips = 5;
 /**
- * The handshake timeout doubles after each run of this many failed rounds, up to `farTimesMax` times its setting. The
- * link may have a high latency, and a browser delays new connections by up to five seconds after many have failed.
+ * A dial that no node has accepted times out after `openTimeoutMs`. That doubles with each further timeout of the
+ * address, up to this factor, because the link or the name lookup may be slow.
  */
-const farAfterRounds = 4;
 const farTimesMax = 8;
 /**
  * If a handshake is incomplete after this many round trips, the connector dials the next endpoint in parallel. The next
@@ -63,19 +65,22 @@ const shortLifeMs = 1_000;
 const shortLivesMax = 3;
 /**
  * A browser exposes only complete messages, so a large message on a slow link looks like a silent node. After such a
- * connection is dropped for silence, later connections get this much extra time. The extra time doubles with each
- * further drop, up to `patienceMsMax`, and is reset after `patienceKeptMs` without a drop.
+ * connection has fallen silent, later connections get this much extra time. The extra time doubles with each
+ * further case, up to `patienceMsMax`, and is reset after `patienceKeptMs` without one.
  */
 const patienceMsMin = 500;
 const patienceMsMax = 8_000;
 const patienceKeptMs = 60_000;
 
-/** A node may reject a token that it has not received yet, so slower nodes get this many rounds to accept it. */
-const rejectedRoundsMin = 3;
+/** A node may reject a token that it has not received yet, so slower nodes get this long to accept it. */
+const rejectedMsMin = 1_500;
 
 /**
  * Maintains one connection to one node of a region. It dials the endpoints with staggered starts until a node completes
  * the handshake, and backs off with jitter after each failed round over all endpoints.
+ *
+ * A link that falls silent counts as lost, but stays open until another replaces it. A paused node resumes it, together
+ * with its open calls and watches.
  *
  * {@link moveOn} switches nodes without a gap, because the old link serves calls until the new one is up. The connector
  * is idle until {@link wake} is called.
@@ -92,13 +97,11 @@ export class Connector {
    */
   #leader: string | null = null;
   #current: Link | null = null;
-  /** The dials in progress, each with the time until which it delays the next round. */
-  readonly #dials = new Map<Link, number>();
-  /**
-   * Dials that no longer delay the next round. They stay open and can still win, because a handshake takes three round
-   * trips.
-   */
-  readonly #slow = new Set<Link>();
+  /** The former current link, while its node does not respond. At most one of the two is set. */
+  #silent: Link | null = null;
+  readonly #dials: Dials;
+  /** The endpoint of each member of the region, as last reported. */
+  #memberUrls: readonly (string | undefined)[] = [];
   /** The endpoints that remain to be dialed in this round. */
   #round: string[] = [];
   /** The endpoint that was dialed last. The next round starts with the endpoint after it. */
@@ -128,6 +131,8 @@ export class Connector {
   #shortLives = 0;
   /** The reason why a node rejected the access token in this round, or null if none did. */
   #rejection: string | null = null;
+  /** When the first of the consecutive failed rounds ended. */
+  #failingSinceMs = 0;
   #awake = false;
 
   constructor(
@@ -138,15 +143,21 @@ export class Connector {
     this.#host = host;
     this.#options = options;
     this.#listener = listener;
+    this.#dials = new Dials(host);
   }
 
   get current(): Link | null {
     return this.#current;
   }
 
+  /** The link that carries the open requests, even if it is silent. */
+  get attached(): Link | null {
+    return this.#current ?? this.#silent;
+  }
+
   /** True while the connector is dialing at least one node. */
   get isSeeking(): boolean {
-    return this.#dials.size > 0;
+    return this.#dials.isAnyAwaited;
   }
 
   /** See {@link Lateness.patienceMs}. */
@@ -164,11 +175,12 @@ export class Connector {
    * never has.
    */
   get heardMs(): number {
-    return Math.max(this.#heardMs, this.#current?.heardMs ?? 0, ...this.#allDials.map((link) => link.heardMs));
+    return Math.max(this.#heardMs, this.attached?.heardMs ?? 0, ...this.#dials.links.map((link) => link.heardMs));
   }
 
-  /** Records which node leads the most partitions, so that it is dialed first after a disconnect. */
+  /** Records the members, and which of them leads the most partitions, so that it is dialed first after a disconnect. */
   setLeaders({ members, leaders }: Pick<MembersMessage, 'members' | 'leaders'>): void {
+    this.#memberUrls = members.map(({ clientUrl }) => endpointUrls([clientUrl])[0]);
     const led = (node: string): number => leaders.filter((leader) => leader === node).length;
     const [busiest] = [...members].sort((a, b) => led(b.node) - led(a.node));
     this.#leader =
@@ -192,12 +204,12 @@ export class Connector {
   rest(detail: string): void {
     this.#awake = false;
     this.#stopDialling(detail);
-    this.#current?.close(detail);
+    this.attached?.close(detail);
   }
 
   /** Looks for another node to replace the connected one. It does nothing while disconnected or already dialing. */
   moveOn(): void {
-    if (this.#current === null || this.#dials.size > 0) return;
+    if (this.#current === null || this.#dials.isAnyAwaited) return;
     this.#seek(this.#others(this.#current.url));
   }
 
@@ -206,7 +218,7 @@ export class Connector {
    * (`elsewhere`). The current link serves calls until the new one is up.
    */
   greetAgain(whom: 'again' | 'elsewhere'): void {
-    if (this.#current === null || this.#dials.size > 0) return;
+    if (this.#current === null || this.#dials.isAnyAwaited) return;
     const others = whom === 'again' ? [] : this.#others(this.#current.url);
     this.#seek(others.length === 0 ? [this.#current.url] : others);
   }
@@ -215,37 +227,25 @@ export class Connector {
   tick(nowMs: number): number {
     if (!this.#awake) return Number.POSITIVE_INFINITY;
     if (nowMs >= this.#dialDueMs) this.#dialNext(nowMs);
-    const currentMs = Math.min(this.#current?.tick(nowMs) ?? Number.POSITIVE_INFINITY, this.#leaveSuspect(nowMs));
-    const diallingMs = this.#allDials.map((link) => link.tick(nowMs));
-    const passOverMs = this.#passOver(nowMs);
+    const currentMs = Math.min(this.attached?.tick(nowMs) ?? Number.POSITIVE_INFINITY, this.#leaveSuspect(nowMs));
+    const diallingMs = this.#dials.links.map((link) => link.tick(nowMs));
+    this.#passOver(nowMs);
     const dialMs =
-      this.#round.length > 0 || (this.#current === null && this.#dials.size === 0)
+      this.#round.length > 0 || (this.#current === null && !this.#dials.isAnyAwaited)
         ? this.#dialDueMs
         : Number.POSITIVE_INFINITY;
-    return Math.min(dialMs, currentMs, passOverMs, ...diallingMs);
-  }
-
-  get #allDials(): Link[] {
-    return [...this.#dials.keys(), ...this.#slow];
+    return Math.min(dialMs, currentMs, this.#dials.awaitedUntilMs, ...diallingMs);
   }
 
   /**
    * Stops waiting for slow dials, so that they do not delay the dials of other nodes. A node that is starting, stopping
-   * or paused may accept a connection and never respond. Returns when to call this method again.
+   * or paused may accept a connection and never respond.
    */
-  #passOver(nowMs: number): number {
-    let nextMs = Number.POSITIVE_INFINITY;
-    for (const [link, untilMs] of this.#dials) {
-      if (nowMs < untilMs) {
-        nextMs = Math.min(nextMs, untilMs);
-        continue;
-      }
-      this.#dials.delete(link);
-      this.#slow.add(link);
+  #passOver(nowMs: number): void {
+    for (let link = this.#dials.takeSlow(nowMs); link !== null; link = this.#dials.takeSlow(nowMs)) {
       const detail = 'the handshake timed out';
       this.#dialFailed(link, { goodbye: null, detail, refused: false, refusedRequest: null, silent: true });
     }
-    return nextMs;
   }
 
   /**
@@ -257,11 +257,11 @@ export class Connector {
       if (this.#suspectSpoke) this.#stopDialling('the current node is responding again');
       return Number.POSITIVE_INFINITY;
     }
-    if (this.#dials.size > 0) return Number.POSITIVE_INFINITY;
+    if (this.#dials.isAnyAwaited) return Number.POSITIVE_INFINITY;
     if (nowMs < this.#suspectDueMs) return this.#suspectDueMs;
     this.#suspectDueMs = nowMs + suspectEveryMs;
     this.moveOn();
-    if (this.#dials.size > 0) this.#replacingSinceMs = nowMs;
+    if (this.#dials.isAnyAwaited) this.#replacingSinceMs = nowMs;
     return this.#suspectDueMs;
   }
 
@@ -273,10 +273,10 @@ export class Connector {
     return this.#replacingSinceMs !== null && (this.#current?.heardMs ?? 0) > this.#replacingSinceMs;
   }
 
-  #stopDialling(detail: string): void {
+  #stopDialling(detail: string, winner: Link | null = null): void {
     this.#replacingSinceMs = null;
     this.#round = [];
-    for (const link of this.#allDials) link.close(detail);
+    this.#dials.close(detail, winner);
   }
 
   #seek(urls: readonly string[]): void {
@@ -299,18 +299,21 @@ export class Connector {
 
   #dialNext(nowMs: number): void {
     if (this.#round.length === 0) {
-      if (this.#current !== null || this.#dials.size > 0) return;
+      if (this.#current !== null || this.#dials.isAnyAwaited) return;
       this.#round = this.#others(null);
+      if (this.#round.length === 0) {
+        this.#dialDueMs = nowMs + noEndpointPauseMs;
+        return;
+      }
     }
+    // An address whose earlier dial is still open counts as failed in this round too.
+    this.#round = this.#round.filter((each) => this.#dials.mayDial(each, nowMs));
     const url = this.#round.shift();
-    if (url === undefined) {
-      this.#dialDueMs = nowMs + noEndpointPauseMs;
-      return;
-    }
+    if (url === undefined) return this.#endRoundIfLost();
     this.#last = url;
     const lateMs = this.#lateness.patienceMs(nowMs);
     // Only the first dial gets a longer head start, so that a silent region is recognized in the same time whatever its size.
-    this.#dialDueMs = nowMs + this.#staggerMs() + (this.#allDials.length === 0 ? lateMs : 0);
+    this.#dialDueMs = nowMs + this.#staggerMs() + (this.#dials.isEmpty ? lateMs : 0);
     const link = new Link(url, {
       host: this.#host,
       options: {
@@ -324,14 +327,15 @@ export class Connector {
           this.#up(link, welcome);
         },
         onMessages: (messages) => {
-          if (link === this.#current) this.#listener.onMessages(link, messages);
+          if (link === this.attached) this.#listener.onMessages(link, messages);
         },
+        onSilence: (isSilent) => (isSilent ? this.#silenced(link) : this.#resumed(link)),
         onDown: (end) => {
           this.#down(link, end);
         },
       },
     });
-    this.#dials.set(link, nowMs + this.#hastyOpenMs() + lateMs);
+    this.#dials.add(link, nowMs + this.#hastyOpenMs() + lateMs);
     link.tick(nowMs);
   }
 
@@ -342,33 +346,48 @@ export class Connector {
       : Math.min(staggerMsMax, Math.max(staggerMsMin, staggerRoundTrips * roundTripMs));
   }
 
-  #patientOptions(url: string, nowMs: number): Pick<LinkOptions, 'openTimeoutMs' | 'suspectMs' | 'pongTimeoutMs'> {
+  #patientOptions(
+    url: string,
+    nowMs: number,
+  ): Required<Pick<LinkOptions, 'openTimeoutMs' | 'acceptedWhen' | 'suspectMs' | 'pongTimeoutMs'>> {
     if (nowMs >= this.#patienceRaisedMs + patienceKeptMs) this.#patienceMs = 0;
-    const { suspectMs, pongTimeoutMs } = this.#options;
-    // The first connection has a deadline, which can pass before the timeout has grown enough for a slow node. One dial
-    // of each endpoint therefore gets the longest timeout at once. The rounds continue beside it.
-    const isPatient = this.#upMs === null && !this.#allDials.some((link) => link.url === url);
+    const { openTimeoutMs, suspectMs, pongTimeoutMs } = this.#options;
+    const maxMs = farTimesMax * openTimeoutMs;
+    const timeouts = this.#dials.timeoutsOf(url);
+    const grownMs = backoffMs(
+      timeouts,
+      { minMs: openTimeoutMs, maxMs, jitter: timeouts === 0 ? 0 : 0.25 },
+      this.#host.random,
+    );
     return {
-      openTimeoutMs: isPatient ? farTimesMax * this.#options.openTimeoutMs : this.#openTimeoutMs,
+      // The first connection has a deadline, which can pass before the timeout has grown enough.
+      openTimeoutMs: this.#upMs === null ? maxMs : grownMs,
+      acceptedWhen: this.#isBalanced(url) ? 'responding' : 'connected',
       suspectMs: suspectMs + this.#patienceMs,
       pongTimeoutMs: pongTimeoutMs + this.#patienceMs,
     };
   }
 
-  get #openTimeoutMs(): number {
-    return this.#options.openTimeoutMs * Math.min(farTimesMax, 2 ** Math.floor(this.#roundsFailed / farAfterRounds));
+  /**
+   * True if several nodes seem to be behind this address, so that a new dial may reach one that responds. It is the case if
+   * the region has more members than the client has addresses that belong to no single member.
+   */
+  #isBalanced(url: string): boolean {
+    const members = this.#memberUrls;
+    const others = this.#addresses.urls().filter((each) => members.filter((own) => own === each).length !== 1);
+    return others.includes(url) && others.length < members.length;
   }
 
   #hastyOpenMs(): number {
     // A dial may take longer than this, but other dials then proceed in parallel.
-    const mostMs = Math.min(this.#openTimeoutMs, 2 * this.#options.openTimeoutMs);
+    const mostMs = this.#options.openTimeoutMs;
     if (this.#addresses.urls().length < 2) return mostMs;
     const hastyMs = Math.max(hastyOpenMs, openRoundTrips * this.#roundTripMs);
     return Math.min(mostMs, hastyMs * 2 ** Math.min(this.#roundsFailed, 10));
   }
 
   /**
-   * Called when a connection is dropped because it was silent for too long, or was silent while another node responded.
+   * Called when a connection was silent for too long, or was silent while another node responded.
    * Lengthens the timeouts of later connections if the socket cannot observe partial messages.
    */
   #leftSilent(link: Link): void {
@@ -384,23 +403,21 @@ export class Connector {
       link.close(`the node belongs to region ${welcome.region}`);
       return;
     }
-    const before = this.#current;
     const nowMs = this.#host.nowMs();
-    if (this.#suspectSpoke) {
-      this.#stopDialling('the current node is responding again');
-      return;
-    }
-    if (before?.isSuspect(nowMs) === true) this.#leftSilent(before);
-    this.#replacingSinceMs = null;
+    // If part of a message has arrived on the silent link, it resumes now and closes this dial.
+    this.#silent?.tick(nowMs);
+    if (this.#suspectSpoke) this.#stopDialling('the current node is responding again');
+    if (link.welcome === null) return;
+    const before = this.attached;
+    if (this.#current?.isSuspect(nowMs) === true) this.#leftSilent(this.#current);
     this.#roundTripMs = link.roundTripMs;
     this.#current = link;
     this.#upMs = nowMs;
-    this.#dials.delete(link);
-    this.#slow.delete(link);
+    this.#silent = null;
     this.#roundsFailed = 0;
     this.#rejection = null;
     this.#last = link.url;
-    this.#stopDialling('another node connected first');
+    this.#stopDialling('another node connected first', link);
     if (before !== null) {
       before.close('switched to another node');
       this.#listener.onDown(before, null);
@@ -409,43 +426,64 @@ export class Connector {
     this.#listener.onUp(link, welcome);
   }
 
-  #down(link: Link, end: LinkEnd): void {
+  #silenced(link: Link): void {
+    this.#leftSilent(link);
+    this.#lose(link);
+    this.#silent = link;
+    this.#listener.onSilence(link, true);
+  }
+
+  #resumed(link: Link): void {
+    this.#silent = null;
+    this.#current = link;
+    this.#roundsFailed = 0;
+    this.#rejection = null;
+    this.#stopDialling('the current node is responding again');
+    this.#listener.onSilence(link, false);
+  }
+
+  /** Starts to look for a replacement of the current link. */
+  #lose(link: Link): void {
     const nowMs = this.#host.nowMs();
+    this.#current = null;
+    this.#replacingSinceMs = null;
+    // Dial the endpoint that just failed last.
+    if (!this.#dials.isAnyAwaited) this.#round = [...this.#others(link.url), link.url];
+    // Reconnect immediately, but back off if connections keep closing right after their handshake.
+    this.#shortLives = nowMs < (this.#upMs ?? 0) + shortLifeMs ? this.#shortLives + 1 : 0;
+    const isLoop = this.#shortLives > shortLivesMax;
+    this.#dialDueMs = isLoop ? nowMs + retryDelayMs(this.#shortLives - shortLivesMax, this.#host.random) : nowMs;
+  }
+
+  #down(link: Link, end: LinkEnd): void {
     this.#heardMs = Math.max(this.#heardMs, link.heardMs);
     if (this.#current === null && end.goodbye?.code === 'UNAUTHENTICATED') this.#rejection = end.goodbye.detail;
-    if (link === this.#current) {
-      this.#current = null;
-      this.#replacingSinceMs = null;
-      if (end.silent) this.#leftSilent(link);
-      // Dial the endpoint that just failed last.
-      if (this.#dials.size === 0) this.#round = [...this.#others(link.url), link.url];
-      // Reconnect immediately, but back off if connections keep closing right after their handshake.
-      this.#shortLives = nowMs < (this.#upMs ?? 0) + shortLifeMs ? this.#shortLives + 1 : 0;
-      const isLoop = this.#shortLives > shortLivesMax;
-      this.#dialDueMs = isLoop ? nowMs + retryDelayMs(this.#shortLives - shortLivesMax, this.#host.random) : nowMs;
+    if (link === this.attached) {
+      if (link === this.#current) this.#lose(link);
+      this.#silent = null;
       this.#careful = end.refused;
-      this.#listener.onDown(link, end);
-    } else if (this.#dials.delete(link)) {
-      this.#dialFailed(link, end);
-    } else {
-      this.#slow.delete(link);
+      return this.#listener.onDown(link, end);
     }
+    const dial = this.#dials.remove(link, end);
+    if (dial === 'awaited') this.#dialFailed(link, end);
+    else if (dial === 'slow' && this.#current === null) this.#listener.onFailure(end, link.url);
   }
 
   /** Schedules the next dial: immediately within a round, and after a backoff once the whole round has failed. */
   #dialFailed(link: Link, end: LinkEnd): void {
-    const nowMs = this.#host.nowMs();
-    const isRoundLost = this.#round.length === 0 && this.#dials.size === 0 && this.#current === null;
-    if (this.#round.length > 0) this.#dialDueMs = nowMs;
-    else if (isRoundLost) this.#dialDueMs = nowMs + retryDelayMs(this.#roundsFailed++, this.#host.random);
-    if (this.#current === null && this.#awake) this.#listener.onFailure(end, link.url);
-    if (isRoundLost) this.#reportRejection();
+    if (this.#current === null) this.#listener.onFailure(end, link.url);
+    if (this.#round.length > 0) this.#dialDueMs = this.#host.nowMs();
+    else this.#endRoundIfLost();
   }
 
-  #reportRejection(): void {
+  #endRoundIfLost(): void {
+    if (this.#current !== null || this.#dials.isAnyAwaited) return;
+    const nowMs = this.#host.nowMs();
+    if (this.#roundsFailed === 0) this.#failingSinceMs = nowMs;
+    this.#dialDueMs = nowMs + retryDelayMs(this.#roundsFailed++, this.#host.random);
     const detail = this.#rejection;
     this.#rejection = null;
-    if (detail !== null && (this.#slow.size === 0 || this.#roundsFailed >= rejectedRoundsMin))
+    if (detail !== null && (this.#dials.isEmpty || nowMs >= this.#failingSinceMs + rejectedMsMin))
       this.#listener.onUnauthenticated(detail);
   }
 }

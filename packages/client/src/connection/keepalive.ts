@@ -4,13 +4,18 @@ import { Lateness } from './lateness.ts';
 export interface KeepaliveOptions {
   /** The longest silence allowed between dialing and the end of the handshake. Any received data restarts it. */
   readonly openTimeoutMs: number;
+  /**
+   * If present, a dial may be silent for {@link acceptedDialMs} once a node has it. `connected` means that this is so when
+   * the TCP connection is established. Behind a load balancer, only data proves it, which `responding` selects.
+   */
+  readonly acceptedWhen?: 'connected' | 'responding';
   /** How long the node may be silent before the client sends a ping, while responses are outstanding. */
   readonly quietMs: number;
   /** Like `quietMs`, but while no response is outstanding. A watch relies on these pings to detect a dead node. */
   readonly idleMs: number;
   /** The node becomes suspect if it is silent after a ping for this long plus two round trips. */
   readonly suspectMs: number;
-  /** The connection is closed if the node is silent after a ping for this long plus two round trips. */
+  /** The connection counts as failed if the node is silent after a ping for this long plus two round trips. */
   readonly pongTimeoutMs: number;
   /** Shared with the earlier and later connections to the same region. By default, a connection has its own. */
   readonly lateness?: Lateness;
@@ -21,6 +26,8 @@ export interface KeepaliveOptions {
  * client has not read its socket yet.
  */
 export const ownPauseMs = 100;
+/** How long a dial that a node has accepted may be silent. A paused or busy node serves it later. */
+export const acceptedDialMs = 20_000;
 /** A frame or partial frame of at least this size counts as a large transfer, which may delay other responses. */
 const largeBytes = 16 * 1_024;
 /**
@@ -85,6 +92,13 @@ export class Keepalive {
   /** The shortest measured round trip, or 0 if it is unknown. */
   get roundTripMs(): number {
     return this.#roundTripMs ?? 0;
+  }
+
+  /** True if a node has the connection, although it may not have responded; see {@link KeepaliveOptions.acceptedWhen}. */
+  get isAccepted(): boolean {
+    const { acceptedWhen } = this.#options;
+    if (acceptedWhen === undefined) return false;
+    return this.#heardMs > 0 || (acceptedWhen === 'connected' && this.#socket.isConnecting?.() !== true);
   }
 
   /** Returns when the last byte was seen to arrive, or 0 if none has. */
@@ -160,7 +174,8 @@ export class Keepalive {
   #check(nowMs: number): Beat {
     const { openTimeoutMs, quietMs, idleMs, suspectMs, pongTimeoutMs } = this.#options;
     if (!this.#greeted) {
-      const dueMs = this.#quietSinceMs + openTimeoutMs + this.#lateness.patienceMs(nowMs);
+      const silentMsMax = openTimeoutMs + this.#lateness.patienceMs(nowMs);
+      const dueMs = this.#quietSinceMs + Math.max(silentMsMax, this.isAccepted ? acceptedDialMs : 0);
       return nowMs < dueMs ? { kind: 'wait', untilMs: dueMs } : { kind: 'dead', detail: 'the handshake timed out' };
     }
     if (this.#pingSentMs !== null) {

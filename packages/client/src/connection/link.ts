@@ -4,6 +4,7 @@ import {
   ProtocolError,
   forceFeature,
   indirectFeature,
+  isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
   protocolVersion,
@@ -46,6 +47,11 @@ export interface LinkListener {
   readonly onWelcome: (welcome: WelcomeMessage) => void;
   /** Called with the messages of one frame, except for `welcome`, `goodbye` and `pong`. */
   readonly onMessages: (messages: readonly ServerMessage[]) => void;
+  /**
+   * Called when the node stops responding, and when it responds again. With this callback, a silent link stays open.
+   * Without it, the link closes.
+   */
+  readonly onSilence?: (isSilent: boolean) => void;
   /** Called once, when the link closes. No other callback follows. */
   readonly onDown: (reason: LinkEnd) => void;
 }
@@ -108,6 +114,8 @@ export class Link {
   #welcomedMs = 0;
   #goodbye: GoodbyeMessage | null = null;
   #down = false;
+  /** When the node was found to be silent, or null while it responds. */
+  #silentSinceMs: number | null = null;
   #hasSentFeatures = false;
   /** True once the node has announced the features of 0.5, the oldest release that this client supports. */
   #isSupported = false;
@@ -192,6 +200,11 @@ export class Link {
     return this.#socket.heardBytes === undefined;
   }
 
+  /** See {@link Keepalive.isAccepted}. */
+  get isAccepted(): boolean {
+    return this.#keepalive.isAccepted;
+  }
+
   /** When the last byte arrived, or 0 if none has. */
   get heardMs(): number {
     return this.#keepalive.heardMs(this.#host.nowMs());
@@ -270,13 +283,22 @@ export class Link {
   /** Runs the keepalive check. Returns when to call this method again. */
   tick(nowMs: number): number {
     if (this.#down) return Number.POSITIVE_INFINITY;
-    const beat = this.#keepalive.beat(nowMs);
-    if (beat.kind === 'dead') {
-      this.#end(beat.detail, true);
-      return Number.POSITIVE_INFINITY;
+    if (this.#silentSinceMs !== null) {
+      // Part of a large message is noticed only by polling.
+      if (this.heardMs <= this.#silentSinceMs) return nowMs + this.#options.pongTimeoutMs;
+      this.#setSilentSince(null);
     }
+    const beat = this.#keepalive.beat(nowMs);
     if (beat.kind === 'ping') this.#ping(() => {});
-    return beat.untilMs;
+    if (beat.kind !== 'dead') return beat.untilMs;
+    if (this.#welcome === null || this.#listener.onSilence === undefined) this.#end(beat.detail, true);
+    else this.#setSilentSince(nowMs);
+    return this.tick(nowMs);
+  }
+
+  #setSilentSince(sinceMs: number | null): void {
+    this.#silentSinceMs = sinceMs;
+    this.#listener.onSilence?.(sinceMs !== null);
   }
 
   get #isCareful(): boolean {
@@ -309,7 +331,9 @@ export class Link {
   #flush(): void {
     if (this.#queue.length === 0 || this.#down) return;
     const nowMs = this.#host.nowMs();
-    if (this.#welcome !== null && nowMs >= this.#measureDueMs && this.#pings.size === 0) {
+    const isMeasureDue = this.#welcome !== null && nowMs >= this.#measureDueMs && this.#pings.size === 0;
+    // A pong for each renewal would double what an idle fleet costs the nodes in writes.
+    if (isMeasureDue && !this.#queue.every(isRenewalRequest)) {
       this.#measureDueMs = nowMs + measureEveryMs;
       this.#queue.push(this.#newPing(() => {}));
     }
@@ -343,6 +367,7 @@ export class Link {
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));
     }
     if (this.#welcome === null) messages = this.#onceSupported(messages);
+    if (this.#silentSinceMs !== null && !messages.some(({ kind }) => kind === 'goodbye')) this.#setSilentSince(null);
     const rest: ServerMessage[] = [];
     for (const message of messages) {
       if (message.kind === 'welcome') this.#greet(message);
@@ -426,6 +451,10 @@ function isLocalRead(message: ClientMessage): boolean {
   if (message.kind !== 'request') return false;
   const { operation } = message;
   return (operation.kind === 'get' || operation.kind === 'read') && !operation.consistent;
+}
+
+function isRenewalRequest(message: ClientMessage): boolean {
+  return message.kind === 'request' && isRenewal(message.operation);
 }
 
 /** True if the response can depend on the client's features: a write can violate a schema, and a region can be indirect. */

@@ -1,5 +1,6 @@
 import type { WelcomeMessage } from '@skerry/protocol';
 import type { Host } from '../host.ts';
+import { acceptedDialMs } from './keepalive.ts';
 import { Link, type LinkOptions } from './link.ts';
 
 export interface Probed {
@@ -10,17 +11,21 @@ export interface Probed {
   readonly slowestMs: number;
 }
 
+interface ProbeOptions {
+  readonly host: Host;
+  readonly url: string;
+  readonly options: LinkOptions;
+  readonly pings?: number;
+  /** If present, a probe that a node has accepted stays open after `openTimeoutMs`, and calls this function instead. */
+  readonly onSlow?: () => void;
+}
+
 /**
  * Connects to a node, pings it `pings` times, and disconnects. It calls `done` once, with null if the handshake or a
  * pong takes longer than `openTimeoutMs`, or if the connection fails. Returns a function that cancels the probe.
  */
 export function probe(
-  {
-    host,
-    url,
-    options,
-    pings = 1,
-  }: { readonly host: Host; readonly url: string; readonly options: LinkOptions; readonly pings?: number },
+  { host, url, options, pings = 1, onSlow }: ProbeOptions,
   done: (probed: Probed | null) => void,
 ): () => void {
   let ended = false;
@@ -33,12 +38,14 @@ export function probe(
   };
   const startTimer = (): (() => void) =>
     host.setTimer(options.openTimeoutMs, () => {
-      end(null);
+      if (onSlow === undefined || !link.isAccepted) return end(null);
+      cancelTimer = host.setTimer(acceptedDialMs - options.openTimeoutMs, () => end(null));
+      onSlow();
     });
   let cancelTimer = startTimer();
   const link = new Link(url, {
     host,
-    options,
+    options: { ...options, acceptedWhen: 'connected' },
     listener: {
       onWelcome: (welcome) => {
         const ping = (left: number, leastMs: number, mostMs: number): void => {

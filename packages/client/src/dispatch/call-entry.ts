@@ -20,6 +20,8 @@ export interface CallRequest extends Traits {
   /** How long a read waits for the node to catch up with the session. Null selects the default (see `afterOf`). */
   readonly catchUpMs: number | null;
   readonly signal?: AbortSignal | undefined;
+  /** For this long after each attempt, a missing response says nothing about the node. Only renewals have it. */
+  readonly unhurriedMs?: number;
 }
 
 export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>> {
@@ -79,7 +81,10 @@ export class CallEntry implements Linked<CallEntry> {
   owner: { readonly stop: (entry: CallEntry, code: 'ABORTED' | 'CLOSED') => void } | null = null;
   id: { readonly session: Session; readonly sequence: number } | null = null;
   requestId: number | null = null;
+  /** Since when the node is expected to work on the last attempt. */
   sentMs = 0;
+  /** True while the attempt counts in {@link Route.awaited}. */
+  isAwaited = false;
   firstSentMs: number | null = null;
   /** Null if the call needs no credit. */
   queue: SendQueue<CallEntry> | null = null;

@@ -18,6 +18,8 @@ export class Call {
   #renewals = 0;
   #mayBeApplied = false;
   #wasSent = false;
+  /** The connection of the last attempt has fallen silent. */
+  #isSilenced = false;
   /** The last attempt was refused as OVERLOADED, so the next one needs the retry budget. */
   #wasOverloaded = false;
 
@@ -45,6 +47,7 @@ export class Call {
     this.#wasOverloaded = false;
     this.#phase = 'inFlight';
     this.#wasSent = true;
+    this.#isSilenced = false;
     // After the deadline, an attempt is sent only to learn the outcome of an earlier one. Its timeout is 0, so the node
     // fences the write immediately.
     const timeoutMs = this.#options.timeoutMs === null ? null : Math.max(0, Math.ceil(this.#deadlineMs - nowMs));
@@ -100,6 +103,12 @@ export class Call {
     return this.tick(nowMs);
   }
 
+  /** The connection has fallen silent. The attempt stays open, but the call ends when it would after {@link lost}. */
+  silenced(nowMs: number): CallAction {
+    this.#isSilenced = true;
+    return this.#options.repeatable ? this.tick(nowMs) : this.lost(nowMs);
+  }
+
   /**
    * Called when the client gives up on the call's region. A write that this region may have applied ends as
    * `undecided`, because it must not be retried in another region (docs/client.md). Any other call may move.
@@ -115,7 +124,7 @@ export class Call {
     const unknown = this.mayBeApplied;
     // The grace period applies only if a response is outstanding. A call that was never sent, or was always refused,
     // ends at its deadline.
-    const pending = unknown || this.#phase === 'inFlight';
+    const pending = unknown || (this.#phase === 'inFlight' && !this.#isSilenced);
     const endMs = pending ? this.#deadlineMs + this.#options.graceMs : this.#deadlineMs;
     if (nowMs >= endMs) {
       if (!this.#options.write) return this.#settle({ kind: 'expired', outcome: null });

@@ -56,7 +56,7 @@ export class Dispatcher {
       host,
       options,
       token,
-      link: () => this.#connector.current,
+      link: () => this.#connector.attached,
       urls: () => urls(this.#region),
       listener: {
         onMessages: (route, messages) => this.#receive(route, messages),
@@ -80,6 +80,7 @@ export class Dispatcher {
       listener: {
         onUp: (link, welcome) => this.#up(link, welcome),
         onMessages: (_, messages) => this.#receive(this.#routes.main, messages),
+        onSilence: (link, isSilent) => (isSilent ? this.#silenced() : this.#resumed(link)),
         onDown: (_, end) => this.#down(end),
         onFailure: (end, url) => {
           listener.onFailure(this, end, url);
@@ -291,8 +292,8 @@ export class Dispatcher {
     switch (action.kind) {
       case 'wait':
         entry.wakeMs = action.untilMs;
-        if (entry.requestId !== null && !entry.request.patient)
-          entry.wakeMs = Math.min(entry.wakeMs, this.#health.dueMs(entry.sentMs, nowMs ?? this.#host.nowMs()));
+        if (entry.requestId !== null)
+          entry.wakeMs = Math.min(entry.wakeMs, this.#health.dueMs(entry, nowMs ?? this.#host.nowMs()));
         return this.#alarm.at(entry.wakeMs);
       case 'send':
         return this.#send(entry, action, nowMs ?? this.#host.nowMs());
@@ -336,7 +337,7 @@ export class Dispatcher {
     entry.awaited = after?.partitions ?? null;
     const message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
-    this.#alarm.at(nowMs + this.#options.quietMs);
+    if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);
   }
 
@@ -374,6 +375,26 @@ export class Dispatcher {
     this.#listener.onUp(this, welcome);
     this.#reportTrouble();
     this.#alarm.at(0);
+  }
+
+  #silenced(): void {
+    const nowMs = this.#host.nowMs();
+    for (const entry of this.#sentOnMain()) this.#apply(entry, entry.call.silenced(nowMs));
+    this.#reportTrouble();
+    this.#alarm.at(0);
+  }
+
+  #resumed(link: Link): void {
+    // The node is only now getting to these calls, so their age is no reason to leave it.
+    for (const entry of this.#sentOnMain()) entry.sentMs = this.#host.nowMs();
+    this.#advanceAll();
+    this.#streams.sendAll(link);
+    this.#reportTrouble();
+    this.#alarm.at(0);
+  }
+
+  #sentOnMain(): CallEntry[] {
+    return [...this.#calls.all()].filter(({ requestId, route }) => requestId !== null && route === this.#routes.main);
   }
 
   #down(end: LinkEnd | null): void {
@@ -490,7 +511,8 @@ export class Dispatcher {
     this.#reportTrouble();
     for (const entry of this.#calls.all()) {
       if (entry.wakeMs <= nowMs) {
-        if (this.#health.isStalled(entry, nowMs)) stalled.add(entry.route as Route);
+        if (this.#health.awaitIfDue(entry, nowMs)) nextMs = nowMs;
+        else if (this.#health.isStalled(entry, nowMs)) stalled.add(entry.route as Route);
         this.#advance(entry, nowMs);
       }
       nextMs = Math.min(nextMs, Math.max(entry.wakeMs, nowMs + graceMs));

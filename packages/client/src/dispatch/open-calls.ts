@@ -131,6 +131,7 @@ export class OpenCalls {
     entry.pipeline = entry.queue?.pipeline ?? null;
     entry.route = this.routeOf(entry);
     countOpen(entry, 1);
+    if (!entry.request.patient && entry.request.unhurriedMs === undefined) setAwaited(entry, true);
     if (entry.request.regions !== undefined) this.#regionCallCount++;
     if (isQuorumless(entry.request.operation)) this.#routes.localWrites.sent(entry.request.partition ?? 0, nowMs);
     return requestId;
@@ -141,6 +142,7 @@ export class OpenCalls {
     entry.requestId = null;
     if ('stream' in entry) return;
     countOpen(entry, -1);
+    setAwaited(entry, false);
     if (entry.request.regions !== undefined) this.#regionCallCount--;
     if (isQuorumless(entry.request.operation)) this.#routes.localWrites.left(entry.request.partition ?? 0);
   }
@@ -191,16 +193,20 @@ export class OpenCalls {
 }
 
 function countOpen({ request, pipeline, route }: CallEntry, change: 1 | -1): void {
-  if (route === null) return;
-  if (pipeline !== null) {
-    pipeline.open += change;
-    route.credit.use(
-      request.queue as number,
-      request.operation.kind === 'leaseGrant' ? leaseGrantCredit * change : change,
-    );
-  }
-  if (request.patient) return;
-  route.awaited += change;
+  if (route === null || pipeline === null) return;
+  pipeline.open += change;
+  route.credit.use(
+    request.queue as number,
+    request.operation.kind === 'leaseGrant' ? leaseGrantCredit * change : change,
+  );
+}
+
+/** Sets whether a healthy node would respond promptly to this open call. While any such call is open, the client pings a quiet node. */
+export function setAwaited(entry: CallEntry, isAwaited: boolean): void {
+  const { route } = entry;
+  if (route === null || entry.isAwaited === isAwaited) return;
+  entry.isAwaited = isAwaited;
+  route.awaited += isAwaited ? 1 : -1;
   if (route.link !== null) route.link.awaiting = route.awaited > 0;
 }
 

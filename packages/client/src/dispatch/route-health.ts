@@ -2,6 +2,7 @@ import type { Answer, ErrorCode } from '@skerry/protocol';
 import type { Connector } from '../connection/connector.ts';
 import { ownPauseMs } from '../connection/keepalive.ts';
 import type { CallEntry } from './call-entry.ts';
+import { setAwaited } from './open-calls.ts';
 import type { Route } from './route.ts';
 import type { Routes } from './routes.ts';
 import { isForLeader } from './traits.ts';
@@ -35,8 +36,9 @@ export class RouteHealth {
     this.#stallMs = stallMs;
   }
 
-  /** When to check a call that was sent at `sentMs`; always in the future. */
-  dueMs(sentMs: number, nowMs: number): number {
+  /** When to check an open call; in the future, unless it is time to await it. */
+  dueMs({ request, sentMs, isAwaited }: CallEntry, nowMs: number): number {
+    if (!isAwaited) return sentMs + (request.unhurriedMs ?? Number.POSITIVE_INFINITY);
     const dueMs = sentMs + this.#allowedMs(nowMs);
     return dueMs > nowMs ? dueMs : Math.max(this.#switchDueMs, nowMs + this.#stallMsMin);
   }
@@ -45,11 +47,19 @@ export class RouteHealth {
    * True if the call is overdue and another node might serve it. A call that waits behind other calls, or behind a
    * large transfer, would wait at any other node too.
    */
-  isStalled({ requestId, request, sentMs, wakeMs, queue, route }: CallEntry, nowMs: number): boolean {
-    if (requestId === null || request.patient || nowMs < sentMs + this.#allowedMs(nowMs)) return false;
+  isStalled({ isAwaited, sentMs, wakeMs, queue, route }: CallEntry, nowMs: number): boolean {
+    if (!isAwaited || nowMs < sentMs + this.#allowedMs(nowMs) || this.#parts.connector.current === null) return false;
     // Timers run before sockets are read, so the response may be waiting after a pause. The next check decides, even if it is late too.
     if (nowMs > wakeMs + ownPauseMs && wakeMs <= sentMs + this.#allowedMs(nowMs)) return false;
     return queue?.isBusy(nowMs) !== true && route?.link?.isTransferring(nowMs) === false;
+  }
+
+  /** Starts to await an open call whose unhurried time is over. Returns true if it did. */
+  awaitIfDue(entry: CallEntry, nowMs: number): boolean {
+    if (entry.requestId === null || entry.isAwaited || nowMs < this.dueMs(entry, nowMs)) return false;
+    entry.sentMs = nowMs;
+    setAwaited(entry, true);
+    return true;
   }
 
   stalled(route: Route, nowMs: number): void {

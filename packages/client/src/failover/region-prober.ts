@@ -37,7 +37,10 @@ interface Known {
   dueMs: number;
   /** The index of the next endpoint to probe. */
   next: number;
+  /** Cancels the probe that the prober is waiting for. */
   cancel: (() => void) | null;
+  /** Cancels the probes that a paused or busy node has yet to serve, by endpoint. Such an endpoint is not dialed again. */
+  readonly slow: Map<string, () => void>;
 }
 
 /** Periodically measures the round-trip time and health of each region. Each probe opens one short-lived connection. */
@@ -57,7 +60,7 @@ export class RegionProber {
   setRegions(regions: readonly RegionId[]): void {
     for (const [region, known] of this.#known) {
       if (regions.includes(region)) continue;
-      known.cancel?.();
+      cancelProbes(known);
       this.#known.delete(region);
     }
     for (const region of regions) {
@@ -68,6 +71,7 @@ export class RegionProber {
           dueMs: this.#host.nowMs() + this.#jittered(firstProbeMs),
           next: 0,
           cancel: null,
+          slow: new Map(),
         });
     }
   }
@@ -127,7 +131,7 @@ export class RegionProber {
   }
 
   close(): void {
-    for (const { cancel } of this.#known.values()) cancel?.();
+    for (const known of this.#known.values()) cancelProbes(known);
     this.#known.clear();
   }
 
@@ -140,13 +144,23 @@ export class RegionProber {
       this.#listener.onChange();
       return;
     }
-    known.cancel = probe({ host: this.#host, url, options: this.#options.link }, (probed) => {
+    if (known.slow.has(url)) return this.#probe(region, known, left - 1);
+    const onSlow = (): void => {
+      if (known.slow.has(url)) return;
+      known.slow.set(url, cancel);
+      known.cancel = null;
+      this.#probe(region, known, left - 1);
+    };
+    const cancel = probe({ host: this.#host, url, options: this.#options.link, onSlow }, (probed) => {
+      // A late response is no evidence that the region is healthy.
+      if (known.slow.delete(url)) return;
       known.cancel = null;
       if (probed !== null) this.#listener.onProbed(url, probed);
       if (this.#known.get(region) !== known) return;
       if (probed?.welcome.region === region) this.#probed(region, known, probed);
       else this.#probe(region, known, left - 1);
     });
+    known.cancel = cancel;
   }
 
   #probed(region: RegionId, known: Known, { welcome, roundTripMs }: Probed): void {
@@ -160,4 +174,9 @@ export class RegionProber {
   #jittered(everyMs: number): number {
     return everyMs * (0.5 + randomFloat(this.#host.random));
   }
+}
+
+function cancelProbes({ cancel, slow }: Known): void {
+  cancel?.();
+  for (const cancelSlow of slow.values()) cancelSlow();
 }

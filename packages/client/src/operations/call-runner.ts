@@ -39,6 +39,12 @@ export interface CallDefaults {
   readonly regions: RegionCount;
 }
 
+export interface RenewalOptions {
+  readonly signal: AbortSignal;
+  readonly region: RegionId | null;
+  readonly unhurriedMs: number;
+}
+
 export type Confirmation = Required<Pick<KeyResult, 'valid' | 'timeout' | 'replicatedTo'>>;
 
 function withMessage(operation: Operation | ControlOperation, message: string): Operation | ControlOperation {
@@ -177,6 +183,11 @@ export class CallRunner {
     if (operation.kind === 'voters')
       return this.#regions.call(request, (result) => this.#regions.loneVoters.corrected(result));
     return this.#regions.call(request, itself);
+  }
+
+  /** Runs a renewal in the region of its leases; see {@link CallRequest.unhurriedMs}. */
+  renew(operation: Operation | ControlOperation, { signal, region, unhurriedMs }: RenewalOptions): Promise<CallResult> {
+    return this.#regions.call({ ...this.#requestOf(operation, { signal }, region), unhurriedMs }, itself);
   }
 
   /** The number of regions that a write with these options waits for. */

@@ -19,7 +19,7 @@ export interface LeaseOptions {
  * The calls that a lease makes. `keepAlive` returns false if the outcome is unknown and the renewal should be retried.
  */
 export interface LeaseCalls {
-  readonly keepAlive: (signal: AbortSignal) => Promise<boolean>;
+  readonly keepAlive: (signal: AbortSignal, remainingMs: number) => Promise<boolean>;
   /** Revokes the lease, and stops waiting for the response when `signal` aborts. */
   readonly revoke: (signal: AbortSignal) => Promise<void>;
   /** Called when the lease is no longer renewed, because it was stopped, revoked or lost. */
@@ -145,7 +145,7 @@ export class Lease {
     });
     let renewed = false;
     try {
-      renewed = await this.#calls.keepAlive(renewal.signal);
+      renewed = await this.#calls.keepAlive(renewal.signal, remainingMs);
     } catch (error) {
       if (error instanceof SkerryError && (error.code === 'LEASE_NOT_FOUND' || error.code === 'CLOSED'))
         this.#lose(error.message);

@@ -19,7 +19,7 @@ export class Leases {
     this.#calls = calls;
     this.#renewals = new Renewals({
       partitionCount: () => calls.partitionCount,
-      ask: (operation, signal, region) => calls.ask(operation, { signal }, region),
+      ask: (operation, options) => calls.renew(operation, options),
     });
   }
 
@@ -38,7 +38,7 @@ export class Leases {
         host: this.#host,
         grantedMs: sentMs ?? this.#host.nowMs(),
         calls: {
-          keepAlive: (signal) => this.#renewals.renew({ lease: id, key, region }, signal),
+          keepAlive: (signal, remainingMs) => this.#renewals.renew({ lease: id, key, region, remainingMs }, signal),
           revoke: async (signal) => {
             mustBeApplied(
               await this.#calls.ask({ kind: 'leaseRevoke', lease: id, key }, { signal }, region),

@@ -3,14 +3,23 @@ import { leasesPerRequestMax, partitionOf, type Answer, type ControlOperation, t
 import { expect } from '../answers.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
+import type { RenewalOptions } from './call-runner.ts';
 
 /** The maximum number of renewal batches in flight per group. Leases that become due meanwhile join the next batch. */
 const askingMax = 2;
+/**
+ * A region delays renewals so that they share a log entry, and a busy one takes longer still. The client therefore doubts
+ * its node only once this share of the lease's remaining time has passed, or `unhurriedMsMax`. Otherwise a whole fleet would
+ * ping and dial whenever the region is slow.
+ */
+const unhurriedShare = 1 / 8;
+const unhurriedMsMax = 1_500;
 
 /** A lease that is to be renewed now. */
 interface Due {
   readonly lease: string;
   readonly key: string;
+  readonly unhurriedMs: number;
   /** Aborts when the renewal is no longer useful, because the lease has expired or was stopped. */
   readonly signal: AbortSignal;
   readonly resolve: (renewed: boolean) => void;
@@ -26,11 +35,7 @@ interface Group {
 
 interface RenewalsHost {
   readonly partitionCount: () => number;
-  readonly ask: (
-    operation: Operation | ControlOperation,
-    signal: AbortSignal,
-    region: RegionId | null,
-  ) => Promise<CallResult>;
+  readonly ask: (operation: Operation | ControlOperation, options: RenewalOptions) => Promise<CallResult>;
 }
 
 /** Renews the leases of a client, and batches the renewals that are due at the same time into one request. */
@@ -47,7 +52,7 @@ export class Renewals {
    * Rejects with `LEASE_NOT_FOUND` if the lease has expired or was revoked.
    */
   renew(
-    { lease, key, region }: { lease: string; key: string; region: RegionId | null },
+    { lease, key, region, remainingMs }: { lease: string; key: string; region: RegionId | null; remainingMs: number },
     signal: AbortSignal,
   ): Promise<boolean> {
     const name = `${region} ${partitionOf(key, this.#host.partitionCount())}`;
@@ -55,7 +60,14 @@ export class Renewals {
     if (group === undefined) this.#groups.set(name, (group = { region, due: [], asking: 0 }));
     const { due } = group;
     const renewed = new Promise<boolean>((resolve, reject) => {
-      due.push({ lease, key, signal, resolve, reject });
+      due.push({
+        lease,
+        key,
+        unhurriedMs: Math.min(unhurriedShare * remainingMs, unhurriedMsMax),
+        signal,
+        resolve,
+        reject,
+      });
       // Resolve on abort without waiting for the batch, because its other leases may have more time left.
       signal.addEventListener('abort', () => resolve(false), { once: true });
     });
@@ -75,9 +87,12 @@ export class Renewals {
     group.asking--;
   }
 
-  async #askAlone({ lease, key, signal, resolve, reject }: Due, region: RegionId | null): Promise<void> {
+  async #askAlone({ lease, key, unhurriedMs, signal, resolve, reject }: Due, region: RegionId | null): Promise<void> {
     try {
-      const { settlement } = await this.#host.ask({ kind: 'leaseKeepAlive', lease, key }, signal, region);
+      const { settlement } = await this.#host.ask(
+        { kind: 'leaseKeepAlive', lease, key },
+        { signal, region, unhurriedMs },
+      );
       resolve(settlement.kind === 'answer' && expect(settlement.answer, 'lease').outcome === 'applied');
     } catch (error) {
       reject(error);
@@ -89,7 +104,9 @@ export class Renewals {
     let answer: Extract<Answer, { kind: 'renewed' }> | null = null;
     try {
       const leases = batch.map(({ lease }) => lease);
-      const { settlement } = await this.#host.ask({ kind: 'renewLeases', leases, key }, unlessAllAbort(batch), region);
+      const unhurriedMs = Math.min(...batch.map((due) => due.unhurriedMs));
+      const options = { signal: unlessAllAbort(batch), region, unhurriedMs };
+      const { settlement } = await this.#host.ask({ kind: 'renewLeases', leases, key }, options);
       if (settlement.kind === 'answer') answer = expect(settlement.answer, 'renewed');
     } catch (error) {
       for (const { reject } of batch) reject(error);

@@ -35,8 +35,10 @@ export class FakeCluster {
   readonly dead = new Set<string>();
   /** Nodes that accept connections and then send nothing. */
   readonly silent = new Set<string>();
-  /** Nodes that do not even complete the opening of a connection, as if they were paused or partitioned. */
+  /** Nodes whose host is partitioned from the client, so that no connection is accepted and nothing arrives. */
   readonly unreachable = new Set<string>();
+  /** Nodes whose host accepts connections and data, which they handle after {@link resume}. */
+  readonly paused = new Set<string>();
   /** Nodes that send a welcome but ignore pings. */
   readonly mute = new Set<string>();
   /** The messages that follow a node's welcome in the same frame. */
@@ -51,6 +53,8 @@ export class FakeCluster {
   readonly leaderless = new Set<string>();
   /** The regions that the nodes announce, each with the names of its nodes. */
   readonly layout: Readonly<Record<string, readonly string[]>>;
+  /** What each paused or unreachable node has yet to handle. TCP loses nothing. */
+  readonly #backlog = new Map<string, (() => void)[]>();
   readonly #sockets = new Map<string, Set<ServerSocket>>();
   /** Selects the messages that a node treats as undecodable. A frame that contains one closes the connection. */
   refuses: (message: ClientMessage) => boolean = () => false;
@@ -100,8 +104,15 @@ export class FakeCluster {
     for (const node of this.nodesOf(region)) {
       this.dead.delete(node);
       this.silent.delete(node);
-      this.unreachable.delete(node);
+      this.resume(node);
     }
+  }
+
+  /** Ends the pause or the partition of a node. */
+  resume(node: string): void {
+    this.paused.delete(node);
+    this.unreachable.delete(node);
+    for (const handle of this.#backlog.get(node)?.splice(0) ?? []) handle();
   }
 
   welcomeOf(node: string, change: Partial<WelcomeMessage> = {}): WelcomeMessage {
@@ -150,9 +161,14 @@ export class FakeCluster {
     this.#sockets.delete(node);
   }
 
+  /** The number of open connections to a node, including those that it has not served. */
+  openTo(node: string): number {
+    return this.#sockets.get(node)?.size ?? 0;
+  }
+
   /** Returns the number of open connections to the nodes of a region. */
   openAt(region: string): number {
-    return this.nodesOf(region).reduce((sum, node) => sum + (this.#sockets.get(node)?.size ?? 0), 0);
+    return this.nodesOf(region).reduce((sum, node) => sum + this.openTo(node), 0);
   }
 
   send(node: string, ...messages: ServerMessage[]): void {
@@ -180,8 +196,12 @@ export class FakeCluster {
     socket.onClose = () => {
       sockets.delete(socket);
     };
-    socket.onFrame = (bytes) => {
-      if (this.silent.has(node) || this.unreachable.has(node)) return;
+    const whenRunning = (handle: () => void): void => {
+      if (!this.paused.has(node) && !this.unreachable.has(node)) return handle();
+      this.#backlog.set(node, [...(this.#backlog.get(node) ?? []), handle]);
+    };
+    const receive = (bytes: Uint8Array): void => {
+      if (this.silent.has(node)) return;
       const messages = decodeClientFrame(bytes) as ClientMessage[];
       this.frames.push(messages);
       if (messages.some(this.refuses)) {
@@ -193,7 +213,12 @@ export class FakeCluster {
       }
       for (const message of messages) this.#take(node, socket, message);
     };
-    if (!this.unreachable.has(node)) socket.open();
+    socket.onFrame = (bytes) => whenRunning(() => receive(bytes));
+    socket.isConnecting = this.unreachable.has(node);
+    whenRunning(() => {
+      socket.isConnecting = false;
+      socket.open();
+    });
   }
 
   #take(node: string, socket: ServerSocket, message: ClientMessage): void {

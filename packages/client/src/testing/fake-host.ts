@@ -15,6 +15,8 @@ export interface ServerSocket {
   readonly drip: (bytes: number) => void;
   /** Closes the connection from the server's side. */
   readonly cut: (detail?: string) => void;
+  /** True while no host has accepted the connection. */
+  isConnecting: boolean;
   onFrame: (bytes: Uint8Array) => void;
   onClose: () => void;
 }
@@ -82,6 +84,7 @@ export class FakeHost implements Host {
       cut: (detail = 'cut') => {
         end(detail);
       },
+      isConnecting: false,
       onFrame: () => {},
       onClose: () => {},
     };
@@ -96,6 +99,7 @@ export class FakeHost implements Host {
           });
       },
       bufferedBytes: () => 0,
+      isConnecting: () => server.isConnecting,
       ...(this.shortSighted ? {} : { heardBytes: () => heardBytes }),
       close: () => {
         if (ended) return;
