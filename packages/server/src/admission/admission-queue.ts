@@ -37,6 +37,8 @@ export class Flow<R extends Admitted<R>> {
   busyPeriod = -1;
   /** How many requests the client may have open in this queue. `onCredit` reports each change to the client. */
   credit: number = creditDefault;
+  /** True if the client's reads also use the patient queue. It counts those against this credit. */
+  hasPatientReads = false;
 
   constructor(queue: AdmissionQueue<R>, onCredit: (requests: number) => void = () => {}) {
     this.queue = queue;
@@ -230,9 +232,15 @@ export class AdmissionQueue<R extends Admitted<R>> {
     if (flow.waiting.size === 0) this.#backlog.delete(flow);
   }
 
+  /** Adds the credit that the client's reads in the patient queue use. Otherwise its demand here could never reach the limit. */
+  allowPatientReads(flow: Flow<R>): void {
+    flow.hasPatientReads = true;
+    if (flow.credit !== creditDefault) this.#updateCredit(flow);
+  }
+
   #updateCredit(flow: Flow<R>): void {
     const share = Math.max(creditMin, Math.ceil((creditPerShare * this.#limit.value) / this.#busyClients));
-    const credit = share + flow.stalledCount;
+    const credit = share + flow.stalledCount + (flow.hasPatientReads ? creditMin : 0);
     // A small change is not worth a message to the client.
     if (Math.abs(credit - flow.credit) < share / 8) return;
     flow.credit = credit;

@@ -72,6 +72,24 @@ describe('a node with more requests than it can serve', () => {
     expect(delayMs < 70).toBe(isShort);
   });
 
+  it.each(['before', 'after'])(
+    'raises its limit for the reads of a client that has written once %s its first read',
+    (when) => {
+      const node = new Node();
+      const client = new Client(node);
+      const get = { kind: 'get', key: keyIn(0), consistent: true } as const;
+      node.perMs = 100;
+      node.baseMs = 10;
+      if (when === 'after') client.send(1, null, get);
+      client.send(1);
+      node.run(100);
+      const sendWithinCredit = (): void =>
+        client.send(Math.min(256, client.credit!) - client.source.open.size, null, get);
+      node.run(2_000, sendWithinCredit);
+      expect(client.credit).toBeGreaterThanOrEqual(256);
+    },
+  );
+
   it('starves no client among thousands of light ones', () => {
     const node = new Node();
     const clients = Array.from({ length: 1_000 }, () => new Client(node));

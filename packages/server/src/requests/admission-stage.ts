@@ -146,7 +146,10 @@ export class AdmissionStage {
     const index = flowIndex(id, isPatient);
     const queue = (this.#queues[index] ??= new AdmissionQueue(this.#hostOfQueue(id), { isPatient }));
     // A caller's flows outlive its requests. A closure here would keep the owner of the first one, such as a whole HTTP call.
-    return (flows[index] = new Flow(queue, isPatient ? undefined : owner.onCredit?.bind(owner, id)));
+    const flow = (flows[index] = new Flow(queue, isPatient ? undefined : owner.onCredit?.bind(owner, id)));
+    const credited = flows[flowIndex(id, false)];
+    if (flows[flowIndex(id, true)] !== undefined) credited?.queue.allowPatientReads(credited);
+    return flow;
   }
 
   #hostOfQueue(id: number): AdmissionHost<OpenRequest> {
