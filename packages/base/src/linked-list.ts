@@ -24,6 +24,10 @@ export class LinkedList<T extends Linked<T>> {
     return this.#first;
   }
 
+  get last(): T | null {
+    return this.#last;
+  }
+
   /** `member` must be in no list. */
   add(member: T): void {
     assert(member.list === null, 'a member of one list at a time');

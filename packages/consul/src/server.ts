@@ -1,11 +1,16 @@
 import type { FrontEndHost, RunningFrontEnd } from '@skerry/api';
-import { explainHeaderLimit, Http1Shutdown, listen, makeServer, Pipelines, type ServerTls } from '@skerry/sockets';
+import {
+  explainHeaderLimit,
+  Http1Shutdown,
+  listen,
+  makeServer,
+  Pipelines,
+  type ListenAddress,
+  type ServerTls,
+} from '@skerry/sockets';
 import { Handler } from './handler.ts';
 
-export interface ConsulAddress {
-  readonly host: string;
-  /** 0 picks a free port. */
-  readonly port: number;
+export interface ConsulAddress extends ListenAddress {
   readonly tls: ServerTls | null;
 }
 

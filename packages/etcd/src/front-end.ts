@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FrontEndHost, RunningFrontEnd } from '@skerry/api';
 import { NumberTable } from '@skerry/base';
-import { DualServer, Pipelines, type Http2Stream, type ServerTls } from '@skerry/sockets';
+import { DualServer, Pipelines, type Http2Stream, type ListenAddress, type ServerTls } from '@skerry/sockets';
 import { knownError, refusal } from './errors.ts';
 import { Member } from './member.ts';
 import type { Call, CallOptions } from './transport/call.ts';
@@ -12,10 +12,7 @@ import { serveHttp } from './transport/gateway.ts';
 import { isGrpc, refuseGrpc, serveGrpc } from './transport/grpc.ts';
 import { Waves } from './transport/waves.ts';
 
-export interface EtcdAddress {
-  readonly host: string;
-  /** 0 picks a free port. */
-  readonly port: number;
+export interface EtcdAddress extends ListenAddress {
   readonly tls: ServerTls | null;
 }
 

@@ -31,6 +31,7 @@ import {
 import type { NodeServerParts } from './lifecycle/node-parts.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './runtime/log.ts';
+import { OpenFiles } from './network/open-files.ts';
 import { NodeServer, type NodeStorage, type Urls } from './node/node-server.ts';
 import { listenForPeers } from './peers/listener.ts';
 import { cryptoRandom } from './runtime/random.ts';
@@ -157,11 +158,13 @@ async function startNode(
       onOpenToOthers: (warning) => log.warn(warning),
     });
   const storage = config.autoJoin && recovery === null ? await openUnlessOutdated(config, open, log) : await open();
+  const openFiles = new OpenFiles(config.node, log);
   const server = new NodeServer({
     config,
     version: parts.version ?? '0.6.0',
     storage,
     makeLink,
+    openFiles,
     certificates,
     ...context,
   });
@@ -171,6 +174,7 @@ async function startNode(
     const peerListener = await listenForPeers({
       host: config.host,
       port: config.peerPort,
+      descriptors: openFiles.budget.peers,
       limits: config.peerLimits,
       certificates,
       features: () => server.features,

@@ -5,7 +5,7 @@ import { explainHeaderLimit } from './header-limit.ts';
 import { Http1Shutdown } from './http1-shutdown.ts';
 import { Http2Connection } from './http2/connection.ts';
 import type { Http2Stream } from './http2/stream.ts';
-import { listen, makeServer, type ServerTls } from './listen.ts';
+import { listen, makeServer, type ListenAddress, type ServerTls } from './listen.ts';
 import { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
 
 /** The start of the HTTP/2 connection preface (RFC 9113, section 3.4). No HTTP/1.1 request begins like this. */
@@ -70,7 +70,7 @@ export class DualServer {
   /**
    * Starts listening and resolves to the port. Port 0 selects a free port. Rejects with the operating system's error.
    */
-  listen(address: { readonly host: string; readonly port: number }): Promise<number> {
+  listen(address: ListenAddress): Promise<number> {
     return listen(this.#server, address);
   }
 

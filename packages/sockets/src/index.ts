@@ -1,7 +1,9 @@
+export { queueConnections } from './accept-queue.ts';
 export { closeReason, closeWithReason, nodeCloseCode } from './close.ts';
 export { Dialer, handshakeMsMax, type Dialed, type DialFailure } from './dialer.ts';
 export { Keepalive } from './keepalive.ts';
 export { dial, dialNode, type CallerTls, type DialOptions } from './dial.ts';
+export { DescriptorBudget, openFilesLimit, type DescriptorShare } from './descriptors.ts';
 export { download } from './download.ts';
 export { DualServer, type DualServerOptions } from './dual-server.ts';
 export { dialFailure } from './failure.ts';
@@ -10,7 +12,7 @@ export { Http1Shutdown } from './http1-shutdown.ts';
 export { encodeHeaders } from './http2/hpack.ts';
 export type { Http2Stream, Http2StreamListener } from './http2/stream.ts';
 export { limitFrames } from './frame-limit.ts';
-export { isPortFree, listen, listenBacklog, makeServer, portOf, type ServerTls } from './listen.ts';
+export { isPortFree, listen, listenBacklog, makeServer, portOf, type ListenAddress, type ServerTls } from './listen.ts';
 export { forwardUpgrade, type IncomingUpgrade } from './forward.ts';
 export {
   locateNode,

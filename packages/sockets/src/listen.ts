@@ -2,6 +2,8 @@ import { once } from 'node:events';
 import { createServer, maxHeaderSize, type RequestListener, type Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { createServer as createPlainServer, type AddressInfo } from 'node:net';
+import { queueConnections } from './accept-queue.ts';
+import type { DescriptorShare } from './descriptors.ts';
 import { tokenRoomBytes } from './header-limit.ts';
 import type { LiveCertificates } from './tls/live-certificates.ts';
 import { answerPlainText } from './tls/plain-text.ts';
@@ -46,11 +48,17 @@ export function makeServer(
  */
 export const listenBacklog = 65_535;
 
-/** Starts listening and resolves to the port. Port 0 selects a free port. Rejects with the operating system's error. */
-export async function listen(
-  server: Server,
-  { host, port }: { readonly host: string; readonly port: number },
-): Promise<number> {
+export interface ListenAddress {
+  readonly host: string;
+  /** 0 selects a free port. */
+  readonly port: number;
+  /** The ports of a node have a share of its descriptors, and an accept queue; see {@link queueConnections}. */
+  readonly descriptors?: DescriptorShare | undefined;
+}
+
+/** Starts listening and resolves to the port. Rejects with the operating system's error. */
+export async function listen(server: Server, { host, port, descriptors }: ListenAddress): Promise<number> {
+  if (descriptors !== undefined) queueConnections(server, descriptors);
   server.listen(port, host, listenBacklog);
   await once(server, 'listening');
   return portOf(server);

@@ -18,6 +18,7 @@ export const metricGroups: readonly MetricGroup[] = [
       admission_queued: 'Requests waiting for admission.',
       admission_rejected_total: 'Non-blocking calls rejected under overload, by where they waited: node or client.',
       client_connections: 'Open client connections.',
+      connections_refused_total: 'Connections that the node refused because of its limit on open files.',
       client_goodbyes_total: 'Client connections that the node closed, by code.',
       admin_request_errors_total: 'Admin port errors, including failed readiness checks, by code.',
       rate_limited_total: 'Requests rejected by rate limits, by token or issuer.',

@@ -220,12 +220,13 @@ export class ClientConnection implements RequestOwner {
     if (this.#pagingWatches.size > 0 && this.#outbox.isBacklogLow) this.#requestNextPage();
     const bytes = this.#receivedBytes();
     // Part of a large frame counts as activity, because the full frame may take long to arrive.
-    if (bytes !== this.#bytesAtLastCheck) this.#recordActivity();
+    // Nor is a client silent while its messages wait for the node.
+    if (bytes !== this.#bytesAtLastCheck || this.#inbox.isQueued) this.#recordActivity();
     this.#bytesAtLastCheck = bytes;
     const silentMs = nowMs - this.#lastActivityAtMs;
     const problem = this.#caller.problem();
     if (problem !== null) this.goodbye('UNAUTHENTICATED', problem);
-    else if (!this.#isHandshakeDone && !this.#inbox.isQueued && silentMs > handshakeMs)
+    else if (!this.#isHandshakeDone && silentMs > handshakeMs)
       this.goodbye('IDLE', `the client sent no hello within ${handshakeMs} ms`);
     else if (silentMs > 2 * pingMs) this.goodbye('IDLE', `the client sent nothing for ${2 * pingMs} ms`);
     else if (silentMs > pingMs && !this.#pinged) {

@@ -90,7 +90,7 @@ test('a client that sends little is neither paused nor kept waiting', () => {
 });
 
 const hello = { kind: 'hello' } as ClientMessage;
-const request = { kind: 'request' } as ClientMessage;
+const request = { kind: 'request', operation: { kind: 'leaseGrant' } } as ClientMessage;
 
 test("a connection's hello and first request wait in the setup queue, and it is paused if it sends more meanwhile", () => {
   const steps: (() => void)[] = [];
@@ -110,10 +110,10 @@ test("a connection's hello and first request wait in the setup queue, and it is 
   expect([handled, steps]).toEqual([[0, 1, 2, 3], []]);
 });
 
-test('the pings of a client that has not sent a request do not wait in the setup queue', () => {
+test('the pings and renewals of a client that has sent no other request do not wait in the setup queue', () => {
   inbox.add([hello]);
   host.paceSetup = () => {};
-  inbox.add(pings(0, 1));
+  inbox.add([{ kind: 'request', operation: { kind: 'leaseKeepAlive' } } as ClientMessage, ...pings(0, 1)]);
   expect(handled).toEqual([0]);
 });
 

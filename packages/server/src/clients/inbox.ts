@@ -1,4 +1,4 @@
-import type { ClientMessage, RefusedRequest } from '@skerry/protocol';
+import { isRenewal, type ClientMessage, type RefusedRequest } from '@skerry/protocol';
 import type { ClientSocket } from './client-socket.ts';
 
 type Message = ClientMessage | RefusedRequest;
@@ -124,7 +124,7 @@ export class Inbox {
   };
 }
 
-/** Other messages are cheap, and a late pong would make the client look for another node. */
-function isSetupStep({ kind }: Message): boolean {
-  return kind === 'hello' || kind === 'request';
+/** Other messages are cheap. A late pong would make the client look for another node, and a late renewal could cost it a lease. */
+function isSetupStep(message: Message): boolean {
+  return message.kind === 'hello' || (message.kind === 'request' && !isRenewal(message.operation));
 }

@@ -73,12 +73,17 @@ export class FrontEnds implements ClientApi {
 
   /** Opens the configured ports. Their URLs have the host of `clientUrl`. */
   async listen(clientUrl: string): Promise<FrontEndUrls> {
-    const { config, certificates } = this.#parts;
+    const { config, certificates, openFiles } = this.#parts;
     const tls: ServerTls | null = certificates && { certificates, callers: config.tlsClients ? 'required' : 'none' };
     for (const { name, start } of protocols) {
       const port = config[`${name}Port`];
       if (port === null) continue;
-      const running = await start(this.#host(), { host: config.host, port, tls });
+      const running = await start(this.#host(), {
+        host: config.host,
+        port,
+        tls,
+        descriptors: openFiles.budget.clients,
+      });
       this.#running.push(running);
       const url = `${tls === null ? 'http' : 'https'}://${new URL(clientUrl).hostname}:${running.port}`;
       this.#urls = { ...this.#urls, [`${name}Url`]: (name === 'etcd' ? config.advertiseEtcdUrl : null) ?? url };

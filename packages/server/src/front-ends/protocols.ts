@@ -1,12 +1,9 @@
 import type { FrontEndHost, RunningFrontEnd } from '@skerry/protocol';
-import type { ServerTls } from '@skerry/sockets';
+import type { ListenAddress, ServerTls } from '@skerry/sockets';
 
 export type ProtocolName = 'etcd' | 'consul';
 
-export interface FrontEndAddress {
-  readonly host: string;
-  /** 0 picks a free port. */
-  readonly port: number;
+export interface FrontEndAddress extends ListenAddress {
   readonly tls: ServerTls | null;
 }
 

@@ -71,6 +71,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
         ...certificateMetrics(parts.certificates),
         issuers_failing: keyWarnings(sources.access.table.issuers, Date.now()).length,
         client_connections: gateway.connectionCount,
+        connections_refused_total: parts.openFiles.budget.refusedCount,
         http_watches: sources.http.watchCount,
         front_end_watches: sources.frontEnds.watchCount,
         client_requests_open: requests.count,

@@ -8,7 +8,7 @@ import {
   type NodeStatus,
   type RequestHandle,
 } from '@skerry/replica';
-import { listenBacklog, type ServerTls } from '@skerry/sockets';
+import { listenBacklog, queueConnections, type ServerTls } from '@skerry/sockets';
 import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from '../admin/admin-api.ts';
 import { tokenOf } from '../http/callers.ts';
@@ -277,8 +277,10 @@ export class NodeServer {
 
   /** Opens the ports, and returns their addresses. */
   async listen(peerListener: PeerListener): Promise<Urls & FrontEndUrls> {
-    const { config } = this.#parts;
+    const { config, openFiles } = this.#parts;
     this.#peerListener = peerListener;
+    queueConnections(this.#http.app.server, openFiles.budget.clients);
+    queueConnections(this.#admin.server, openFiles.budget.admin);
     await this.#http.app.listen({ host: config.host, port: config.clientPort, backlog: listenBacklog });
     await this.#admin.listen({ host: config.host, port: config.adminPort });
     const ports = { client: this.#http.app.server, peer: peerListener.port, admin: this.#admin.server };
@@ -536,7 +538,7 @@ export class NodeServer {
   }
 
   #describe(): object {
-    const { config, version, storage } = this.#parts;
+    const { config, version, storage, openFiles } = this.#parts;
     const { replica, incarnation } = storage.identity;
     const upgrade = this.#replica?.upgradeStatus() ?? null;
     const started = { replica: this.#replica, links: this.#links, mesh: this.#mesh };
@@ -551,7 +553,7 @@ export class NodeServer {
       uptimeSeconds: Math.round(process.uptime()),
       stopping: this.#stopped !== null,
       exposed: this.#exposureWarning(),
-      warnings: nodeWarnings(config, { ...started, access: this.access, upgrade }),
+      warnings: nodeWarnings(config, { ...started, access: this.access, upgrade, openFiles }),
       configuredRegions: configuredRegions(config),
       notReady: this.#notReadyReason?.detail ?? null,
       clients: this.#gateway.connectionCount,

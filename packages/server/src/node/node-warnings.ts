@@ -6,6 +6,7 @@ import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
+import type { OpenFiles } from '../network/open-files.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { LinkedRegions } from '../links/region-link.ts';
 import type { ReplicaLike } from '../loop/replica-like.ts';
@@ -14,6 +15,7 @@ import type { Warning } from '../runtime/warning.ts';
 /** A part is null until the node has started it. */
 interface WarningSources {
   readonly access: NodeAccess;
+  readonly openFiles: OpenFiles;
   readonly replica: ReplicaLike | null;
   readonly links: LinkedRegions | null;
   readonly mesh: PeerMesh | null;
@@ -23,7 +25,7 @@ interface WarningSources {
 /** The warnings in a node's `/status`, which `skerry status` and the console show. */
 export function nodeWarnings(
   config: ServerConfig,
-  { access, replica, links, mesh, upgrade }: WarningSources,
+  { access, replica, links, mesh, upgrade, openFiles }: WarningSources,
 ): Warning[] {
   return [
     ...(replica?.placementWarnings() ?? []),
@@ -34,6 +36,7 @@ export function nodeWarnings(
     ...upgradeWarnings(upgrade, config.clusterVersion),
     ...votingWarnings(upgrade, config.voting),
     ...unconfiguredRegionWarnings(config, replica?.regions() ?? []),
+    ...openFiles.warnings(),
     ...keyWarnings(access.table.issuers, access.nowMs()),
   ];
 }

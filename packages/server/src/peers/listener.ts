@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { linkPath } from '@skerry/link-direct';
-import { listen, makeServer, setProof, type LiveCertificates } from '@skerry/sockets';
+import { listen, makeServer, setProof, type ListenAddress, type LiveCertificates } from '@skerry/sockets';
 import { WebSocketServer, type WebSocket } from 'ws';
 import type { PeerLimits } from '../config/limits.ts';
 import { featuresHeader, formatFeatures, readFeatures, type PeerFeatures } from './features.ts';
@@ -24,17 +24,17 @@ export type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) =
  * before the `acceptor` and `link` are created, so connections are dropped while those return null. `link` always
  * returns null if regions do not connect directly.
  */
-export async function listenForPeers(options: {
-  readonly host: string;
-  readonly port: number;
-  readonly limits: PeerLimits;
-  /** By default, connections are unencrypted and peers are not authenticated. */
-  readonly certificates?: LiveCertificates | null;
-  /** The features that this node currently announces. */
-  readonly features: () => readonly string[];
-  readonly acceptor: () => PeerAcceptor | null;
-  readonly link: () => Upgrade | null;
-}): Promise<PeerListener> {
+export async function listenForPeers(
+  options: ListenAddress & {
+    readonly limits: PeerLimits;
+    /** By default, connections are unencrypted and peers are not authenticated. */
+    readonly certificates?: LiveCertificates | null;
+    /** The features that this node currently announces. */
+    readonly features: () => readonly string[];
+    readonly acceptor: () => PeerAcceptor | null;
+    readonly link: () => Upgrade | null;
+  },
+): Promise<PeerListener> {
   const sockets = new WebSocketServer({
     noServer: true,
     maxPayload: options.limits.frameBytesMax,

@@ -1,4 +1,5 @@
 import { compactVerify, createLocalJWKSet } from 'jose';
+import { withPoolThread } from '../../runtime/thread-pool.ts';
 import { algorithms, type Jwt } from './jwt.ts';
 import type { SigningKeyCache } from './signing-key-cache.ts';
 import type { IssuerRecord, SigningKey } from './records.ts';
@@ -71,7 +72,8 @@ export class IssuerKeys {
   async signerOf({ text, keyId }: Jwt): Promise<string | null> {
     for (const [fingerprint, { id, resolve }] of this.#keys) {
       if ((keyId !== undefined && id !== keyId) || !this.has(fingerprint)) continue;
-      if ((await compactVerify(text, resolve, { algorithms }).catch(() => null)) !== null) return fingerprint;
+      const verified = await withPoolThread(() => compactVerify(text, resolve, { algorithms })).catch(() => null);
+      if (verified !== null) return fingerprint;
     }
     return null;
   }

@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
+import { withPoolThread } from '../../runtime/thread-pool.ts';
 
 /** A static file of the console, ready to send. */
 export interface ConsoleFile {
@@ -39,7 +40,7 @@ export class ConsoleFiles {
     const folder = await this.#find();
     if (type === undefined || folder === null) return null;
     try {
-      const bytes = await readFile(new URL(`${name}.gz`, folder));
+      const bytes = await withPoolThread(() => readFile(new URL(`${name}.gz`, folder)));
       return { bytes: compressed ? bytes : gunzipSync(bytes), type };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
