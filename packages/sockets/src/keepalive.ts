@@ -26,6 +26,8 @@ const pingTolerance = 0.1;
  * so after a pause of this process, the bytes that arrived meanwhile are still unread.
  */
 const confirmMs = 100;
+/** A check that is later than this shows that the process was paused. A peer on the same host may have been paused too. */
+const pausedMsMin = 500;
 /** A reload that shortens the limits takes effect within this time. */
 const sleepMsMax = 1_000;
 
@@ -91,8 +93,10 @@ export class Keepalive {
   }
 
   static #checkAll(): void {
-    Keepalive.#wakeAtMs = Number.POSITIVE_INFINITY;
     const nowMs = performance.now();
+    const lateMs = nowMs - Keepalive.#wakeAtMs;
+    Keepalive.#wakeAtMs = Number.POSITIVE_INFINITY;
+    if (lateMs > pausedMsMin) for (const keepalive of Keepalive.#running) keepalive.#discountPause(lateMs, nowMs);
     for (const keepalive of Keepalive.#running) keepalive.#check(nowMs);
     let firstDueMs = Number.POSITIVE_INFINITY;
     for (const keepalive of Keepalive.#running) firstDueMs = Math.min(firstDueMs, keepalive.#dueMs());
@@ -104,6 +108,12 @@ export class Keepalive {
     this.#receivedAtMs = performance.now();
     this.#deadAtMs = this.#receivedAtMs + this.#options.limits.deadMs;
     this.#isSuspected = false;
+  }
+
+  /** No ping went out during a pause, so the peer's silence meanwhile means nothing. */
+  #discountPause(pausedMs: number, nowMs: number): void {
+    const latestMs = Math.max(this.#deadAtMs, nowMs + this.#options.limits.deadMs);
+    this.#deadAtMs = Math.min(this.#deadAtMs + pausedMs, latestMs);
   }
 
   #idleSinceMs(): number {
