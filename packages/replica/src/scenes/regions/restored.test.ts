@@ -81,10 +81,14 @@ describe('a region whose nodes were all restored from a backup that predates its
     headers(world, 'r1').every(({ origin }) => !logs.includes(origin)) &&
     ['r2', 'r3'].every((region) => isIn(world, region));
 
-  /** r1 takes a backup that has its whole first log, loses its disks, and continues with a new log. */
+  /**
+   * r1 takes a backup that has its whole first log, loses its disks, and continues with a new log. r2 evicts it
+   * after or before it has committed a report of the first log.
+   */
   function rebuiltAfterBackup(
     nodeCount = 1,
     partitionCount = 1,
+    evicts: 'after' | 'before' = 'after',
   ): { world: RegionsWorld; first: readonly number[]; restore: () => void } {
     const world = new RegionsWorld({ nodes: [nodeCount, 1, 1], partitionCount, timing: { tombstoneKeepMs: 100 } });
     const old = world.world('r1');
@@ -92,9 +96,11 @@ describe('a region whose nodes were all restored from a backup that predates its
     world.run(1_000);
     for (const key of ['deleted', 'kept', 'changed']) world.ask('r1', set(key, '1'));
     world.until(() => world.isConverged());
-    world.run(1_000);
-    // A region can tell that a log has ended only if it has committed a report of that log.
-    world.until(() => headers(world, 'r2').every(({ regions }) => regions.get('r1' as RegionId)!.report !== null));
+    const isReported = (): boolean =>
+      headers(world, 'r2').every(({ regions }) => regions.get('r1' as RegionId)!.report !== null);
+    if (evicts === 'after') world.until(isReported);
+    world.run(evicts === 'after' ? 1_000 : 200);
+    expect(isReported()).toBe(evicts === 'after');
     const first = origins(world);
     const backups = old.names.map((name) => [name, old.backup(name)] as const);
     connectOnly(world, 'r2r3');
@@ -155,42 +161,45 @@ describe('a region whose nodes were all restored from a backup that predates its
     },
   );
 
-  it("is not wrongly inferred from delayed frames of a healthy region's earlier log", () => {
-    const { world, first } = rebuiltAfterBackup();
-    const before = origins(world);
-    expect(before).not.toEqual(first);
-    const old: LinkMessage = {
-      kind: 'heartbeat',
-      origin: first[0] as never,
-      positions: [],
-      digest: { high: 0, low: 0 },
-      wallMs: 0,
-      nodes: [],
-      regions: [],
-    };
-    const late = [encodeLinkFrame(partitionId(0), old)];
-    const deliver = (): void => {
-      for (const frame of late)
-        world
-          .world('r2')
-          .linkEvent('n1' as never, (replica, now) => replica.receiveFrame('r1' as RegionId, frame, now));
-    };
-    let evictions = 0;
-    const watch = (): void => {
-      deliver();
-      world.run(50);
-      if (!isIn(world, 'r2')) evictions++;
-    };
-    for (let i = 0; i < 100; i++) watch();
-    // r1 stays disconnected for a while.
-    connectOnly(world, 'r2r3');
-    for (let i = 0; i < 200; i++) watch();
-    world.heal();
-    for (let i = 0; i < 100; i++) watch();
-    expect(evictions).toBe(0);
-    expect(origins(world)).toEqual(before);
-    world.until(() => world.isConverged(), 10_000, 'convergence');
-    world.ask('r2', del('kept'));
-    world.until(() => world.regions.every((region) => !hasRecord(world, region, 'kept')), 60_000, 'collection');
-  });
+  it.each(['after', 'before'] as const)(
+    'is not wrongly inferred from delayed frames of an earlier log that was evicted %s its first report',
+    (evicts) => {
+      const { world, first } = rebuiltAfterBackup(1, 1, evicts);
+      const before = origins(world);
+      expect(before).not.toEqual(first);
+      const old: LinkMessage = {
+        kind: 'heartbeat',
+        origin: first[0] as never,
+        positions: [],
+        digest: { high: 0, low: 0 },
+        wallMs: 0,
+        nodes: [],
+        regions: [],
+      };
+      const late = [encodeLinkFrame(partitionId(0), old)];
+      const deliver = (): void => {
+        for (const frame of late)
+          world
+            .world('r2')
+            .linkEvent('n1' as never, (replica, now) => replica.receiveFrame('r1' as RegionId, frame, now));
+      };
+      let evictions = 0;
+      const watch = (): void => {
+        deliver();
+        world.run(50);
+        if (!isIn(world, 'r2')) evictions++;
+      };
+      for (let i = 0; i < 100; i++) watch();
+      // r1 stays disconnected for a while.
+      connectOnly(world, 'r2r3');
+      for (let i = 0; i < 200; i++) watch();
+      world.heal();
+      for (let i = 0; i < 100; i++) watch();
+      expect(evictions).toBe(0);
+      expect(origins(world)).toEqual(before);
+      world.until(() => world.isConverged(), 10_000, 'convergence');
+      world.ask('r2', del('kept'));
+      world.until(() => world.regions.every((region) => !hasRecord(world, region, 'kept')), 60_000, 'collection');
+    },
+  );
 });

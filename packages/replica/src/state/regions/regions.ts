@@ -286,11 +286,22 @@ export class Regions {
       evicted,
       changedAt: at,
       outSince: evicted ? at : usesCausalMerge(header) ? null : (known?.outSince ?? null),
-      report: evicted ? withoutPositions(known?.report ?? null) : (known?.report ?? null),
+      report: evicted ? withoutPositions(known?.report ?? this.#impliedReport(region)) : (known?.report ?? null),
     });
     this.#releaseEndedLogs();
     this.#trim([]);
     return true;
+  }
+
+  /**
+   * Stands in for the report of a region that is evicted before its first one. It names the region's log, so that
+   * {@link recordReports} ends that log if the region returns with another. Null unless exactly one log is in question.
+   */
+  #impliedReport(region: RegionId): RegionReport | null {
+    const header = this.#header;
+    if (!isAtLeast(header.clusterVersion, 6) || !usesCausalMerge(header)) return null;
+    const [log, ...others] = [...header.origins].filter(([, state]) => state.region === region && !state.ended);
+    return log === undefined || others.length > 0 ? null : { origin: log[0], head: 0, positions: new Map() };
   }
 
   /** Records a removal from another region or partition. With null, it removes an evicted region. Returns true if anything changed. */
