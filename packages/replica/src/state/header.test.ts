@@ -114,6 +114,10 @@ describe('the header of an applied state', () => {
     ['with every field set', full],
     ['of a finalized partition', finalized],
     [
+      'that records discarded entries',
+      { ...finalized, clusterVersion: { release: 6, isOrdered: true }, discardedFrom: new Map([[replicaId(12), 7]]) },
+    ],
+    [
       'of a finalized partition without features',
       { ...emptyHeader(config, 1, 2), clusterVersion: finalized.clusterVersion },
     ],
