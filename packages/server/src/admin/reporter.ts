@@ -5,12 +5,11 @@ import { statusChanges, type StatusSnapshot } from './status-changes.ts';
 const everyMs = 1_000;
 
 /** `replica` is null until the node has started. */
-export function statusSnapshotOf(
-  status: StatusSnapshot['status'],
-  replica: ReplicaLike | null,
-  diskWaitsMs: number,
-): StatusSnapshot {
-  const conflictsDropped = replica?.metrics()['conflicts_dropped_total'] ?? 0;
+export function statusSnapshotOf(status: StatusSnapshot['status'], replica: ReplicaLike | null): StatusSnapshot {
+  const metrics = replica?.metrics() ?? {};
+  const conflictsDropped = metrics['conflicts_dropped_total'] ?? 0;
+  // The age of the oldest write would include the pauses of this process, and fall to 0 between two slow syncs.
+  const diskWaitsMs = 1_000 * (metrics['storage_slow_sync_seconds'] ?? 0);
   const stalls = replica?.housekeepingStalls() ?? [];
   return { status, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped, stalls };
 }

@@ -131,8 +131,8 @@ describe('the log of status changes', () => {
 
   test('reports a slow disk once, and its recovery', () => {
     const waits = (diskWaitsMs: number) => facts({ diskWaitsMs });
-    expect(told(waits(10), waits(2_500))).toEqual(['warn: slow disk: a write has been pending for 2.5 s']);
+    expect(told(waits(10), waits(2_500))).toEqual(['warn: slow disk: a sync has taken at least 2.5 s']);
     expect(told(waits(2_500), waits(3_500))).toEqual([]);
-    expect(told(waits(3_500), waits(0))).toEqual(['info: the disk is completing writes again']);
+    expect(told(waits(3_500), waits(0))).toEqual(['info: the disk is no longer slow']);
   });
 });

@@ -5,7 +5,7 @@ import { stallText, taskNames } from './housekeeping.ts';
 export interface StatusSnapshot {
   readonly status: NodeStatus;
   readonly regions: readonly RegionStatus[];
-  /** The age of the oldest write that is not durable yet. */
+  /** The duration of the current or the last sync, if the disk is slow. */
   readonly diskWaitsMs: number;
   /** The records dropped since startup by a full conflict ledger, which lists the values that merges discarded. */
   readonly conflictsDropped: number;
@@ -18,7 +18,7 @@ export interface StatusChange {
   readonly text: string;
 }
 
-/** The disk is reported as slow while a write has been pending for this long. */
+/** The disk is reported as slow once a write takes this long. */
 export const slowDiskMs = 1_000;
 
 /** The messages for the changes since `before`, in the order in which to log them. */
@@ -57,10 +57,8 @@ function ledgerChanges(dropped: number): StatusChange[] {
 
 function diskChanges(beforeMs: number, nowMs: number): StatusChange[] {
   if (beforeMs < slowDiskMs && nowMs >= slowDiskMs)
-    return [{ level: 'warn', text: `slow disk: a write has been pending for ${(nowMs / 1_000).toFixed(1)} s` }];
-  return beforeMs >= slowDiskMs && nowMs < slowDiskMs
-    ? [{ level: 'info', text: 'the disk is completing writes again' }]
-    : [];
+    return [{ level: 'warn', text: `slow disk: a sync has taken at least ${(nowMs / 1_000).toFixed(1)} s` }];
+  return beforeMs >= slowDiskMs && nowMs < slowDiskMs ? [{ level: 'info', text: 'the disk is no longer slow' }] : [];
 }
 
 function quorumChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {

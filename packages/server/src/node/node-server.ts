@@ -300,7 +300,7 @@ export class NodeServer {
     const { config, storage, log, certificates, makeLink } = this.#parts;
     this.#bootstrapCheck?.stop();
     this.#isJoining = onCaughtUp !== null;
-    const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#replica, storage.pendingForMs());
+    const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#replica);
     this.#statusLogTimer = logStatusChanges(snapshot(), snapshot, log);
     this.#replica = replica;
     this.#setRegionRemoved(replica.isRegionRemoved);
