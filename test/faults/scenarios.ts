@@ -1,4 +1,5 @@
 import { aging } from './aging/scenario.ts';
+import { allDisksSlow } from './all-disks-slow.ts';
 import { backupSize } from './backup-size.ts';
 import { badLines } from './bad-lines.ts';
 import { bank } from './bank.ts';
@@ -105,6 +106,7 @@ export const scenarios: readonly Scenario[] = [
   failingDisks,
   damagedData,
   slowDisks,
+  allDisksSlow,
   clockFaults,
   starved,
   oddClients,

@@ -169,7 +169,7 @@ function keepHistories({ prefix, history, local }: CallerRound, { folder }: Regi
   writeFileSync(join(folder, `${name}-local.jsonl`), encodeHistory(local));
 }
 
-async function termOf(region: Region): Promise<number> {
+export async function termOf(region: Region): Promise<number> {
   const statuses = await Promise.all(region.running.map((node) => node.status()));
   return Math.max(0, ...statuses.flatMap((status) => status?.partitions.map(({ term }) => term) ?? []));
 }

@@ -6,7 +6,7 @@ export const faultTable: Readonly<Record<string, readonly string[]>> = {
   F4: ['bad-lines', 'slow-line', 'partitions'],
   F5: ['power-cut', 'power-cut-some'],
   F6: ['failing-disks', 'full-disk'],
-  F7: ['slow-disks', 'failover-hung-disk'],
+  F7: ['slow-disks', 'all-disks-slow', 'failover-hung-disk'],
   F8: ['corrupt', 'damaged-data', 'lost-folders'],
   F9: ['clock-faults'],
   F10: ['membership'],

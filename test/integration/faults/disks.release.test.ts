@@ -1,4 +1,5 @@
 import { describe, test } from 'vitest';
+import { allDisksSlow } from '../../faults/all-disks-slow.ts';
 import { corrupt } from '../../faults/corrupt.ts';
 import { damagedData } from '../../faults/damaged-data.ts';
 import { failingDisks } from '../../faults/failing-disks.ts';
@@ -19,5 +20,7 @@ describe('a region with faulty disks', () => {
   test('keeps its guarantees when a disk returns errors', (context) => runCheck(context, failingDisks, 2));
   test('keeps its guarantees when disks are slow', (context) =>
     runVariant(context, slowDisks, { only: '500 ms at the leader' }));
+  test('completes writes and elections when every sync takes a second', (context) =>
+    runCheck(context, allDisksSlow, 3));
   test('keeps its guarantees when data files are damaged', (context) => runCheck(context, damagedData, 2));
 });

@@ -1,7 +1,8 @@
-import { describe, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { failoverHungDisk } from '../../faults/failover-hung-disk.ts';
 import { failoverPause } from '../../faults/failover-pause.ts';
 import { handOver } from '../../faults/hand-over.ts';
+import { rollingRestart } from '../../faults/rolling-restart.ts';
 import { runCheck } from './run-check.ts';
 
 describe('a region that loses its leader', () => {
@@ -9,4 +10,9 @@ describe('a region that loses its leader', () => {
     runCheck(context, failoverPause, 2));
   test('replaces the leader when its disk hangs', (context) => runCheck(context, failoverHungDisk, 1));
   test('transfers leadership without a failed call', (context) => runCheck(context, handOver, 2));
+  test('restarts node by node under load from 50 clients without a failed call', async () => {
+    // The short variant has 6 clients. The two trials restart the leader last and first.
+    const { violations } = await rollingRestart.run({ trials: 2, say: () => {} });
+    expect(violations).toEqual([]);
+  });
 });

@@ -1,7 +1,9 @@
 import { SeededRandom, randomInt } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { grant, renew } from '../testing/leases.ts';
-import { k0, k1, k2, put, region, txn } from '../testing/spanning.ts';
+import { RegionsWorld } from '../testing/regions-world.ts';
+import { isSplit } from '../testing/splits.ts';
+import { k0, k1, k2, partitionCount, put, region, txn } from '../testing/spanning.ts';
 import { get, set, valueOf, World, type WorldOptions } from '../testing/world.ts';
 
 function statusesAt(world: World, name: string) {
@@ -115,6 +117,33 @@ describe('if all disks are slow (I15)', () => {
     const answer = world.settle(world.call('n1', txn([put(k0, 'a'), put(k1, 'b'), put(k2, 'c')])), 60_000);
     expect(answer).toMatchObject({ kind: 'txn', outcome: 'applied' });
     expect(termsOf(world)).toEqual(terms);
+  });
+
+  it("placed partitions apply another region's transaction", () => {
+    const world = new RegionsWorld({ nodes: [1, 3], partitionCount, replication: 1 });
+    world.awaitLeaders();
+    world.run(4_000);
+    world.world('r2').slowSyncMs = () => 3_000;
+    world.ask('r1', txn([put(k0, 'a'), put(k1, 'b'), put(k2, 'c')]));
+    world.run(40_000);
+    expect([k0, k1, k2].map((key) => valueOf(world.ask('r2', get(key))))).toEqual(['a', 'b', 'c']);
+  });
+
+  it('partitions move to their places, and the nodes drop their surplus replicas', () => {
+    const world = new World({ nodeCount: 4, partitionCount: 2, replication: 3 });
+    const replicaCount = (): number =>
+      world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState).length;
+    world.slowSyncMs = () => 1_500;
+    world.until(() => replicaCount() === 3, 90_000);
+    keepWriting(world, { forMs: 8_000, withinMs: 10_000 });
+  });
+
+  it('a partition splits', () => {
+    const { world, leader } = settled();
+    world.slowSyncMs = () => 1_000;
+    world.call(leader, { kind: 'splitPartitions', count: 2 });
+    world.until(() => isSplit(world, 2), 60_000);
+    keepWriting(world, { forMs: 8_000, withinMs: 10_000 });
   });
 
   it('slowness that comes and goes causes no election', () => {
