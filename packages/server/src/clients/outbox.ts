@@ -173,6 +173,7 @@ export class Outbox {
       }
       const frame = (this.#partialFrame ??= this.#nextFrame());
       if (frame === null) return;
+      if (frame.at === 0 && this.#trySendLast(frame.bytes)) return;
       // Send in fragments, so that the socket's callback for each one shows the progress of a large message.
       const fragment = frame.bytes.subarray(frame.at, frame.at + frameBytes);
       frame.at += fragment.length;
@@ -181,6 +182,17 @@ export class Outbox {
       if (fin) this.#partialFrame = null;
       this.#socket.send(fragment, { binary: true, fin }, this.#onWritten);
     }
+  }
+
+  /** Sends the last frame of the queue directly if it is small, because nothing then waits for the socket to report its progress. */
+  #trySendLast(frame: Uint8Array): boolean {
+    const socket = this.#socket;
+    const isLast = this.#small.length + this.#large.length + this.#encodedFrames.length === 0;
+    if (!isLast || frame.length >= largeBytes || socket.bufferedAmount > 0 || this.isStuck) return false;
+    if (socket.sendShort === undefined) return false;
+    this.#partialFrame = null;
+    socket.sendShort(frame);
+    return true;
   }
 
   #sendNextTurn(): void {
