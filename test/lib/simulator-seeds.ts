@@ -17,6 +17,17 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 3_270, flags: '--users' },
     { seed: 5, flags: '--identity', reaches: ['separate cluster refused', 'earlier life of a reused name refused'] },
     {
+      seed: 465,
+      flags: '--load',
+      reaches: [
+        'calls completed with all disks slow',
+        'all nodes paused under a CPU quota',
+        'connections queued at a node',
+        'fleet registered again',
+        'renewal arrived at the last moment',
+      ],
+    },
+    {
       seed: 29,
       flags: '--instances',
       reaches: [
@@ -66,6 +77,11 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 2_184, flags: '--returns' },
     { seed: 7_946, flags: '--survivors', reaches: ['sole survivor', 'sole survivor behind another region'] },
     { seed: 2_130, flags: '--voters' },
+    {
+      seed: 77,
+      flags: '--load',
+      reaches: ['global lock acquired', 'lease kept through a cut', 'calls completed without the old leader'],
+    },
     { seed: 39, flags: '--sessions', reaches: ['session read while entries were held back'] },
     {
       seed: 143,

@@ -10,6 +10,7 @@ export {
 } from './state/cluster-version.ts';
 export { handshakeFeatures, releaseField, releaseOf } from './turn/announcement.ts';
 export { features, causalMergeFeature } from './state/features.ts';
+export { decodeCommand } from './state/command.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
 export { decodeRegionEntry } from './state/regions/region-entry.ts';
 export {

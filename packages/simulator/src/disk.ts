@@ -52,6 +52,8 @@ export class Disk {
   #lastNoticeMs = 0;
   /** The factor by which syncs are slowed down. */
   slowness = 1;
+  /** The time that is added to each sync. */
+  extraMs = 0;
 
   constructor(options: DiskOptions) {
     this.#options = options;
@@ -87,6 +89,7 @@ export class Disk {
     this.hangs = false;
     this.failsNext = null;
     this.slowness = 1;
+    this.extraMs = 0;
     this.#sync();
   }
 
@@ -104,7 +107,7 @@ export class Disk {
     const { machine, queue, random, syncMs } = this.#options;
     const { life } = machine;
     const count = this.#queued.length;
-    const tookMs = draw(random, syncMs) * this.slowness;
+    const tookMs = draw(random, syncMs) * this.slowness + this.extraMs;
     if (this.failsNext === null) queue.after(tookMs, () => this.#synced(life, count));
     else queue.after(this.failsNext === 'syncError' ? tookMs : tookMs / 2, () => this.#fail(life));
   }

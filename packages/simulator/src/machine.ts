@@ -13,6 +13,7 @@ import {
   type ReplicaOptions,
   type StorageRecord,
 } from '@skerry/replica';
+import { Cpu, type InputKind } from './cpu.ts';
 import { Disk, type DiskFailure } from './disk.ts';
 import type { EventQueue } from './event-queue.ts';
 import { FailingReads, ReadFailure } from './failing-reads.ts';
@@ -57,6 +58,10 @@ export class Machine {
   #reads: FailingReads | null = null;
   readonly disk: Disk;
   readonly clock: WallClock;
+  /** Null unless the plan charges for CPU time. The process then handles each input at the moment that it arrives. */
+  readonly cpu: Cpu | null;
+  /** Creates the replica at each start. A mode can substitute a subclass that observes it. */
+  newReplica = (...options: ConstructorParameters<typeof Replica>): Replica => new Replica(...options);
   /** Counts starts of the process. */
   life = 0;
   /** The number of the current data directory. It increases with each wipe. */
@@ -84,6 +89,8 @@ export class Machine {
   /** The inputs that arrived while the process was paused. */
   #held: (() => void)[] = [];
   #turnDue = false;
+  /** True if a tick waits for the CPU. Like an interval timer, it fires once however late it is. */
+  #isTickDue = false;
   #turns = 0;
   /**
    * The number of ticks that the idle replica can still skip, and the number that it has skipped. Production nodes skip
@@ -97,6 +104,11 @@ export class Machine {
     this.name = options.name;
     this.bootstrap = options.bootstrap;
     this.clock = new WallClock(options.queue);
+    const costs = options.plan.load?.costs;
+    this.cpu =
+      costs === undefined
+        ? null
+        : new Cpu({ queue: options.queue, costs, runTurn: (inputs) => this.#paidTurn(inputs) });
     this.disk = new Disk({
       machine: this,
       queue: options.queue,
@@ -169,7 +181,7 @@ export class Machine {
       limits: { ...defaultLimits, ...plan.limits },
     };
     this.#reads = plan.faults.has('readError') ? new FailingReads(this.storage) : null;
-    this.replica = new Replica(options, this.#reads ?? this.storage, this.now);
+    this.replica = this.newReplica(options, this.#reads ?? this.storage, this.now);
     if (this.disk.isFull) this.replica.setStorageFull(true, this.now);
     this.isStranded = false;
     this.lives = null;
@@ -185,6 +197,8 @@ export class Machine {
     this.paused = false;
     this.#held = [];
     this.#turnDue = false;
+    this.#isTickDue = false;
+    this.cpu?.clear();
     this.disk.crash();
   }
 
@@ -206,11 +220,13 @@ export class Machine {
 
   pause(): void {
     this.paused = true;
+    this.cpu?.pause();
   }
 
   resume(): void {
     if (!this.paused) return;
     this.paused = false;
+    this.cpu?.resume();
     const held = this.#held;
     this.#held = [];
     for (const run of held) this.input(this.life, run);
@@ -220,8 +236,9 @@ export class Machine {
    * Delivers an input to the process that started as `life`. The input waits during a pause, and is dropped if that
    * process has exited.
    */
-  input(life: number, run: () => void): void {
+  input(life: number, run: () => void, kind: InputKind = 'event'): void {
     if (this.replica === null || life !== this.life) return;
+    if (this.cpu !== null) return this.cpu.add(kind, run);
     if (this.paused) {
       this.#held.push(() => run());
       return;
@@ -251,8 +268,22 @@ export class Machine {
         this.#owedTicks++;
         return;
       }
-      if (this.#process(() => this.#tick(1)) !== null) this.#turn();
+      if (this.cpu !== null) {
+        this.#isTickDue = true;
+        this.cpu.requestTurn();
+      } else if (this.#process(() => this.#tick(1)) !== null) this.#turn();
     });
+  }
+
+  /** Runs a turn whose CPU time has passed. */
+  #paidTurn(inputs: readonly (() => void)[]): void {
+    const ticks = this.#isTickDue ? 1 : 0;
+    this.#isTickDue = false;
+    const isAlive = this.#process(() => {
+      this.#tick(ticks);
+      for (const run of inputs) run();
+    });
+    if (isAlive !== null) this.#turn();
   }
 
   /** Makes the running process fail a read after `afterReads` further reads. Null cancels the failure. */
@@ -281,6 +312,7 @@ export class Machine {
 
   /** Schedules an event-loop turn. Inputs that arrive close together are handled in the same turn. */
   #scheduleTurn(): void {
+    if (this.cpu !== null) return this.cpu.requestTurn();
     if (this.#turnDue) return;
     this.#turnDue = true;
     const { life } = this;
@@ -306,6 +338,7 @@ export class Machine {
     const { came: effects } = flushed;
     this.#restTicks = this.replica?.idleTicks() ?? 0;
     if (effects === null) return;
+    this.cpu?.chargeEffects({ syncCount: effects.batch === null ? 0 : 1, answerCount: effects.answers.length });
     if (effects.batch !== null) {
       events.onBatch(this, effects.batch.writes);
       if (this.#crashesHere()) return;

@@ -67,13 +67,14 @@ interface Settings {
   readonly age: boolean;
   readonly topologies: boolean;
   readonly identity: boolean;
+  readonly load: boolean;
   readonly upgrade: boolean;
   readonly 'older-disks': boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--identity] [--older-disks] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--identity] [--load] [--older-disks] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
 
@@ -108,6 +109,7 @@ Modes:
   --age         bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
   --topologies  up to eight regions run with permanently broken links, non-voters, evictions, rebuilds, removals and reused names
   --identity    a second cluster has the same names, removed regions return, and two regions share a name; links exchange introductions
+  --load        nodes pay for CPU time and syncs, while a fleet keeps leases and locks through pauses, CPU quotas and slow disks
   --upgrade     every run starts as an upgraded cluster that an operator finalizes at a random time; combines with any mode`;
 
 /**
@@ -284,6 +286,7 @@ function parse(argv: readonly string[]): Settings | null {
     age: false,
     topologies: false,
     identity: false,
+    load: false,
     upgrade: false,
     'older-disks': false,
     shrink: false,

@@ -5,6 +5,7 @@ import { withHistory, withThreeRegions } from './history/plan.ts';
 import { withIdentity } from './identity/plan.ts';
 import { withInstances } from './instances/plan.ts';
 import { withLastingFaults } from './lasting-faults.ts';
+import { withLoad } from './load/plan.ts';
 import { withOlderDisks } from './older-disks.ts';
 import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
@@ -36,6 +37,7 @@ export const modeNames = [
   'age',
   'topologies',
   'identity',
+  'load',
   'upgrade',
   'older-disks',
 ] as const;
@@ -75,9 +77,11 @@ function shapeOf({
   age,
   topologies,
   identity,
+  load,
 }: Modes): (plan: Plan) => Plan {
   if (age) return withAge;
   if (identity) return withIdentity;
+  if (load) return withLoad;
   if (topologies) return withTopologies;
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;

@@ -1,6 +1,7 @@
 import { randomChance, randomFloat, randomInt, randomPick, SeededRandom } from '@skerry/base';
 import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/replica';
 import type { AgePlan } from './plan-age.ts';
+import type { LoadPlan } from './plan-load.ts';
 import { drawRegions, type RegionsPlan } from './plan-regions.ts';
 import type { UsersPlan } from './plan-users.ts';
 import type { Range } from './range.ts';
@@ -131,6 +132,8 @@ export interface Plan extends RegionsPlan {
   readonly lastingFaults?: number;
   /** Present in the `--age` mode, in which `safetyMs` is the length of one burst. */
   readonly age?: AgePlan;
+  /** Present in the `--load` mode, in which the work of nodes takes virtual time. */
+  readonly load?: LoadPlan;
   /** The plan for real clients, or null if the run uses simulated clients. */
   readonly users: UsersPlan | null;
 }
@@ -139,7 +142,12 @@ const laterSalt = 5 * 2 ** 33;
 const upgradeSalt = 89 * 2 ** 33;
 const lastSalt = 30 * 2 ** 33;
 /** Timing with half as many ticks, but the usual heartbeat interval and election timeouts. */
-const coarseTicks = { tickMs: 20, heartbeatTicks: 3, electionTicksMin: 10, electionTicksMax: 20 };
+export const coarseTicks: Partial<ReplicaTiming> = {
+  tickMs: 20,
+  heartbeatTicks: 3,
+  electionTicksMin: 10,
+  electionTicksMax: 20,
+};
 const safetyMsMin = 4_000;
 /**
  * The budget of simulated time, summed over all replicas. It shortens the runs of the largest clusters, a few of which

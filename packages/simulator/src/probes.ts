@@ -25,8 +25,8 @@ export class Probes {
   /** Every running node gets a read and a write for each partition, a list, and a transaction over all partitions. */
   send(): void {
     const { machines, plan } = this.#world;
-    for (const { name, isUp } of machines.values()) {
-      if (!isUp) continue;
+    for (const { name, isUp, paused } of machines.values()) {
+      if (!isUp || paused) continue;
       const keys = Array.from({ length: plan.partitionCount }, (_, partition) => this.#keyIn(partition));
       for (const key of keys) {
         this.#call(name, { kind: 'get', key, consistent: true });

@@ -12,6 +12,7 @@ testSeeds([
     '--splits': [16],
     '--voters': [1],
     '--history': [1],
+    '--load': [113, 247, 343],
     '--placement --splits': [1_023],
     '--bank --placement': [41_015],
     '--bank --splits': [108],

@@ -201,6 +201,22 @@ export const sometimesNames = [
   'earlier life of a reused name refused',
   'duplicate region refused',
   'life replaced without a command',
+  'all nodes paused',
+  'all nodes paused under a CPU quota',
+  'connections queued at a node',
+  'fleet registered again',
+  'calls completed without the old leader',
+  'calls completed under a CPU quota',
+  'calls completed with a slow disk',
+  'calls completed with all disks slow',
+  'leader elected with all disks slow',
+  'many leases expired together',
+  'lease kept through a cut',
+  'large value read on a slow link',
+  'renewal arrived at the last moment',
+  'renewal forwarded by a follower',
+  'keyless lease renewed',
+  'regional lock acquired under load',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

@@ -17,6 +17,22 @@ export interface Roads {
   readonly from: Road;
 }
 
+/** A client's connection, from its dial on. */
+export interface Connection {
+  readonly process: UserProcess;
+  readonly machine: Machine;
+  readonly to: Stream;
+  readonly from: Stream;
+  /** True from the node's acceptance until the client learns of the end. */
+  isAccepted: boolean;
+}
+
+export interface ConnectionWatcher {
+  onDial(connection: Connection): void;
+  /** Called when either end closes the connection. The exit of the node counts as closing it. */
+  onClose(connection: Connection, by: 'client' | 'node'): void;
+}
+
 /** If two connections to one region both last this long, the client is using both. */
 const besidesMs = 1_000;
 /** The approximate sizes of a handshake and of a frame header. */
@@ -28,6 +44,7 @@ const pongBytes = 6;
 
 /** The client ports of all simulated machines, which real clients dial by address. */
 export class ClientListeners implements ClientPort {
+  watcher: ConnectionWatcher | null = null;
   readonly #system: System;
   readonly #fronts: Map<Machine, Front> = new Map();
   /** The machines that have lost power. Connections to them get no reset, so they time out. */
@@ -108,12 +125,17 @@ export class ClientListeners implements ClientPort {
     const pieces: Uint8Array[] = [];
     let served: ServedSocket | null = null;
     let isOver = false;
+    /** A node that is charged for CPU time can accept a connection after its client has closed it. */
+    let isAbandoned = false;
+    const connection: Connection = { process, machine, to, from, isAccepted: false };
+    this.watcher?.onDial(connection);
     const open = this.#open.get(process) ?? new Map<Machine, number>();
     this.#open.set(process, open);
     const end = (detail: string): void => {
       if (isOver) return;
       isOver = true;
       open.delete(machine);
+      connection.isAccepted = false;
       listener.onClose(detail);
     };
     const tell = (bytes: number, run: () => void, onTaken?: () => void): void => {
@@ -133,7 +155,9 @@ export class ClientListeners implements ClientPort {
       if (!machine.isUp) return refuse('nobody listens there');
       // Like the production server, refuse clients until the node has joined its region.
       if (!holds(machine, 0)) return refuse('the node joins the region');
-      machine.input(machine.life, () => {
+      const accept = (): void => {
+        if (isAbandoned) return;
+        connection.isAccepted = true;
         served = new ServedSocket({
           bufferedBytes: () => from.bufferedBytes,
           send: (piece, fin, onTaken) => {
@@ -146,12 +170,16 @@ export class ClientListeners implements ClientPort {
           },
           ping: () =>
             tell(headBytes, () => to.send(headBytes, () => machine.input(machine.life, () => served?.ponged()))),
-          close: (detail) => tell(headBytes, () => end(detail)),
+          close: (detail) => {
+            this.watcher?.onClose(connection, 'node');
+            tell(headBytes, () => end(detail));
+          },
         });
         this.#fronts.get(machine)?.accept(served, () => to.heardBytes);
         open.set(machine, queue.nowMs);
         tell(handshakeBytes, listener.onOpen);
-      });
+      };
+      machine.input(machine.life, accept, 'connection');
     });
     return {
       send: (frame) => {
@@ -159,15 +187,20 @@ export class ClientListeners implements ClientPort {
         this.#lookForShortcuts(machine, open);
         to.send(bytes.length + headBytes, () => {
           if (served?.isOpen !== true) return refuse('the connection was reset');
-          machine.input(machine.life, () => served?.receive(bytes));
+          machine.input(machine.life, () => served?.receive(bytes), 'request');
         });
       },
       bufferedBytes: () => to.unheardBytes,
       heardBytes: () => from.heardBytes + pongBytes * Math.floor(to.heardBytes / pingEveryBytes),
       close: () => {
         if (isOver) return;
+        this.watcher?.onClose(connection, 'client');
         process.endOfTurn(() => end('closed'));
-        to.send(headBytes, () => machine.input(machine.life, () => served?.left()));
+        const leave = (): void => {
+          isAbandoned = machine.cpu !== null;
+          served?.left();
+        };
+        to.send(headBytes, () => machine.input(machine.life, leave));
       },
     };
   }

@@ -21,6 +21,7 @@ export class Stream {
   /** The bytes of the messages that have arrived and were removed from `#passages`. */
   #settledBytes = 0;
   #heardBytes = 0;
+  #lastMessageMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(queue: EventQueue, road: Road) {
     this.#queue = queue;
@@ -38,6 +39,13 @@ export class Stream {
     }
     this.#heardBytes = Math.max(this.#heardBytes, bytes);
     return this.#heardBytes;
+  }
+
+  /** When the last byte arrived. It is the current time while a message is arriving. */
+  get lastByteMs(): number {
+    const { nowMs } = this.#queue;
+    const isArriving = !this.#road.isCut && this.#passages.some(({ fromMs, hasCome }) => !hasCome && fromMs < nowMs);
+    return isArriving ? nowMs : this.#lastMessageMs;
   }
 
   /** Bytes that the far end does not have yet. */
@@ -58,6 +66,7 @@ export class Stream {
         bytes,
         () => {
           passage.hasCome = true;
+          this.#lastMessageMs = this.#queue.nowMs;
           while (this.#passages[0]?.hasCome === true) this.#settledBytes += this.#passages.shift()?.bytes ?? 0;
           arrive();
         },

@@ -16,6 +16,8 @@ interface RoamingOptions {
   readonly delayMs: Range;
   /** The speed of the process's monotonic clock; 1 is true time. */
   readonly clockRate: number;
+  /** The bandwidth of each path. The default is 1 Gbit/s. */
+  readonly bytesPerMs?: number;
 }
 
 const localDelayMs = { min: 0.1, max: 0.5 };
@@ -23,18 +25,18 @@ const localDelayMs = { min: 0.1, max: 0.5 };
 /** The process of a real client that has a separate network path to each region, and a clock that drifts. */
 export class RoamingProcess {
   readonly home: World;
+  readonly process: UserProcess;
   readonly #system: System;
-  readonly #process: UserProcess;
   readonly #host: Host;
   readonly #roads: Map<RegionId, Roads> = new Map();
   #pausedUntilMs = -1;
 
-  constructor(system: System, { doors, home, random, delayMs, clockRate }: RoamingOptions) {
+  constructor(system: System, { doors, home, random, delayMs, clockRate, bytesPerMs = 125_000 }: RoamingOptions) {
     const { queue, worlds } = system;
     this.#system = system;
     this.home = home;
     for (const world of worlds) {
-      const shape = { delayMs: world === home ? localDelayMs : delayMs, bytesPerMs: 125_000 };
+      const shape = { delayMs: world === home ? localDelayMs : delayMs, bytesPerMs };
       const road = (): Road => new Road(queue, random.fork(), shape);
       this.#roads.set(world.region, { to: road(), from: road() });
     }
@@ -45,7 +47,7 @@ export class RoamingProcess {
       dial: (url, listener) => doors.dial(url, { process, listener, roads }),
       onRun: () => system.owePromises(),
     });
-    this.#process = process;
+    this.process = process;
     this.#host = {
       nowMs: () => clockRate * process.nowMs(),
       setTimer: (ms, run) => process.setTimer(ms / clockRate, run),
@@ -72,12 +74,12 @@ export class RoamingProcess {
   }
 
   sleep(ms: number): Promise<void> {
-    return this.#process.sleep(ms);
+    return this.process.sleep(ms);
   }
 
   pause(ms: number): void {
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, this.#system.queue.nowMs + ms);
-    this.#process.stall(ms);
+    this.process.stall(ms);
   }
 
   /** Packets to and from the region are held back, as by a black hole, until it is healed. */

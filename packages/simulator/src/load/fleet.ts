@@ -1,0 +1,93 @@
+import { randomChance, randomPick, type SeededRandom } from '@skerry/base';
+import type { Lease } from '@skerry/client';
+import type { Hold } from '@skerry/recipes';
+import type { System } from '../system.ts';
+import type { Callers } from '../voters/callers.ts';
+import { RoamingProcess } from '../voters/roaming-process.ts';
+import type { World } from '../world.ts';
+import { ConnectionChecker } from './connection-checker.ts';
+import { LeaseChecker } from './lease-checker.ts';
+import { announcementKey, Member } from './member.ts';
+
+const ttlsMs = [2_000, 5_000, 5_000, 10_000, 15_000, 15_000];
+const contenderCount = 3;
+/** The bandwidth of the last member's link, which is 320 kbit/s. */
+const slowBytesPerMs = 40;
+
+interface FleetOptions {
+  readonly callers: Callers;
+  readonly random: SeededRandom;
+  readonly memberCount: number;
+  readonly fail: (invariant: string, message: string) => void;
+}
+
+/** The real clients of the first region, and the checkers that observe them. Create the fleet before the nodes start. */
+export class Fleet {
+  readonly members: readonly Member[];
+  readonly connections: ConnectionChecker;
+  readonly #world: World;
+  readonly #options: FleetOptions;
+  #lastHold: Hold | null = null;
+  #announcementCount = 0;
+
+  constructor(system: System, options: FleetOptions) {
+    const { callers, random, memberCount, fail } = options;
+    const home = system.worlds[0] as World;
+    const checker = new LeaseChecker(home, fail);
+    this.#world = home;
+    this.#options = options;
+    this.connections = callers.doors.watcher = new ConnectionChecker(home, fail);
+    this.members = Array.from({ length: memberCount }, (_, at) => {
+      const name = `member-${at + 1}`;
+      const process = new RoamingProcess(system, {
+        doors: callers.doors,
+        home,
+        random: random.fork(),
+        delayMs: system.plan.link.delayMs,
+        clockRate: 1,
+        ...(at === memberCount - 1 && { bytesPerMs: slowBytesPerMs }),
+      });
+      this.connections.add(process.process, name);
+      const own = Array.from({ length: randomChance(random, 0.1) ? 4 : 1 }, () => randomPick(random, ttlsMs));
+      return new Member({ name, process, random: random.fork(), checker, ttlsMs: own });
+    });
+  }
+
+  get heldLeases(): Lease[] {
+    return this.members.flatMap(({ leases }) => [...leases.values()].filter(({ held }) => held));
+  }
+
+  /** The members that lack a lease, or whose watch has not delivered the last announcement. */
+  get missing(): Member[] {
+    return this.members.filter((one) => !one.isRegistered || one.announcement !== `${this.#announcementCount}`);
+  }
+
+  start(): void {
+    for (const [at, member] of this.members.entries())
+      this.#options.callers.spawn(member.run(at < contenderCount ? (hold) => this.#checkHold(member, hold) : null));
+  }
+
+  /** Lets a member write a new value of the key that all members watch. */
+  async announce(): Promise<void> {
+    const member = this.members[0] as Member;
+    const value = `${++this.#announcementCount}`;
+    while (member.db === null) await member.process.sleep(100);
+    await member.db.set(announcementKey, value);
+  }
+
+  async stop(): Promise<void> {
+    this.connections.stop();
+    for (const member of this.members) await member.stop();
+  }
+
+  #checkHold({ name }: Member, hold: Hold): void {
+    const last = this.#lastHold;
+    // The response that grants the lock may arrive after its lease has ended.
+    if (!hold.held) return;
+    this.#lastHold = hold;
+    this.#world.sometimes.saw('regional lock acquired under load');
+    if (last === null || (!last.held && last.token < hold.token)) return;
+    const state = last.held ? 'is still held' : 'came before it';
+    this.#options.fail('lock', `${name} has the lock with token ${hold.token}, but token ${last.token} ${state}`);
+  }
+}

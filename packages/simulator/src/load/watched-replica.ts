@@ -1,0 +1,68 @@
+import { ByteReader, type NodeId } from '@skerry/base';
+import {
+  decodeCommand,
+  Replica,
+  type ClientRequest,
+  type Effects,
+  type Now,
+  type PeerMessage,
+  type RequestHandle,
+} from '@skerry/replica';
+
+export type Partition = Replica['partitionsForTests'][number];
+
+/** A renewal that a node has received from a client, or from a peer that forwards it. */
+export interface Renewal {
+  readonly lease: string;
+  /** The write ID, or null if the node assigns it. */
+  readonly id: { readonly client: NonNullable<ClientRequest['id']>['client']; readonly sequence: number } | null;
+  /** The client's request, or null if the renewal was forwarded. */
+  readonly handle: RequestHandle | null;
+}
+
+export interface ReplicaWatcher {
+  onRenewal(replica: Replica, renewal: Renewal, now: Now): void;
+  onRevocation(lease: string): void;
+  onCancel(replica: Replica, handle: RequestHandle): void;
+  /** Called after each turn, before its responses are sent. */
+  onTurn(replica: Replica): void;
+}
+
+/** The production replica, which also shows its renewals and turns to the checkers. */
+export class WatchedReplica extends Replica {
+  readonly #watcher: ReplicaWatcher;
+
+  constructor(watcher: ReplicaWatcher, ...options: ConstructorParameters<typeof Replica>) {
+    super(...options);
+    this.#watcher = watcher;
+  }
+
+  override request(handle: RequestHandle, request: ClientRequest, now: Now): void {
+    const { operation, id = null } = request;
+    if (operation.kind === 'leaseKeepAlive') this.#watcher.onRenewal(this, { lease: operation.lease, id, handle }, now);
+    if (operation.kind === 'renewLeases')
+      for (const lease of operation.leases) this.#watcher.onRenewal(this, { lease, id: null, handle }, now);
+    if (operation.kind === 'leaseRevoke') this.#watcher.onRevocation(operation.lease);
+    super.request(handle, request, now);
+  }
+
+  override cancel(handle: RequestHandle): void {
+    this.#watcher.onCancel(this, handle);
+    super.cancel(handle);
+  }
+
+  override receive(from: NodeId, message: PeerMessage, now: Now): void {
+    for (const bytes of message.kind === 'forward' ? message.commands : []) {
+      const command = decodeCommand(new ByteReader(bytes));
+      if (command.kind === 'leaseKeepAlive')
+        this.#watcher.onRenewal(this, { lease: command.lease, id: command.id, handle: null }, now);
+    }
+    super.receive(from, message, now);
+  }
+
+  override flush(now: Now, hasTime?: () => boolean): Effects | null {
+    const effects = super.flush(now, hasTime);
+    this.#watcher.onTurn(this);
+    return effects;
+  }
+}

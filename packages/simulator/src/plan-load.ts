@@ -1,0 +1,39 @@
+/** The CPU time that a node spends on each kind of work, in milliseconds. */
+export interface CpuCosts {
+  /** One iteration of the event loop, apart from its inputs and effects. */
+  readonly turnMs: number;
+  /** A timer, a frame of a peer, or the completion of a sync. */
+  readonly eventMs: number;
+  /** A frame from a client, or a response to a client. */
+  readonly requestMs: number;
+  /** Accepting a connection, even if its client has given up on it. */
+  readonly connectionMs: number;
+  /** Submitting a batch to the disk. The wait for the disk takes no CPU time. */
+  readonly syncMs: number;
+}
+
+/** A period of slowness. `load/disturbances.ts` describes each kind. */
+export type Disturbance =
+  | { readonly kind: 'pauseAll'; readonly forMs: number; readonly cpuShare: number }
+  | { readonly kind: 'pauseLeader'; readonly forMs: number }
+  | { readonly kind: 'killLeader'; readonly forMs: number }
+  | { readonly kind: 'quota'; readonly forMs: number; readonly cpuShare: number }
+  | {
+      readonly kind: 'slowDisks';
+      readonly forMs: number;
+      readonly syncMs: number;
+      readonly disks: 'all' | 'leader' | 'followers' | 'majority';
+      readonly restartsLeader: boolean;
+    }
+  | { readonly kind: 'massExpiry'; readonly forMs: number; readonly leaseCount: number }
+  | { readonly kind: 'cutClients'; readonly forMs: number }
+  | { readonly kind: 'largeValue'; readonly forMs: number };
+
+/** The part of a plan for the `--load` mode. */
+export interface LoadPlan {
+  readonly costs: CpuCosts;
+  /** The number of clients that keep a lease, a key and a watch. */
+  readonly memberCount: number;
+  /** The disturbances happen in this order. The fleet must recover from each before the next begins. */
+  readonly disturbances: readonly Disturbance[];
+}
