@@ -4,6 +4,7 @@ import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
 import { identityBugs } from './bugs-identity.ts';
 import { instanceBugs } from './bugs-instances.ts';
+import { loadBugs } from './bugs-load.ts';
 import { lockBugs } from './bugs-locks.ts';
 import { mergeBugs } from './bugs-merge.ts';
 import { placementBugs } from './bugs-placement.ts';
@@ -33,4 +34,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...topologyBugs,
   ...identityBugs,
   ...storageBugs,
+  ...loadBugs,
 ];

@@ -1,0 +1,60 @@
+import { seed, type PlantedBug } from './lib/bug.ts';
+
+/** Bugs that show only when renewals wait, or nodes are slow. */
+export const loadBugs: readonly PlantedBug[] = [
+  {
+    name: 'renewal-answered-before-commit',
+    what: 'The leader responds to the renewal of a live lease when it queues the command, instead of after the commit.',
+    edits: [
+      {
+        file: 'packages/replica/src/writes/writes.ts',
+        find: '    if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);',
+        replace: `    const renewed = command.kind === 'leaseKeepAlive' ? this.#partition.state.leases.findLive(command.lease) : null;
+    if (renewed !== null && this.#partition.isLeader) tell(waiter, { kind: 'lease', ttlMs: renewed.ttlMs });
+    if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);`,
+      },
+    ],
+    caughtBy: seed(465, '--load'),
+  },
+  {
+    name: 'expiry-overtakes-renewal',
+    what: 'A renewal waits for others although its lease is about to expire, and the expiry does not take it along.',
+    edits: [
+      {
+        file: 'packages/replica/src/writes/renewal-wait.ts',
+        find: 'const remainingShareMin = 0.4;',
+        replace: 'const remainingShareMin = 0;',
+      },
+      {
+        file: 'packages/replica/src/writes/expiry-schedule.ts',
+        find: 'if (command !== null) proposals.proposeOwn(command);',
+        replace: 'if (command !== null) proposals.proposeTogether([command]);',
+      },
+    ],
+    caughtBy: seed(465, '--load'),
+  },
+  {
+    name: 'slow-leader-always-resigns',
+    what: 'A leader whose disk is slow resigns, although no other voter has a faster one.',
+    edits: [
+      {
+        file: 'packages/replica/src/group/disk-failover.ts',
+        find: 'match >= index && recentActive',
+        replace: 'match + index >= 0 && recentActive',
+      },
+    ],
+    caughtBy: seed(465, '--load'),
+  },
+  {
+    name: 'client-abandons-accepted-dials',
+    what: 'A client gives up a dial that a paused node has accepted after a second, and dials again.',
+    edits: [
+      {
+        file: 'packages/client/src/connection/keepalive.ts',
+        find: 'export const acceptedDialMs = 20_000;',
+        replace: 'export const acceptedDialMs = 1_000;',
+      },
+    ],
+    caughtBy: seed(465, '--load'),
+  },
+];
