@@ -1,19 +1,25 @@
 import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
+import { compareBuilds } from './lib/compare-builds.ts';
 import { show, tooSlow, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
 import { scenarios } from './scenarios.ts';
 
-const usage = `usage: npm run faults -- [NAME…] [--trials N] [--link direct|nats] [--seed N] [--only TEXT] [--short] [-o json] [--list] [--help]
+const usage = `usage: npm run faults -- [NAME…] [--trials N] [--link direct|nats] [--seed N] [--only TEXT] [--short]
+                        [--against DIR [--rounds N]] [-o json] [--list] [--help]
 
 Runs the named fault scenarios, or all of them, on real processes and prints their figures. --link and --seed apply to
 scenarios with several regions. --only selects the variants whose names contain TEXT. --short selects the short variants
 of the test tiers. Exits with 0 if no scenario failed, and with 1 otherwise.
+
+--against runs each scenario in turns on this checkout and on the nodes and the client of the built checkout in DIR,
+--rounds (1) times, and prints the medians of their figures side by side.
 `;
 
 interface Flags {
   readonly names: readonly string[];
   readonly trials: number | null;
   readonly context: Pick<ScenarioContext, 'link' | 'seed' | 'short' | 'only'>;
+  readonly against: { readonly directory: string; readonly rounds: number } | null;
   readonly json: boolean;
   readonly list: boolean;
   readonly help: boolean;
@@ -40,6 +46,15 @@ async function main(): Promise<number> {
     for (const { name, summary, trials } of chosen) print(`${name.padEnd(20)} ${summary} (${trials})`);
     return 0;
   }
+  if (flags.against !== null) {
+    const { trials, context } = flags;
+    const values = Object.entries({ trials, link: context.link, seed: context.seed, only: context.only });
+    const args = values.flatMap(([flag, value]) =>
+      value === null || value === undefined ? [] : [`--${flag}=${value}`],
+    );
+    const options = { ...flags.against, args: context.short === true ? [...args, '--short'] : args, print };
+    return chosen.map(({ name }) => compareBuilds(name, options)).every(Boolean) ? 0 : 1;
+  }
   const counts = { passed: 0, failed: 0, skipped: 0 };
   for (const scenario of chosen) counts[await runOne(scenario, flags)]++;
   const { passed, failed, skipped } = counts;
@@ -56,6 +71,8 @@ function readFlags(): Flags | string {
         link: { type: 'string' },
         seed: { type: 'string' },
         only: { type: 'string' },
+        against: { type: 'string' },
+        rounds: { type: 'string', default: '1' },
         short: { type: 'boolean', default: false },
         output: { type: 'string', short: 'o', default: 'text' },
         list: { type: 'boolean', default: false },
@@ -66,6 +83,9 @@ function readFlags(): Flags | string {
     if (unknown.length > 0) return `no such check: ${unknown.join(', ')}`;
     if (values.trials !== undefined && !/^[1-9]\d*$/.test(values.trials)) return '--trials takes a number above 0';
     if (values.output !== 'json' && values.output !== 'text') return '-o takes json or text';
+    if (!/^[1-9]\d*$/.test(values.rounds)) return '--rounds takes a number above 0';
+    if (values.against !== undefined && values.output === 'json') return '--against has no JSON output';
+    const against = values.against === undefined ? null : { directory: values.against, rounds: Number(values.rounds) };
     const { link, short } = values;
     if (link !== undefined && link !== 'direct' && link !== 'nats') return '--link takes direct or nats';
     if (values.seed !== undefined && !/^\d+$/.test(values.seed)) return '--seed takes a number';
@@ -74,7 +94,7 @@ function readFlags(): Flags | string {
     const only = values.only === undefined ? {} : { only: values.only };
     const context = { ...(link === undefined ? {} : ({ link } as const)), short, ...seed, ...only };
     const { list, help } = values;
-    return { names: positionals, trials, context, json: values.output === 'json', list, help };
+    return { names: positionals, trials, context, against, json: values.output === 'json', list, help };
   } catch (error) {
     return (error as Error).message;
   }

@@ -98,6 +98,7 @@ function judge(
   if (failures.length > 0) violations.push(`${name}: ${failures.length} calls failed, the first with ${failures[0]}`);
   const latenciesMs = steps.flatMap((step) => step.latenciesMs);
   const figures: Figure[] = [
+    { name: `${name}: goodput`, value: median(own), unit: 'per second' },
     { name: `${name}: goodput, percent of the peak`, value: Math.round(100 * goodput), unit: 'count' },
     ...percentiles(`${name}: applied set`, latenciesMs, { p99: p99MsMax }),
     { name: `${name}: smallest share of a client, percent`, value: Math.round(100 * share), unit: 'count' },

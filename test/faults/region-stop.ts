@@ -10,6 +10,8 @@ import { report, spread, type Report, type Scenario, type ScenarioContext } from
 
 /** Measures client failover time when every node of a region is killed. */
 const goOnMsMax = 2_000;
+/** The variant `silent` pauses the nodes instead, so that their connections stay open. It runs only with `--only silent`. */
+const silentVariant = 'silent';
 const callersPerRegion = 8;
 const warmUpMs = 1_000;
 const awayMs = 2_000;
@@ -37,14 +39,15 @@ interface Times {
   readonly others: number[];
 }
 
-async function run(cluster: Cluster, { trials, say }: ScenarioContext): Promise<Report> {
+async function run(cluster: Cluster, { trials, only, say }: ScenarioContext): Promise<Report> {
+  const isSilent = only === silentVariant;
   const times: Times = { goOn: [], others: [] };
   const violations: string[] = [];
   const counts = { acknowledged: 0, unsent: 0, undecided: 0 };
   for (let trial = 1; trial <= trials; trial++) {
     const lost = cluster.region(trial % cluster.regions.length);
     const from = times.goOn.length;
-    const round = await once(cluster, { lost, prefix: `t${trial}/` }, times);
+    const round = await once(cluster, { lost, prefix: `t${trial}/`, isSilent }, times);
     counts.acknowledged += round.acknowledged;
     counts.unsent += round.unsent;
     counts.undecided += round.undecided;
@@ -56,7 +59,11 @@ async function run(cluster: Cluster, { trials, say }: ScenarioContext): Promise<
   }
   return report(
     [
-      ...spread('kill to the next acknowledged write of each of its clients', times.goOn, { max: goOnMsMax }),
+      ...spread(
+        `${isSilent ? 'pause' : 'kill'} to the next acknowledged write of each of its clients`,
+        times.goOn,
+        isSilent ? {} : { max: goOnMsMax },
+      ),
       ...spread('the same of the clients of other regions', times.others),
       { name: 'writes acknowledged', value: counts.acknowledged, unit: 'count' },
       { name: 'of these by the lost region after it was cut off', value: counts.unsent, unit: 'count' },
@@ -68,7 +75,7 @@ async function run(cluster: Cluster, { trials, say }: ScenarioContext): Promise<
 
 async function once(
   cluster: Cluster,
-  { lost, prefix }: { readonly lost: Region; readonly prefix: string },
+  { lost, prefix, isSilent }: { readonly lost: Region; readonly prefix: string; readonly isSilent: boolean },
   times: Times,
 ): Promise<{
   readonly problems: string[];
@@ -89,9 +96,13 @@ async function once(
   // What it acknowledges now it has sent to nobody.
   await until('the region to acknowledge while it is cut off', () => losing.every((caller) => unsentOf(caller) > 1));
   const unsent = losing.reduce((sum, caller) => sum + unsentOf(caller), 0);
+  const kill = async (): Promise<void> => {
+    await Promise.all(lost.nodes.map((node) => node.kill()));
+    await cluster.heal();
+  };
   const killedMs = performance.now();
-  await Promise.all(lost.nodes.map((node) => node.kill()));
-  await cluster.heal();
+  if (isSilent) for (const node of lost.nodes) node.pause();
+  else await kill();
   const goOn = (caller: StopCaller): Promise<number> =>
     until('every client to go on', () => caller.acknowledged.find(({ sentMs }) => sentMs > killedMs)?.atMs);
   for (const caller of callers) {
@@ -99,6 +110,7 @@ async function once(
     (caller.home === lost ? times.goOn : times.others).push(tookMs);
   }
 
+  if (isSilent) await kill();
   await pause(awayMs);
   for (const node of lost.nodes) node.start();
   await cluster.joined();

@@ -25,7 +25,7 @@ export interface RegionOptions {
   readonly settings?: Settings;
   /** The front ends that each node opens, on ports that it keeps across restarts. Default: none. */
   readonly frontEnds?: readonly FrontEnd[];
-  /** The `skerry` command of another build, which runs all nodes. Default: of this one. */
+  /** The `skerry` command of another build, which runs all nodes. Default: `BASELINE_SKERRY_BIN`, or else this build's. */
   readonly bin?: string;
   /** The client library of {@link Region.client}. Default: this build's, which rejects nodes of 0.4 and earlier. */
   readonly connect?: typeof connect;
@@ -73,7 +73,7 @@ export class Region {
     folder,
     settings = {},
     frontEnds = [],
-    bin,
+    bin = process.env['BASELINE_SKERRY_BIN'],
     connect: open = connect,
     env,
     runner,
