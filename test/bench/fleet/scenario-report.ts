@@ -154,7 +154,7 @@ function valuesOf(records: Records, metric: Metric): Map<number, number> {
 function findingFor(records: Records, { of: [scenario, metric], system = 'skerry', peer, reach }: Target): Finding {
   const own = standardRecords(records, scenario, system);
   const ours = valuesOf(own, metric);
-  if (own.length === 0) return { value: null, note: 'not measured with the default parameters' };
+  if (own.length === 0) return { value: null, note: 'no run with the default parameters' };
   if (scenario === 'capacity') return capacityOf(own);
   if (ours.size < (own[0]?.turns.length ?? 0)) return { value: null, note: 'a round failed' };
   if (peer === undefined) {
