@@ -165,17 +165,14 @@ describe('if all disks are slow (I15)', () => {
     expect(lastIndex()).toBe(before);
   });
 
-  it('an operator can transfer the leadership while writes continue', () => {
+  it('one attempt transfers the leadership, although the successor has writes to finish', () => {
     const { world, leader, others } = settled();
     world.slowSyncMs = () => 1_000;
     keepWriting(world, { forMs: 3_000, withinMs: 3_000 });
-    const transfer = world.call(leader, { kind: 'transferLeadership', partition: 0, to: others[0]! });
-    for (let i = 0; i < 200 && transfer.answer === undefined; i++) {
-      world.call(leader, set('k', 'v'));
-      world.run(50);
-    }
-    expect(transfer.answer).toEqual({ kind: 'done' });
-    expect(world.leader()).toBe(others[0]);
+    world.call(leader, set('k', 'v'));
+    world.run(50);
+    world.linkEvent(leader, (replica) => replica.partitionsForTests[0]!.transferLeadership(others[0]!));
+    world.until(() => world.leader() === others[0], 10_000);
   });
 
   it('the metrics show the duration of a sync, until the disk recovers', () => {
@@ -260,9 +257,13 @@ describe('a leader with a slow disk', () => {
     world.run(1_000);
     world.slowSyncMs = (name) => (name === 'n1' ? 1_000 : null);
     world.until(() => world.nowMs > 5_000 && ledCount() === 0);
-    const won = world.replica('n1').metrics()['elections_won_total'];
+    let transferCount = 0;
+    world.passes = (_, to, message) => {
+      if (to === 'n1' && message.kind === 'raft' && message.message.kind === 'timeoutNow') transferCount++;
+      return true;
+    };
     world.run(30_000);
-    expect(world.replica('n1').metrics()['elections_won_total']).toBe(won);
+    expect([transferCount, ledCount()]).toEqual([0, 0]);
     world.slowSyncMs = () => null;
     world.until(() => ledCount() > 0, 40_000);
   });
