@@ -568,7 +568,10 @@ export class Replica {
   /** Batch `id` and all before it are durable. */
   onDurable(id: number, now: Now): void {
     this.#turn.now = now;
+    const wasStalled = this.#turn.disks.stalledMs > this.#turn.options.timing.storageStallMs;
     this.#turn.onDurable(id);
+    // The leader may respond to this write's acknowledgement with a transfer, before the next tick.
+    if (wasStalled) this.#checkStorage();
   }
 
   setStorageFull(full: boolean, now: Now): void {
