@@ -31,7 +31,7 @@ import {
 import type { NodeServerParts } from './lifecycle/node-parts.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './runtime/log.ts';
-import { OpenFiles } from './network/open-files.ts';
+import { OpenFiles } from './runtime/open-files.ts';
 import { NodeServer, type NodeStorage, type Urls } from './node/node-server.ts';
 import { listenForPeers } from './peers/listener.ts';
 import { cryptoRandom } from './runtime/random.ts';

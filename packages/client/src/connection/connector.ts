@@ -160,6 +160,11 @@ export class Connector {
     return this.#dials.isAnyAwaited;
   }
 
+  /** True while the connector wants a connection, and has none that responds. */
+  get isReconnecting(): boolean {
+    return this.#awake && this.#current === null;
+  }
+
   /** See {@link Lateness.patienceMs}. */
   patienceMs(nowMs: number): number {
     return this.#lateness.patienceMs(nowMs);

@@ -95,6 +95,18 @@ describe('while all nodes are paused, a client', () => {
     expect(db.connection?.node).toBe('a');
   });
 
+  it('does not probe them beside the dials for a call that stays in its home region', async () => {
+    const cluster = new FakeCluster({ 'region-1': nodes, 'region-2': ['x'] });
+    const db = await cluster.connect({ endpoints: ['ws://a'] });
+    await cluster.host.advance(2_000);
+    for (const node of nodes) cluster.paused.add(node);
+    cluster.dials.length = 0;
+    track(db.get('k', { consistent: false }));
+    track(db.set('k', 'v', { failover: false }));
+    await cluster.host.advance(15_000);
+    expect([db.connection?.region, cluster.dials.filter((node) => node !== 'x').length]).toEqual(['region-2', 3]);
+  });
+
   it('probes each of them once from the region to which it has failed over', async () => {
     const cluster = new FakeCluster({ 'region-1': nodes, 'region-2': ['x'] });
     const db = await cluster.connect({ endpoints: ['ws://a'] });

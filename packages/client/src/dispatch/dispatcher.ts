@@ -110,6 +110,10 @@ export class Dispatcher {
     return this.#connector.current !== null;
   }
 
+  get isReconnecting(): boolean {
+    return this.#connector.isReconnecting;
+  }
+
   /** When any node of the region last sent a byte, or 0 if none has. */
   get heardMs(): number {
     return Math.max(this.#connector.heardMs, this.#routes.leaders.heardMs);

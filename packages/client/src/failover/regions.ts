@@ -86,7 +86,8 @@ export class Regions {
       host,
       { ...options, link: options },
       {
-        urlsOf,
+        // A probe would be a second dial of addresses that a dispatcher cannot reach either.
+        urlsOf: (region) => (this.#lanes.get(region)?.isReconnecting === true ? [] : urlsOf(region)),
         onChange: () => {
           this.#selector.decide();
         },

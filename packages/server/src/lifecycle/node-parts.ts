@@ -7,7 +7,7 @@ import type { Logger } from 'pino';
 import type { ServerConfig } from '../config/config.ts';
 import type { Fatal } from '../runtime/fatal.ts';
 import type { MakeLink } from '../links/node-link.ts';
-import type { OpenFiles } from '../network/open-files.ts';
+import type { OpenFiles } from '../runtime/open-files.ts';
 import type { Contact } from '../peers/bootstrap-check.ts';
 import { peerProtocolVersion, type PeerHello } from '../peers/handshake.ts';
 import { randomProcessId } from '../runtime/random.ts';

@@ -6,7 +6,7 @@ import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
-import type { OpenFiles } from '../network/open-files.ts';
+import type { OpenFiles } from '../runtime/open-files.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { LinkedRegions } from '../links/region-link.ts';
 import type { ReplicaLike } from '../loop/replica-like.ts';
