@@ -261,10 +261,15 @@ export class Replica {
     this.#router.onSplit(child.id, parent);
   }
 
-  /** Accepts a client request. A later flush returns exactly one response, or many for a watch. */
-  request(handle: RequestHandle, request: ClientRequest, now: Now): void {
+  /**
+   * Accepts a client request. A later flush returns exactly one response, or many for a watch. Returns false if the request
+   * needs no flush of its own, because it is a renewal that has joined a waiting batch.
+   */
+  request(handle: RequestHandle, request: ClientRequest, now: Now): boolean {
+    const { quietRenewalCount } = this.#turn;
     this.#turn.now = now;
     this.#router.request(handle, request);
+    return request.operation.kind !== 'leaseKeepAlive' || this.#turn.quietRenewalCount === quietRenewalCount;
   }
 
   /**

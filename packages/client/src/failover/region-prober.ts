@@ -14,6 +14,8 @@ export interface RegionProberOptions {
 
 export interface RegionProberListener {
   readonly urlsOf: (region: RegionId) => readonly string[];
+  /** True while a dispatcher dials the region. A probe would then be a second dial of its addresses. */
+  readonly isBeingDialed: (region: RegionId) => boolean;
   /** Called when a probe of a region has succeeded, or has failed at all its endpoints. */
   readonly onChange: () => void;
   readonly onProbed: (url: string, probed: Probed) => void;
@@ -122,7 +124,8 @@ export class RegionProber {
       if (known.cancel === null && nowMs >= known.dueMs) {
         known.dueMs = nowMs + this.#jittered(isBetter ? this.#options.returnProbeEveryMs : this.#options.probeEveryMs);
         if (region === current) measure();
-        else this.#probe(region, known, this.#listener.urlsOf(region).length);
+        else if (!this.#listener.isBeingDialed(region))
+          this.#probe(region, known, this.#listener.urlsOf(region).length);
       }
       // A running probe needs no timer, because it calls `onChange` when it ends.
       if (known.cancel === null) nextMs = Math.min(nextMs, Math.max(known.dueMs, nowMs + 1));

@@ -86,8 +86,8 @@ export class Regions {
       host,
       { ...options, link: options },
       {
-        // A probe would be a second dial of addresses that a dispatcher cannot reach either.
-        urlsOf: (region) => (this.#lanes.get(region)?.isReconnecting === true ? [] : urlsOf(region)),
+        urlsOf,
+        isBeingDialed: (region) => this.#lanes.get(region)?.isReconnecting === true,
         onChange: () => {
           this.#selector.decide();
         },

@@ -26,8 +26,16 @@ it('a quiet partition is saved although another one is busy', () => {
   const unsaved = { deferredCount: 1, deferredBytes: 1, changedBytes: 1 };
   const isDue = (nowMs: number): boolean =>
     schedule.shouldSave(nowMs, unsaved, [
-      { state: { applied: nowMs }, appliedDurable: 0, log: { storedCommit: nowMs - 1, compactionTarget: () => 0 } },
-      { state: { applied: 5 }, appliedDurable: 0, log: { storedCommit: 4, compactionTarget: () => 0 } },
+      {
+        state: { applied: nowMs, changedIndex: nowMs },
+        appliedDurable: 0,
+        log: { storedCommit: nowMs - 1, compactionTarget: () => 0 },
+      },
+      {
+        state: { applied: 5, changedIndex: 5 },
+        appliedDurable: 0,
+        log: { storedCommit: 4, compactionTarget: () => 0 },
+      },
     ]);
   expect([isDue(100), isDue(200)]).toEqual([false, true]);
 });

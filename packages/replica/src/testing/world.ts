@@ -362,7 +362,8 @@ export class World {
     const next = sequence ?? (this.#sequences.get(client) ?? 0) + 1;
     this.#sequences.set(client, Math.max(next, this.#sequences.get(client) ?? 0));
     const machine = this.#machine(name);
-    this.replica(name).request(
+    const wasIdle = machine.isIdle && machine.owedTicks === 0;
+    const needsFlush = this.replica(name).request(
       handle,
       {
         operation,
@@ -374,6 +375,7 @@ export class World {
       },
       this.#now(machine),
     );
+    machine.isIdle = wasIdle && !needsFlush;
     return call;
   }
 

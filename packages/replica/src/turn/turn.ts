@@ -90,6 +90,8 @@ export class Turn {
   isSynchronized = true;
   /** The bytes of snapshot records sent to other nodes. */
   snapshotBytesSent = 0;
+  /** The renewals that have joined a waiting batch without changing when it is sent. */
+  quietRenewalCount = 0;
   /** How often this node was elected. */
   electionsWon = 0;
   /** How long the entries that this node proposed as a leader took to be applied. */

@@ -123,6 +123,8 @@ export class Writes {
     write.awaitsPromotion = false;
     this.#waiting.enqueue(write);
     if (!this.#partition.isLeader) this.#renewalWait.add(write.command);
+    // The leader's renewals wait in its queue of proposals, and may get there without a flush.
+    else if (write.isRenewal && this.#waiting.queuedCount === 1) this.send();
   }
 
   /** Determines the outcome of the write `id` by proposing its fence. Whichever of the two is applied first decides. */

@@ -65,6 +65,17 @@ test('all events of a turn share one flush and one reading of the clocks', async
   expect(carriedOut).toEqual(['send b 2', 'answer 1 2']);
 });
 
+test('a renewal that only joins a waiting batch causes no turn', async () => {
+  const { replica, loop } = setUp();
+  const renewal = { operation: { kind: 'leaseKeepAlive', lease: 'l', key: 'k' }, timeoutMs: null } as const;
+  for (const needsFlush of [false, true]) {
+    replica.needsFlush = needsFlush;
+    loop.request(1, renewal);
+    await turn();
+    expect(replica.flushes).toBe(Number(needsFlush));
+  }
+});
+
 test('a batch is submitted to the disk before any message is sent, and is reported as durable in a later turn', async () => {
   const { replica, loop, carriedOut, submitted } = setUp();
   const id = replica.write([{ key: 'k', value: null }]);

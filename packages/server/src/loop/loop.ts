@@ -130,12 +130,21 @@ export class TurnLoop {
     // This is `#handleEvent` without its two closures, because it runs for every request.
     if (this.#stopped) return;
     try {
+      if (this.#now === null && request.operation.kind === 'leaseKeepAlive') return this.#renew(handle, request);
       if (this.#now === null) this.#deliverTicks((this.#now = this.#options.readClocks()), false);
       this.#replica.request(handle, request, this.#now);
       this.#scheduleFlush();
     } catch (error) {
       this.fail(error);
     }
+  }
+
+  /** Most renewals of a fleet only join a waiting batch. They need neither ticks nor a turn, which would double their cost. */
+  #renew(handle: RequestHandle, request: ClientRequest): void {
+    const now = this.#options.readClocks();
+    if (!this.#replica.request(handle, request, now)) return;
+    this.#deliverTicks((this.#now = now), false);
+    this.#scheduleFlush();
   }
 
   cancel(handle: RequestHandle): void {

@@ -50,6 +50,8 @@ export class FakeReplica implements ReplicaLike {
   ticks = 0;
   rest = 0;
   flushes = 0;
+  /** The result of `request`. */
+  needsFlush = true;
   /** The number of flushes for which `isBehind` stays true. */
   flushesBehind = 0;
   /** Produces the response to a request in the same turn. Null defers it: see {@link answer}. */
@@ -72,16 +74,17 @@ export class FakeReplica implements ReplicaLike {
   #link: LinkEffects | null = null;
   #lastBatch = 0;
 
-  request(handle: RequestHandle, request: ClientRequest): void {
+  request(handle: RequestHandle, request: ClientRequest): boolean {
     const { operation } = request;
     // The node's own watch of the access rules, which are empty here.
     if (operation.kind === 'watch' && isSystemKey(operation.key)) {
       this.answer(handle, { kind: 'watch', events: [], cursor: '', reset: 'last' });
-      return;
+      return true;
     }
     this.#note({ kind: 'request', handle, request });
     const answer = this.onRequest(request, handle);
     if (answer !== null) this.answer(handle, answer);
+    return this.needsFlush;
   }
 
   cancel(handle: RequestHandle): void {

@@ -37,13 +37,13 @@ export class WatchedReplica extends Replica {
     this.#watcher = watcher;
   }
 
-  override request(handle: RequestHandle, request: ClientRequest, now: Now): void {
+  override request(handle: RequestHandle, request: ClientRequest, now: Now): boolean {
     const { operation, id = null } = request;
     if (operation.kind === 'leaseKeepAlive') this.#watcher.onRenewal(this, { lease: operation.lease, id, handle }, now);
     if (operation.kind === 'renewLeases')
       for (const lease of operation.leases) this.#watcher.onRenewal(this, { lease, id: null, handle }, now);
     if (operation.kind === 'leaseRevoke') this.#watcher.onRevocation(operation.lease);
-    super.request(handle, request, now);
+    return super.request(handle, request, now);
   }
 
   override cancel(handle: RequestHandle): void {
