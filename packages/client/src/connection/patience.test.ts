@@ -157,7 +157,7 @@ describe('a client dials again soon', () => {
 });
 
 describe('a renewal', () => {
-  it.each([250, 1_000])('that takes %i ms causes no ping and no dial', async (delayMs) => {
+  it.each([250, 2_400])('that takes %i ms causes no ping and no dial', async (delayMs) => {
     const { region, db } = await connected();
     const lease = track(db.lease(15_000, { key: 'k' }));
     await region.host.advance(1_000);

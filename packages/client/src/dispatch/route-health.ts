@@ -57,7 +57,8 @@ export class RouteHealth {
   /** Starts to await an open call whose unhurried time is over. Returns true if it did. */
   awaitIfDue(entry: CallEntry, nowMs: number): boolean {
     if (entry.requestId === null || entry.isAwaited || nowMs < this.dueMs(entry, nowMs)) return false;
-    entry.sentMs = nowMs;
+    // The call counts as stalled after twice its unhurried time, and no sooner than any other call.
+    entry.sentMs = Math.max(entry.sentMs, nowMs + (entry.request.unhurriedMs ?? 0) - this.#stallMsMin);
     setAwaited(entry, true);
     return true;
   }

@@ -12,8 +12,8 @@ const askingMax = 2;
  * its node only once this share of the lease's remaining time has passed, or `unhurriedMsMax`. Otherwise a whole fleet would
  * ping and dial whenever the region is slow.
  */
-const unhurriedShare = 1 / 8;
-const unhurriedMsMax = 1_500;
+const unhurriedShare = 1 / 4;
+const unhurriedMsMax = 3_000;
 
 /** A lease that is to be renewed now. */
 interface Due {
