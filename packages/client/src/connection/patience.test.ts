@@ -84,6 +84,23 @@ describe('while all nodes are paused, a client', () => {
     expect([call.value?.outcome, db.connection?.node, region.openTo('a')]).toEqual(['applied', 'c', 0]);
   });
 
+  it('sends no waiting write on a silent connection that delivers old data and then ends', async () => {
+    const { region, db, pauseAll, resumeAll } = await connected();
+    pauseAll();
+    await region.host.advance(30_000);
+    const call = track(db.set('k', 'v'));
+    region.send('a', { kind: 'credit', queue: 0, requests: 16 });
+    await region.host.settle();
+    region.cut('a');
+    await region.host.settle();
+    resumeAll();
+    await region.host.advance(5_000);
+    expect([call.value?.outcome, region.requests.map(({ request }) => request.id?.retry)]).toEqual([
+      'applied',
+      [false],
+    ]);
+  });
+
   it('keeps a silent connection on which a large message begins to arrive', async () => {
     const { region, db, pauseAll } = await connected();
     pauseAll();

@@ -13,7 +13,7 @@ import { responseMsMax } from './send-queue.ts';
 import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { Streams } from '../operations/streams.ts';
-import type { Route } from './route.ts';
+import { countAwaited, type Route } from './route.ts';
 import { Routes } from './routes.ts';
 import { WriteIds } from './write-ids.ts';
 
@@ -38,6 +38,8 @@ export class Dispatcher {
   #unusedMs = 0;
   #wasInTrouble = true;
   #closed = false;
+  /** True while calls wait for proof that a connection which was silent is still open. */
+  #isConfirming = false;
   readonly #writeIds: WriteIds;
   /** True while the connected node's acknowledgement of a call with `regions` cannot be trusted. */
   readonly #holdsRegionCalls: () => boolean;
@@ -247,7 +249,7 @@ export class Dispatcher {
 
   /** Sends the call if it may be sent now. `isDequeued` means that its queue has just released it. */
   #advance(entry: CallEntry, nowMs: number, isDequeued = false): void {
-    const isHeld = entry.request.regions !== undefined && this.#holdsRegionCalls();
+    const isHeld = this.#isConfirming || (entry.request.regions !== undefined && this.#holdsRegionCalls());
     if (this.#connector.current?.welcome == null || isHeld) return this.#apply(entry, entry.call.tick(nowMs));
     if (nowMs < entry.heldUntilMs) return this.#hold(entry, nowMs, entry.heldUntilMs);
     if (entry.request.write && entry.requestId === null && this.isRemoved) return this.#awaitFailover(entry, nowMs);
@@ -391,17 +393,31 @@ export class Dispatcher {
   #resumed(link: Link): void {
     // The node is only now getting to these calls, so their age is no reason to leave it.
     for (const entry of this.#sentOnMain()) entry.sentMs = this.#host.nowMs();
-    this.#advanceAll();
+    // The data that has ended the silence may be old, and followed by the node's goodbye. A write that was sent now would
+    // then have an unknown outcome.
+    if (this.#calls.all().some(({ requestId }) => requestId === null)) {
+      this.#setConfirming(true);
+      link.measure(() => {
+        this.#setConfirming(false);
+        this.#advanceAll();
+      });
+    }
     this.#streams.sendAll(link);
     this.#reportTrouble();
     this.#alarm.at(0);
   }
 
+  #setConfirming(isConfirming: boolean): void {
+    if (isConfirming !== this.#isConfirming) countAwaited(this.#routes.main, isConfirming ? 1 : -1);
+    this.#isConfirming = isConfirming;
+  }
+
   #sentOnMain(): CallEntry[] {
-    return [...this.#calls.all()].filter(({ requestId, route }) => requestId !== null && route === this.#routes.main);
+    return this.#calls.all().filter(({ requestId, route }) => requestId !== null && route === this.#routes.main);
   }
 
   #down(end: LinkEnd | null): void {
+    this.#setConfirming(false);
     // No node could read the refused request, so only the others are sent again.
     if (end?.goodbye != null && end.refusedRequest !== null)
       this.#answered(end.refusedRequest, { ...end.goodbye, kind: 'error' }, this.#host.nowMs());

@@ -2,7 +2,7 @@ import { knowsAddedFields } from '@skerry/protocol';
 import { NumberTable } from '@skerry/base';
 import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
 import type { LocalWrites } from './local-writes.ts';
-import type { Route } from './route.ts';
+import { countAwaited, type Route } from './route.ts';
 import { SendQueue } from './send-queue.ts';
 import { isForLeader, isQuorumless } from './traits.ts';
 
@@ -206,8 +206,7 @@ export function setAwaited(entry: CallEntry, isAwaited: boolean): void {
   const { route } = entry;
   if (route === null || entry.isAwaited === isAwaited) return;
   entry.isAwaited = isAwaited;
-  route.awaited += isAwaited ? 1 : -1;
-  if (route.link !== null) route.link.awaiting = route.awaited > 0;
+  countAwaited(route, isAwaited ? 1 : -1);
 }
 
 /** Request IDs have 32 bits. A `cancel` message with one of the two highest announces a feature instead. */

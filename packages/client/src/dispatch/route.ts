@@ -8,8 +8,13 @@ export interface Route {
   readonly link: Link | null;
   readonly views: Views;
   readonly credit: Credit;
-  /** The number of open calls to which a healthy node would respond promptly. */
+  /** The number of open calls and pings to which a healthy node would respond promptly. */
   awaited: number;
+}
+
+export function countAwaited(route: Route, change: 1 | -1): void {
+  route.awaited += change;
+  if (route.link !== null) route.link.awaiting = route.awaited > 0;
 }
 
 /** Below the 1,024 open requests that a node allows a connection by default, to leave room for calls that need no credit. */

@@ -157,13 +157,13 @@ describe('a client that has failed over', () => {
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
     cluster.revive('region-1');
-    // A connection that is to stay follows a probe at once; it finds a node that knows no leaders.
-    let lastMs = 0;
+    // The first connection after ten seconds of healthy probes is the one that is to stay. Its node knows no leaders.
+    let healthySinceMs: number | undefined;
     const refused: number[] = [];
     cluster.welcome = (node) => {
       const nowMs = cluster.host.nowMs();
-      const stays = cluster.regionOf(node) === 'region-1' && nowMs === lastMs;
-      if (cluster.regionOf(node) === 'region-1') lastMs = nowMs;
+      const isHome = cluster.regionOf(node) === 'region-1';
+      const stays = isHome && refused.length === 0 && nowMs >= (healthySinceMs ??= nowMs) + 10_000;
       if (stays) refused.push(nowMs);
       return cluster.welcomeOf(node, stays ? { leaders: [null, null, null, null] } : {});
     };

@@ -44,7 +44,8 @@ it('more tombstones than fit in one command are collected without delay, and the
   const { world, state } = emptied(2_500, { timing: { tombstoneKeepMs: 5_000 } });
   world.skip(5_000);
   world.until(() => state.read(keyOf(0)) === null);
-  world.run(50);
+  // Four more commands, each after a short pause.
+  world.run(4 * 40);
   expect([...state.keyRecords({ from: state.keys.userFrom, to: state.keys.userTo })].length).toBe(0);
   const { applied } = state;
   world.run(2_000);

@@ -379,19 +379,19 @@ test('a burst of upgrades is spread over event-loop iterations, and clients may 
   const server = await start();
   const sockets = Array.from({ length: 300 }, () => connect(Number(new URL(server.httpUrl).port), '127.0.0.1'));
   await Promise.all(sockets.map((socket) => once(socket, 'connect')));
-  // The node accepts connections in order, so it has accepted all others when it greets this one.
+  // The kernel hands connections over in order, so the node has accepted all others when it greets this one.
   await TestClient.greeted(server.clientUrl);
-  const statuses: string[] = [];
+  const statuses = new Map<object, string>();
   for (const socket of sockets) {
-    socket.once('data', (response) => statuses.push(response.toString('latin1', 0, 12)));
+    socket.once('data', (response) => statuses.set(socket, response.toString('latin1', 0, 12)));
     socket.write(upgradeRequest);
   }
-  while (statuses.length === 0) await setImmediate();
-  expect(statuses.length).toBeLessThanOrEqual(32);
+  while (statuses.size === 0) await setImmediate();
+  expect(statuses.size).toBeLessThanOrEqual(32);
 
   for (const socket of sockets.splice(100, 100)) socket.resetAndDestroy();
-  await until('the other upgrades', () => statuses.length === sockets.length);
-  expect(new Set(statuses)).toEqual(new Set(['HTTP/1.1 101']));
+  await until('the other upgrades', () => sockets.every((socket) => statuses.has(socket)));
+  expect(new Set(statuses.values())).toEqual(new Set(['HTTP/1.1 101']));
   expect(server.fatals).toEqual([]);
   for (const socket of sockets) socket.destroy();
 });
