@@ -39,7 +39,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       ],
     },
     {
-      seed: 24,
+      seed: 14,
       flags: '--rollouts',
       reaches: ['rollout promoted', 'promotion undone', 'controller crashed', 'instance crashed'],
     },
@@ -48,6 +48,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 3_344, flags: '' },
     { seed: 11_674, flags: '' },
     { seed: 1_003, flags: '', reaches: ['read failed'] },
+    { seed: 880_120, flags: '--load' },
     { seed: 1, flags: '--lasting' },
     { seed: 6, flags: '--older-disks', reaches: ['older disk detected', 'member replaced'] },
     { seed: 1_009, flags: '--bank', reaches: ['money moved between partitions'] },

@@ -147,6 +147,11 @@ export function promotedDot(bytes: Uint8Array): Dot | null {
   return codeOf(bytes) === promoteCommands.promote.code ? decodeDot(readerAtOperation(bytes)) : null;
 }
 
+/** True if an encoded command removes what has expired. */
+export function isExpiry(bytes: Uint8Array): boolean {
+  return codeOf(bytes) === expireCommands.expire.code || codeOf(bytes) === expireCommands.expireLagging.code;
+}
+
 /** The lease that an encoded command renews; null for any other command. */
 export function renewedLease(bytes: Uint8Array): string | null {
   if (codeOf(bytes) !== leaseCommands.leaseKeepAlive.code) return null;

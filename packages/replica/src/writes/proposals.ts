@@ -15,7 +15,7 @@ import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
 import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
 import type { EntryOutcome } from '../state/machine.ts';
 import { originOf } from '../state/regions/region-log.ts';
-import { commandBytes, commandHead, decodeCommand, promotedDot, type Command } from '../state/command.ts';
+import { commandBytes, commandHead, decodeCommand, isExpiry, promotedDot, type Command } from '../state/command.ts';
 import { initialVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
 
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
@@ -48,6 +48,8 @@ export class Proposals implements ProposalQueue {
   readonly #partition: PartitionCore;
   #outbox: QueuedCommand[] = [];
   #outboxBytes = 0;
+  /** The `expire` commands in the outbox. */
+  #expiries: QueuedCommand[] = [];
   /**
    * The IDs of commands that are in the outbox or the log and not yet applied, by command kind. Used to drop
    * duplicates.
@@ -169,6 +171,7 @@ export class Proposals implements ProposalQueue {
       if (from !== null) this.#refuse(from, forwardNumber, [command]);
     }
     this.#outbox = [];
+    this.#expiries = [];
     this.#heldBack = [];
     this.#outboxBytes = 0;
     this.#outboxOperations = 0;
@@ -224,6 +227,7 @@ export class Proposals implements ProposalQueue {
       this.#batching.recordProposal(proposed.index, operations, turn.now.monoMs);
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
+    if (this.#expiries.length > 0) this.#expiries = this.#expiries.filter((item) => this.#outbox.includes(item));
     if (this.#outbox.length === 0) this.#renewalWait.recordSend();
   }
 
@@ -247,6 +251,13 @@ export class Proposals implements ProposalQueue {
     this.#outbox.push(item);
     this.#outboxOperations += item.operations;
     this.#renewalWait.add(item.command);
+    if (isExpiry(item.command)) this.#expiries.push(item);
+    else if (item.head?.kind === 'leaseKeepAlive') this.#moveExpiriesLast();
+  }
+
+  /** An `expire` command ends the leases that are due when it is proposed. That may include a lease whose renewal has just arrived. */
+  #moveExpiriesLast(): void {
+    for (const expiry of this.#expiries) this.#outbox.push(...this.#outbox.splice(this.#outbox.lastIndexOf(expiry), 1));
   }
 
   #releaseHeldBack(): void {
