@@ -57,10 +57,10 @@ export interface Socket {
    */
   readonly heardBytes?: () => number;
   /**
-   * Returns true until a host has accepted the TCP connection. The client gives such a dial up sooner, because that costs
-   * no node anything. Omit it if the runtime cannot tell.
+   * Returns how long the TCP connection took to establish, or null until a host has accepted it. The client gives up such
+   * a dial sooner, because that costs no node anything. Omit it if the runtime cannot tell.
    */
-  readonly isConnecting?: () => boolean;
+  readonly connectMs?: () => number | null;
   /** Closes the socket. */
   readonly close: () => void;
 }

@@ -35,12 +35,13 @@ function openSocket(
   url: string,
   { tls, accessToken, listener }: SocketOptions & { readonly listener: SocketListener },
 ): Socket {
-  let isConnecting = true;
+  const startMs = performance.now();
+  let connectMs: number | null = null;
   const socket = dial(url, {
     finishRequest: (request) => {
       request.once('socket', (tcp) => {
-        isConnecting = tcp.connecting;
-        tcp.once('connect', () => (isConnecting = false));
+        if (!tcp.connecting) connectMs = 0;
+        else tcp.once('connect', () => (connectMs = performance.now() - startMs));
       });
       request.end();
     },
@@ -133,7 +134,7 @@ function openSocket(
     },
     bufferedBytes: () => waitingBytes + pongsDue * pieceBytes,
     heardBytes: () => transport?.bytesRead ?? 0,
-    isConnecting: () => isConnecting,
+    connectMs: () => connectMs,
     close: () => {
       waiting = [];
       waitingBytes = 0;

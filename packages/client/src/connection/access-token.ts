@@ -52,7 +52,7 @@ export function openerWithTokenFrom(
       get heardBytes() {
         return socket?.heardBytes;
       },
-      isConnecting: () => socket === null || socket.isConnecting?.() === true,
+      connectMs: () => (socket === null ? null : socket.connectMs === undefined ? 0 : socket.connectMs()),
       get accessToken() {
         return sent;
       },

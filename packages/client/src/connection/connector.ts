@@ -235,11 +235,12 @@ export class Connector {
     const currentMs = Math.min(this.attached?.tick(nowMs) ?? Number.POSITIVE_INFINITY, this.#leaveSuspect(nowMs));
     const diallingMs = this.#dials.links.map((link) => link.tick(nowMs));
     this.#passOver(nowMs);
+    const redialMs = this.#redialShared(nowMs);
     const dialMs =
       this.#round.length > 0 || (this.#current === null && !this.#dials.isAnyAwaited)
         ? this.#dialDueMs
         : Number.POSITIVE_INFINITY;
-    return Math.min(dialMs, currentMs, this.#dials.awaitedUntilMs, ...diallingMs);
+    return Math.min(dialMs, currentMs, redialMs, this.#dials.awaitedUntilMs, ...diallingMs);
   }
 
   /**
@@ -340,7 +341,10 @@ export class Connector {
         },
       },
     });
-    this.#dials.add(link, nowMs + this.#hastyOpenMs() + lateMs);
+    this.#dials.add(link, {
+      awaitedUntilMs: nowMs + this.#hastyOpenMs() + lateMs,
+      mayBeShared: this.#mayBeShared(url),
+    });
     link.tick(nowMs);
   }
 
@@ -354,7 +358,7 @@ export class Connector {
   #patientOptions(
     url: string,
     nowMs: number,
-  ): Required<Pick<LinkOptions, 'openTimeoutMs' | 'acceptedWhen' | 'suspectMs' | 'pongTimeoutMs'>> {
+  ): Required<Pick<LinkOptions, 'openTimeoutMs' | 'isPatient' | 'suspectMs' | 'pongTimeoutMs'>> {
     if (nowMs >= this.#patienceRaisedMs + patienceKeptMs) this.#patienceMs = 0;
     const { openTimeoutMs, suspectMs, pongTimeoutMs } = this.#options;
     const maxMs = farTimesMax * openTimeoutMs;
@@ -367,20 +371,24 @@ export class Connector {
     return {
       // The first connection has a deadline, which can pass before the timeout has grown enough.
       openTimeoutMs: this.#upMs === null ? maxMs : grownMs,
-      acceptedWhen: this.#isBalanced(url) ? 'responding' : 'connected',
+      isPatient: true,
       suspectMs: suspectMs + this.#patienceMs,
       pongTimeoutMs: pongTimeoutMs + this.#patienceMs,
     };
   }
 
-  /**
-   * True if several nodes seem to be behind this address, so that a new dial may reach one that responds. It is the case if
-   * the region has more members than the client has addresses that belong to no single member.
-   */
-  #isBalanced(url: string): boolean {
-    const members = this.#memberUrls;
-    const others = this.#addresses.urls().filter((each) => members.filter((own) => own === each).length !== 1);
-    return others.includes(url) && others.length < members.length;
+  /** False if the address is known to lead to a single node. Any other may be that of a load balancer. */
+  #mayBeShared(url: string): boolean {
+    return this.#memberUrls.length !== 1 && this.#memberUrls.filter((own) => own === url).length !== 1;
+  }
+
+  /** Replaces a dial that a load balancer may have passed to a paused node. Returns when to call this method again. */
+  #redialShared(nowMs: number): number {
+    // A first connection knows nothing about the link, which may be slow.
+    const firstMs = this.#options.openTimeoutMs * (this.#upMs === null ? 2 : 1);
+    const { isClosed, nextMs } = this.#dials.closeSilentShared(nowMs, firstMs + this.#lateness.patienceMs(nowMs));
+    if (isClosed) this.#dialDueMs = nowMs;
+    return nextMs;
   }
 
   #hastyOpenMs(): number {

@@ -1,12 +1,21 @@
 import { backoffMs } from '@skerry/base';
 import type { Host } from '../host.ts';
+import { ownPauseMs } from './keepalive.ts';
 import type { Link } from './link.ts';
 
 /** The pause before an address is dialed again, after it accepted a connection and then never responded. */
 const unansweredPause = { minMs: 1_000, maxMs: 4_000, jitter: 1 };
 
+/** The successive timeouts of dials that may be silent only behind a load balancer, as multiples of the first. */
+const sharedTimeoutFactors = [1, 1, 2, 4, 8];
+/** The round trips from the TCP handshake until the first response, with TLS and a margin. */
+const responseRoundTrips = 4;
+
 interface Dial {
   readonly link: Link;
+  readonly startMs: number;
+  /** True if the address may be that of a load balancer. */
+  readonly mayBeShared: boolean;
   /** Until this time, the dial delays the next round. It is null afterwards, when the dial is *slow*. */
   awaitedUntilMs: number | null;
 }
@@ -25,6 +34,10 @@ export class Dials {
   readonly #host: Host;
   readonly #open: Map<string, Dial> = new Map();
   readonly #timeouts: Map<string, Timeouts> = new Map();
+  /** How many dials {@link closeSilentShared} has closed, and when it closed the last. */
+  #shared = { count: 0, closedMs: Number.NEGATIVE_INFINITY };
+  /** True if the last call of {@link closeSilentShared} came late, and waited for the sockets to be read. */
+  #isSharedPostponed = false;
 
   constructor(host: Host) {
     this.#host = host;
@@ -58,8 +71,32 @@ export class Dials {
     return this.#timeouts.get(url)?.count ?? 0;
   }
 
-  add(link: Link, awaitedUntilMs: number): void {
-    this.#open.set(link.url, { link, awaitedUntilMs });
+  add(link: Link, dial: { readonly awaitedUntilMs: number; readonly mayBeShared: boolean }): void {
+    this.#open.set(link.url, { link, startMs: this.#host.nowMs(), ...dial });
+  }
+
+  /**
+   * A load balancer accepts a dial even if it passes it to a paused node, and the next dial may reach another node. This
+   * method therefore closes the oldest slow dial that may be such a case. All addresses share one growing timeout, so that
+   * a pause of all nodes causes few dials. `nextMs` is when to call it again.
+   */
+  closeSilentShared(nowMs: number, firstTimeoutMs: number): { readonly isClosed: boolean; readonly nextMs: number } {
+    const dial = [...this.#open.values()].find(
+      ({ link, mayBeShared, awaitedUntilMs }) =>
+        mayBeShared && awaitedUntilMs === null && link.isAccepted && link.heardMs === 0,
+    );
+    if (dial === undefined) return { isClosed: false, nextMs: Number.POSITIVE_INFINITY };
+    const { link, startMs } = dial;
+    const { count, closedMs } = this.#shared;
+    const factor = sharedTimeoutFactors[Math.min(count, sharedTimeoutFactors.length - 1)] as number;
+    const dueMs = Math.max(startMs + (1 + responseRoundTrips) * link.connectMs, closedMs) + factor * firstTimeoutMs;
+    if (nowMs < dueMs) return { isClosed: false, nextMs: dueMs };
+    this.#isSharedPostponed = !this.#isSharedPostponed && nowMs > dueMs + ownPauseMs;
+    if (this.#isSharedPostponed) return { isClosed: false, nextMs: nowMs + ownPauseMs };
+    this.#shared = { count: count + 1, closedMs: nowMs };
+    this.#open.delete(link.url);
+    link.close('the handshake timed out');
+    return { isClosed: true, nextMs: nowMs };
   }
 
   /** Marks one dial whose time has come as slow, and returns it. */
@@ -90,6 +127,7 @@ export class Dials {
     const { links } = this;
     this.#open.clear();
     this.#timeouts.clear();
+    this.#shared = { count: 0, closedMs: Number.NEGATIVE_INFINITY };
     for (const link of links) if (link !== winner) link.close(detail);
   }
 }

@@ -4,11 +4,8 @@ import { Lateness } from './lateness.ts';
 export interface KeepaliveOptions {
   /** The longest silence allowed between dialing and the end of the handshake. Any received data restarts it. */
   readonly openTimeoutMs: number;
-  /**
-   * If present, a dial may be silent for {@link acceptedDialMs} once a node has it. `connected` means that this is so when
-   * the TCP connection is established. Behind a load balancer, only data proves it, which `responding` selects.
-   */
-  readonly acceptedWhen?: 'connected' | 'responding';
+  /** If true, a dial may instead be silent for {@link acceptedDialMs} once a host has accepted it. */
+  readonly isPatient?: boolean;
   /** How long the node may be silent before the client sends a ping, while responses are outstanding. */
   readonly quietMs: number;
   /** Like `quietMs`, but while no response is outstanding. A watch relies on these pings to detect a dead node. */
@@ -94,11 +91,9 @@ export class Keepalive {
     return this.#roundTripMs ?? 0;
   }
 
-  /** True if a node has the connection, although it may not have responded; see {@link KeepaliveOptions.acceptedWhen}. */
+  /** True if a host has accepted the connection, although its node may not have responded. */
   get isAccepted(): boolean {
-    const { acceptedWhen } = this.#options;
-    if (acceptedWhen === undefined) return false;
-    return this.#heardMs > 0 || (acceptedWhen === 'connected' && this.#socket.isConnecting?.() !== true);
+    return this.#heardMs > 0 || this.#socket.connectMs?.() !== null;
   }
 
   /** Returns when the last byte was seen to arrive, or 0 if none has. */
@@ -175,7 +170,8 @@ export class Keepalive {
     const { openTimeoutMs, quietMs, idleMs, suspectMs, pongTimeoutMs } = this.#options;
     if (!this.#greeted) {
       const silentMsMax = openTimeoutMs + this.#lateness.patienceMs(nowMs);
-      const dueMs = this.#quietSinceMs + Math.max(silentMsMax, this.isAccepted ? acceptedDialMs : 0);
+      const isPatient = this.#options.isPatient === true && this.isAccepted;
+      const dueMs = this.#quietSinceMs + Math.max(silentMsMax, isPatient ? acceptedDialMs : 0);
       return nowMs < dueMs ? { kind: 'wait', untilMs: dueMs } : { kind: 'dead', detail: 'the handshake timed out' };
     }
     if (this.#pingSentMs !== null) {

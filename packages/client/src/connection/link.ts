@@ -205,6 +205,11 @@ export class Link {
     return this.#keepalive.isAccepted;
   }
 
+  /** How long the TCP connection took to establish, or 0 if that is unknown. */
+  get connectMs(): number {
+    return this.#socket.connectMs?.() ?? 0;
+  }
+
   /** When the last byte arrived, or 0 if none has. */
   get heardMs(): number {
     return this.#keepalive.heardMs(this.#host.nowMs());

@@ -18,6 +18,14 @@ async function connected(endpoints = nodes.map((node) => `ws://${node}`)) {
   return { region, db, pauseAll, resumeAll, kinds };
 }
 
+async function behindBalancers(count: number) {
+  const region = ledRegion(['a', 'a', 'a', 'a']);
+  const balancers = ['x', 'y', 'z'].slice(0, count);
+  const db = await region.connect({ endpoints: balancers.map((name) => `ws://${name}`), discover: false });
+  region.dials.length = 0;
+  return { region, db, balancers };
+}
+
 describe('while all nodes are paused, a client', () => {
   it('dials each address once, and continues on its old connection without sending anything again', async () => {
     const { region, db, pauseAll, resumeAll, kinds } = await connected();
@@ -114,6 +122,9 @@ describe('while all nodes are paused, a client', () => {
 
   it('does not probe them beside the dials for a call that stays in its home region', async () => {
     const cluster = new FakeCluster({ 'region-1': nodes, 'region-2': ['x'] });
+    const { welcome } = ledRegion(['a', 'a', 'a', 'a']);
+    cluster.welcome = (node, hello) =>
+      node === 'x' ? cluster.welcomeOf(node) : { ...welcome(node, hello), regions: cluster.regionClients };
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     await cluster.host.advance(2_000);
     for (const node of nodes) cluster.paused.add(node);
@@ -160,16 +171,33 @@ describe('a client dials again soon', () => {
     expect(region.dials.filter((node) => node === 'b').length).toBeLessThanOrEqual(13);
   });
 
-  it('if a load balancer has passed its dial to a paused node', async () => {
-    const region = ledRegion(['a', 'a', 'a', 'a']);
-    const db = await region.connect({ endpoints: ['ws://balancer'], discover: false });
-    region.paused.add('balancer');
+  it.each([1, 3])('if %i load balancers have passed its dials to a paused node', async (count) => {
+    const { region, db, balancers } = await behindBalancers(count);
+    for (const balancer of balancers) region.paused.add(balancer);
     const call = track(db.set('k', 'v'));
     await region.host.advance(1_000);
-    // The balancer has noticed the paused node, so only new connections are served.
-    region.paused.delete('balancer');
-    await region.host.advance(2_000);
+    // From now on, new connections reach another node.
+    region.paused.clear();
+    await region.host.advance(1_500);
     expect(call.value?.outcome).toBe('applied');
+  });
+
+  it('if a load balancer has passed its very first dial to a paused node', async () => {
+    const region = ledRegion(['a', 'a', 'a', 'a']);
+    region.paused.add('balancer');
+    const connecting = track(region.connect({ endpoints: ['ws://balancer'] }));
+    await region.host.advance(1_000);
+    region.paused.clear();
+    await region.host.advance(1_100);
+    expect(connecting.value?.connection).toMatchObject({ region: 'region-1' });
+  });
+
+  it.each([1, 3])('but rarely, if all nodes behind %i load balancers are paused', async (count) => {
+    const { region, db, balancers } = await behindBalancers(count);
+    for (const balancer of balancers) region.paused.add(balancer);
+    track(db.set('k', 'v'));
+    await region.host.advance(20_000);
+    expect(region.dials.length).toBeLessThanOrEqual(count + 5);
   });
 });
 

@@ -45,7 +45,7 @@ export function probe(
   let cancelTimer = startTimer();
   const link = new Link(url, {
     host,
-    options: { ...options, acceptedWhen: 'connected' },
+    options,
     listener: {
       onWelcome: (welcome) => {
         const ping = (left: number, leastMs: number, mostMs: number): void => {

@@ -99,7 +99,7 @@ export class FakeHost implements Host {
           });
       },
       bufferedBytes: () => 0,
-      isConnecting: () => server.isConnecting,
+      connectMs: () => (server.isConnecting ? null : 0),
       ...(this.shortSighted ? {} : { heardBytes: () => heardBytes }),
       close: () => {
         if (ended) return;

@@ -26,8 +26,8 @@ export class OpenFiles {
     if (performance.now() - this.#refusedMs >= warnedMs) return [];
     return [
       {
-        what: `Node ${this.#node} refuses new connections, because clients use their whole share of its ${this.budget.limit} open files.`,
-        todo: 'Raise the hard limit (ulimit -n, or LimitNOFILE in systemd) and restart the node, or add nodes.',
+        what: `Node ${this.#node} has refused connections in the last minute, because clients used their whole share of its ${this.budget.limit} open files.`,
+        todo: 'If that continues, raise the hard limit (ulimit -n, or LimitNOFILE in systemd) and restart the node, or add nodes.',
       },
     ];
   }
