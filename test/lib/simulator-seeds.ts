@@ -39,9 +39,9 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       ],
     },
     {
-      seed: 14,
+      seed: 24,
       flags: '--rollouts',
-      reaches: ['rollout promoted', 'promotion undone', 'controller crashed', 'instance crashed'],
+      reaches: ['rollout promoted', 'controller crashed', 'instance crashed'],
     },
   ],
   store: [
@@ -104,6 +104,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     },
   ],
   delivery: [
+    { seed: 6, flags: '--rollouts', reaches: ['promotion undone'] },
     { seed: 7, flags: '--rollouts' },
     { seed: 17, flags: '--rollouts' },
     { seed: 19, flags: '--rollouts' },
@@ -121,6 +122,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       ],
     },
     { seed: 19, flags: '--instances', reaches: ['instance crashed on a candidate with a hotfix'] },
+    { seed: 1, flags: '--instances' },
     { seed: 63, flags: '--instances' },
   ],
 };

@@ -86,7 +86,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     name: 'instance-resets-silently',
     what: 'An instance gives up lost values without saying so.',
     edits: [{ file: storedVersions, find: '    if (keys.length > 0)\n', replace: '    if (keys.length < 0)\n' }],
-    caughtBy: seed(63, '--instances'),
+    caughtBy: seed(10, '--instances'),
   },
   {
     name: 'instance-gives-up-early',
@@ -122,6 +122,6 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: "if (batch.coverage === 'lost' && batch.region === '')",
       },
     ],
-    caughtBy: seed(63, '--instances'),
+    caughtBy: seed(1, '--instances'),
   },
 ];

@@ -96,7 +96,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (position === 'equal' && change.replaces === null) return false;",
       },
     ],
-    caughtBy: seed(24, '--rollouts'),
+    caughtBy: seed(6, '--rollouts'),
   },
   {
     name: 'rollout-ignores-layers',
