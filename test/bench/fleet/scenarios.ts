@@ -128,7 +128,7 @@ export const scenarios = {
     group: 'expiry',
     instances: 10_000,
     seconds: 0,
-    warmUpSeconds: 25,
+    warmUpSeconds: 30,
     rounds: { skerry: 3, etcd: 1 },
   },
   reads: {

@@ -42,6 +42,9 @@ interface QueuedCommand {
   readonly keys: readonly string[];
 }
 
+/** A node can end its turn only between entries, and ending this many leases takes a few milliseconds. */
+const revocationsPerEntryMax = 16;
+
 /** The leader's side of the write path: packs the commands of a turn into as few log entries as the limits allow. */
 export class Proposals implements ProposalQueue {
   readonly housekeeping: HousekeepingMonitor;
@@ -204,11 +207,13 @@ export class Proposals implements ProposalQueue {
       let operations = 0;
       let count = 0;
       let deleteBytes = 0;
+      let revocations = 0;
       const { leased } = this.#outbox[at] as QueuedCommand;
       const decoding = new DecodeBudget(state.values.records);
       while (at + count < this.#outbox.length && commands.length < batchCommandsMax) {
         const item = this.#outbox[at + count] as QueuedCommand;
         if (count > 0 && bytes + deleteBytes + item.command.length > batchBytesMax) break;
+        if (item.head?.kind === 'leaseRevoke' && ++revocations > revocationsPerEntryMax) break;
         if (!isSameLeased(item.leased, leased) || !decoding.tryCharge(item.keys, item.decodeBytes)) break;
         if (item.head?.kind === 'leaseRevoke') deleteBytes += this.#addDeletes(commands, item.command, item.head);
         commands.push(item.command);

@@ -65,8 +65,11 @@ it('the expiry of many leases with the same deadline reads each record of the ex
   world.until(() => grants.every(({ answer }) => answer !== undefined));
   const { store, keys, leases } = stateAt(world);
   const get = vi.spyOn(store, 'get');
-  // The server asks this in every tick, and a turn there has time for only one step.
+  const { applied } = stateAt(world);
+  // The server asks this in every tick.
   world.until(() => leases.isEmpty);
+  // A node can end its turn between entries, so each must be short.
+  expect(grants.length / (stateAt(world).applied - applied)).toBeLessThanOrEqual(16);
   const reads = get.mock.calls.filter(([key]) => key.startsWith(keys.range('y').from));
   expect(reads.length / grants.length).toBeLessThan(5);
 });
