@@ -73,3 +73,13 @@ it('the expiry of many leases with the same deadline reads each record of the ex
   const reads = get.mock.calls.filter(([key]) => key.startsWith(keys.range('y').from));
   expect(reads.length / grants.length).toBeLessThan(5);
 });
+
+it('a replica that has only applied the ends of many leases passes over few of them when it first scans the expiry index', () => {
+  const { store, keys, leases } = stateAt(withHistory({ nodeCount: 1 }).world);
+  const names = keyNames(5_000);
+  for (const name of names) leases.extend(name, { ttlMs: 1, order: 0 }, 0);
+  for (const name of names) leases.remove(name);
+  const get = vi.spyOn(store, 'get');
+  expect(leases.listExpired(1, 1)).toEqual([]);
+  expect(get.mock.calls.filter(([key]) => key.startsWith(keys.range('y').from)).length).toBeLessThanOrEqual(1_024);
+});

@@ -15,6 +15,11 @@ export const internalLeasePrefix = '~';
 
 /** A lease with fewer keys ends in one step, so its keys are not cached. */
 const cachedKeysMin = 64;
+/**
+ * After this many deletions from the expiry index, a replica looks up its first record. A follower rarely scans the index,
+ * and its next scan would otherwise pass over all deletions in one turn, for example when it becomes the leader.
+ */
+const deletionsPerLookup = 1_024;
 
 export interface Lease {
   /** 0 if the lease has expired and only its keys remain to be deleted or released. */
@@ -68,6 +73,7 @@ export class Leases {
   readonly #keyCaches: Map<string, LeaseKeyCache> = new Map();
   /** No lease expires before this cluster time. It is recomputed once that time has passed. */
   #nextExpiryMs: number | null = null;
+  #deletionCount = 0;
   #sessionIndex: number;
 
   constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
@@ -114,7 +120,7 @@ export class Leases {
   extend(lease: string, terms: Pick<Lease, 'ttlMs' | 'order'> & Partial<Lease>, clusterMs: number): void {
     const old = this.find(lease);
     const { ttlMs, order, keyless = old?.keyless ?? null } = terms;
-    if (old !== null) this.#store.deferDelete(this.#keys.leaseExpiry(old.expiresMs, lease));
+    if (old !== null) this.#deleteExpiry(lease, old);
     const expiresMs = clusterMs + ttlMs;
     const writer = new ByteWriter(16).varint(ttlMs).u48(expiresMs);
     if (order !== 0 || keyless !== null) writer.varint(order);
@@ -218,8 +224,13 @@ export class Leases {
     this.#keyCaches.delete(lease);
     const old = this.find(lease);
     if (old === null) return;
-    this.#store.deferDelete(this.#keys.leaseExpiry(old.expiresMs, lease));
+    this.#deleteExpiry(lease, old);
     this.#store.deferDelete(this.#keys.lease(lease));
+  }
+
+  #deleteExpiry(lease: string, { expiresMs }: Lease): void {
+    this.#store.deferDelete(this.#keys.leaseExpiry(expiresMs, lease));
+    if (++this.#deletionCount % deletionsPerLookup === 0) this.#store.scanQueue({ ...this.#keys.range('y'), limit: 1 });
   }
 
   /** At most `limit` leases that have expired by `clusterMs`, in order of expiry. */
