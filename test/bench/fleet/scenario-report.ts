@@ -262,7 +262,7 @@ function provenanceLines(records: Records): string[] {
     const { command, commit, changed, startedAt, cores, processor, node, loadBefore } = run;
     const code = `commit ${commit}${changed ? ', **with uncommitted changes**' : ''}`;
     const load = `load average ${loadBefore}${isBusy(run) ? ' (**busy, so the figures are hints**)' : ''}`;
-    return `- \`${command}\`: started ${startedAt}; ${code}; ${cores} cores of \`${processor}\`, Node ${node}; ${load}`;
+    return `- \`${command}\`: measured at ${startedAt} with ${code}; ${cores} cores of \`${processor}\`, Node ${node}; ${load}`;
   });
   return [...runs, ...new Set(records.map(({ system, description }) => `- \`${system}\` is ${description}`))];
 }
