@@ -104,8 +104,9 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     },
   ],
   delivery: [
-    { seed: 6, flags: '--rollouts', reaches: ['promotion undone'] },
+    { seed: 6, flags: '--rollouts' },
     { seed: 7, flags: '--rollouts' },
+    { seed: 14, flags: '--rollouts', reaches: ['promotion undone'] },
     { seed: 17, flags: '--rollouts' },
     { seed: 19, flags: '--rollouts' },
     { seed: 27, flags: '--rollouts' },
