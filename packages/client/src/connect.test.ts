@@ -352,7 +352,7 @@ describe('a connection', () => {
     void db.get('k');
     await cluster.host.advance(60_000);
     expect(cluster.dials).toEqual(['a']);
-    expect(cluster.frames.flat().filter(({ kind }) => kind === 'ping').length).toBeGreaterThan(100);
+    expect(cluster.frames.flat().filter(({ kind }) => kind === 'ping').length).toBeGreaterThan(30);
   });
 
   it('is not treated as failed after a pause of the client process', async () => {

@@ -79,7 +79,10 @@ export interface ClientTiming {
    * connection, the handshake may take 20 seconds. The client dials the other nodes meanwhile.
    */
   readonly openTimeoutMs: number;
-  /** How long a node with open requests may send nothing before the client pings it. The default is 100. */
+  /**
+   * How long a node with open requests may send nothing before the client pings it. The default is 100. The pause grows to
+   * at most 2 seconds while the node responds late, or only to the pings.
+   */
   readonly quietMs: number;
   /** How long a node without open requests may send nothing before the client pings it. The default is 10000. */
   readonly idleMs: number;

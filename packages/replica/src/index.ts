@@ -59,6 +59,7 @@ export {
   type ReplicaOptions,
   type ReplicaTiming,
   type RequestHandle,
+  type TimeSlice,
 } from './turn/replica-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export { answerQuery } from './reads/history-queries.ts';

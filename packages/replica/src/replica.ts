@@ -25,7 +25,7 @@ import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
 import type { LinkVerdict, LogBatch, RegionCaller } from './ports/link.ts';
 import { RegionLives } from './lives/region-lives.ts';
 import { RegionDirectory } from './admin/region-directory.ts';
-import type { Effects, Now, ReplicaOptions, RequestHandle, Seen } from './turn/replica-api.ts';
+import type { Effects, Now, ReplicaOptions, RequestHandle, Seen, TimeSlice } from './turn/replica-api.ts';
 import type { ClientRequest, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
 import { leasedKeys } from './admin/eviction-preview.ts';
 import { startRecording, type OpenRecording } from './stored-values.ts';
@@ -614,7 +614,7 @@ export class Replica {
    * soon if {@link isBehind} is true afterwards. `hasTime` is checked between steps of deferrable work, but at least
    * one step of each kind runs.
    */
-  flush(now: Now, hasTime: () => boolean = () => true): Effects | null {
+  flush(now: Now, hasTime: (slice: TimeSlice) => boolean = () => true): Effects | null {
     this.#turn.beginFlush(now, hasTime);
     const { store, schedule } = this.#turn;
     this.#voters.beginTurn();
@@ -625,8 +625,10 @@ export class Replica {
     for (const { id } of this.#transactions.finishTurn()) this.#partitions[id]?.flush();
     this.#splits.flush();
     this.#voters.onApplied();
+    this.#turn.slice = 'listings';
     this.#lists.flush();
     this.#historyReads.flush();
+    this.#turn.slice = 'watches';
     this.#watches.flush();
     if (this.#saveSchedule.shouldSave(now.monoMs, store, this.#partitions)) this.#saveState();
     const batch = store.takeBatch();

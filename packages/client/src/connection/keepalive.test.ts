@@ -15,7 +15,7 @@ beforeEach(() => {
     bufferedBytes: () => bufferedBytes,
   };
   keepalive = new Keepalive(socket, defaultTiming, 1_000);
-  keepalive.awaiting = true;
+  keepalive.setAwaiting(true);
   keepalive.opened(1_000);
   keepalive.greeted(1_000);
 });
@@ -34,7 +34,24 @@ describe('the keepalive check', () => {
     heardBytes += 1;
     expect(keepalive.isSuspect(1_250)).toBe(false);
     expect(keepalive.heardMs(1_260)).toBe(1_250);
-    expect(keepalive.beat(1_350)).toMatchObject({ kind: 'ping' });
+    keepalive.beat(1_300);
+    expect(keepalive.beat(1_450)).toMatchObject({ kind: 'ping' });
+  });
+
+  it('pings ever less often while the node responds only to pings, until a call begins or ends (I29)', () => {
+    const pingsMs: number[] = [];
+    for (let nowMs = 1_000; nowMs <= 9_000; nowMs += 50) {
+      if (nowMs === 8_500) keepalive.setAwaiting(true);
+      if (keepalive.beat(nowMs).kind !== 'ping') continue;
+      pingsMs.push(nowMs - 1_000);
+      keepalive.frame(8, nowMs);
+    }
+    expect(pingsMs).toEqual([100, 300, 700, 1_500, 3_100, 5_100, 7_100, 7_500, 7_700]);
+  });
+
+  it('waits for as long as the node has recently been late before it pings', () => {
+    keepalive.measured(700, 1_000);
+    expect(keepalive.beat(1_100)).toEqual({ kind: 'wait', untilMs: 1_700 });
   });
 
   it('counts a pause of the client process neither as silence nor as a sign of life', () => {
@@ -49,7 +66,7 @@ describe('the keepalive check', () => {
 
   it('allows a distant node two extra round trips for its pong', () => {
     const far = new Keepalive({ send: () => {}, close: () => {}, bufferedBytes: () => 0 }, defaultTiming, 1_000);
-    far.awaiting = true;
+    far.setAwaiting(true);
     far.greeted(1_250);
     expect(far.beat(1_250)).toEqual({ kind: 'ping', untilMs: 1_250 + 500 + 100 });
     expect(far.isSuspect(1_849)).toBe(false);

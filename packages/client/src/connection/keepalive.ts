@@ -36,6 +36,8 @@ const roundTrips = 2;
 const overloadPatienceMs = 500;
 /** A node counts as overloaded if it had a backlog this recently when it fell silent. */
 const overloadKeptMs = 1_000;
+/** The longest pause between the pings for a late response. */
+const pingPauseMsMax = 2_000;
 
 export type Beat =
   /** Call `beat` again by `untilMs`. */
@@ -75,8 +77,9 @@ export class Keepalive {
   #greeted = false;
   #backlogMs: number = Number.NEGATIVE_INFINITY;
   #checkDueMs = 0;
-  /** True while responses are outstanding, which makes the client ping a silent node sooner. */
-  awaiting = false;
+  #isAwaiting = false;
+  /** The pings since a call last began or ended. */
+  #pingCount = 0;
 
   constructor(socket: Socket, options: KeepaliveOptions, nowMs: number) {
     this.#socket = socket;
@@ -84,6 +87,12 @@ export class Keepalive {
     this.#lateness = options.lateness ?? new Lateness();
     this.#openedMs = nowMs;
     this.#quietSinceMs = nowMs;
+  }
+
+  /** Called whenever a call begins or ends. While responses are outstanding, the client pings a silent node sooner. */
+  setAwaiting(isAwaiting: boolean): void {
+    this.#isAwaiting = isAwaiting;
+    this.#pingCount = 0;
   }
 
   /** The shortest measured round trip, or 0 if it is unknown. */
@@ -166,8 +175,18 @@ export class Keepalive {
     return Math.max(ownMs, roundTrips * distanceMs + this.#lateness.patienceMs(nowMs));
   }
 
+  /**
+   * The silence after which a client with open calls pings. It doubles while the node responds only to the pings, and is at
+   * least the node's recent delay. With a fixed pause, the pings of a waiting fleet take all the CPU time of a slow node (I29).
+   */
+  #pingPauseMs(nowMs: number): number {
+    const { quietMs } = this.#options;
+    const grownMs = Math.max(quietMs * 2 ** this.#pingCount, this.#lateness.patienceMs(nowMs) / 2);
+    return Math.max(quietMs, Math.min(grownMs, pingPauseMsMax));
+  }
+
   #check(nowMs: number): Beat {
-    const { openTimeoutMs, quietMs, idleMs, suspectMs, pongTimeoutMs } = this.#options;
+    const { openTimeoutMs, idleMs, suspectMs, pongTimeoutMs } = this.#options;
     if (!this.#greeted) {
       const silentMsMax = openTimeoutMs + this.#lateness.patienceMs(nowMs);
       const isPatient = this.#options.isPatient === true && this.isAccepted;
@@ -181,9 +200,10 @@ export class Keepalive {
       const suspectDueMs = askedMs + suspectMs;
       return { kind: 'wait', untilMs: nowMs < suspectDueMs ? Math.min(dueMs, suspectDueMs) : dueMs };
     }
-    const dueMs = this.#quietSinceMs + (this.awaiting ? quietMs : idleMs);
+    const dueMs = this.#quietSinceMs + (this.#isAwaiting ? this.#pingPauseMs(nowMs) : idleMs);
     if (nowMs < dueMs) return { kind: 'wait', untilMs: dueMs };
     this.#pingSentMs = nowMs;
+    this.#pingCount++;
     return { kind: 'ping', untilMs: nowMs + this.#allowanceMs(nowMs) + Math.min(suspectMs, pongTimeoutMs) };
   }
 

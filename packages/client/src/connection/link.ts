@@ -181,13 +181,9 @@ export class Link {
     return Math.floor((this.#welcome?.nowMs ?? 0) + nowMs - this.#welcomedMs);
   }
 
-  /** True while responses are outstanding, which makes the client ping a silent node sooner. */
-  get awaiting(): boolean {
-    return this.#keepalive.awaiting;
-  }
-
-  set awaiting(awaiting: boolean) {
-    this.#keepalive.awaiting = awaiting;
+  /** See {@link Keepalive.setAwaiting}. */
+  setAwaiting(isAwaiting: boolean): void {
+    this.#keepalive.setAwaiting(isAwaiting);
   }
 
   /** The shortest round trip of a ping or the handshake, or 0 if it is unknown. */

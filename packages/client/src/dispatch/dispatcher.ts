@@ -370,7 +370,7 @@ export class Dispatcher {
   #up(link: Link, welcome: WelcomeMessage): void {
     this.#region = welcome.region;
     this.welcome = welcome;
-    link.awaiting = false;
+    link.setAwaiting(false);
     this.#routes.main.views.connected();
     this.#routes.main.credit.reset();
     this.#writeIds.welcomed();

@@ -14,7 +14,7 @@ export interface Route {
 
 export function countAwaited(route: Route, change: 1 | -1): void {
   route.awaited += change;
-  if (route.link !== null) route.link.awaiting = route.awaited > 0;
+  route.link?.setAwaiting(route.awaited > 0);
 }
 
 /** Below the 1,024 open requests that a node allows a connection by default, to leave room for calls that need no credit. */

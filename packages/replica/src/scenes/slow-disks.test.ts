@@ -304,6 +304,20 @@ describe('a node does not blame others for its own pause (I29)', () => {
     },
   );
 
+  it('a leader whose write takes six long turns to be noticed does not resign', () => {
+    const { world, leader } = settled();
+    const terms = termsOf(world);
+    world.hangDisk(leader, true);
+    const call = world.call(leader, set('k', 'v'));
+    const endMs = world.nowMs + 900;
+    world.isThrottled = (name) => name === leader && world.nowMs < endMs && world.nowMs % 150 !== 0;
+    world.run(1_100);
+    world.hangDisk(leader, false);
+    expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
+    world.run(1_000);
+    expect(termsOf(world)).toEqual(terms);
+  });
+
   it.each(['the leader runs', 'all nodes run'])('no election is held while %s for 10 ms in every 100', (which) => {
     const { world, leader } = settled();
     const terms = termsOf(world);

@@ -80,6 +80,20 @@ describe('a turn (event-loop iteration) whose work exceeds its time budget', () 
     expect(answered()).toBe(50);
     expect(world.replica(leader).isBehind).toBe(false);
   });
+
+  it('responds to as many watches while it is behind with applying its log (I29)', () => {
+    const world = new World({ nodeCount: 1, limits: { batchCommandsMax: 1 } });
+    const leader = world.awaitLeader();
+    world.piecesPerTurn = 5;
+    const writes = Array.from({ length: 300 }, (_, i) => world.call(leader, set('k', String(i))));
+    world.settle(writes[0]!);
+    const watches = Array.from({ length: 50 }, (_, i) =>
+      world.call(leader, { kind: 'watch', key: `w${i}`, prefix: false, cursor: '' }),
+    );
+    world.run(10);
+    expect(watches.filter(({ answer }) => answer !== undefined)).toHaveLength(50);
+    expect(writes.at(-1)!.answer).toBeUndefined();
+  });
 });
 
 const keys = Array.from({ length: 20 }, (_, i) => `set ${i}`);

@@ -125,7 +125,7 @@ export class World {
   readonly #cuts: Set<string> = new Set();
   readonly #calls: Map<number, Call> = new Map();
   readonly #random: SeededRandom;
-  /** The number of deferrable work steps for which each turn has time. */
+  /** The number of steps of each kind of deferrable work for which a turn has time. */
   piecesPerTurn: number = Number.POSITIVE_INFINITY;
   /** If true, watchers request each next page automatically. Otherwise they stay at their current page. */
   watchersRead: boolean = true;
@@ -501,8 +501,8 @@ export class World {
         replica.onDurable(id, now);
       }
     }
-    let left = this.piecesPerTurn;
-    const effects = replica.flush(now, () => --left > 0);
+    const used = { log: 0, listings: 0, watches: 0 };
+    const effects = replica.flush(now, (slice) => ++used[slice] < this.piecesPerTurn);
     replica.assertNoMissedWakeUp();
     if (replica.outdatedBy !== null && machine.isRestored !== true)
       throw new Error(`${replica.outdatedBy} shows that ${machine.name} has lost committed entries`);

@@ -268,3 +268,9 @@ export const defaultLimits: ReplicaLimits = {
   splitAboveBytes: 0,
   splitAboveWritesPerSecond: 0,
 };
+
+/**
+ * The kinds of deferrable work. Each has its own time in a turn. With a shared budget, a node that is busy applying its log
+ * would serve a single listing and a single watch per turn.
+ */
+export type TimeSlice = 'log' | 'listings' | 'watches';

@@ -6,8 +6,11 @@ interface RunningTurn {
   readonly now: Now;
 }
 
-/** A tick that is later than this shows that the process did not run. */
-const lateMsMax = 100;
+/**
+ * A tick that is later than this shows that the process was paused, or busy with a long turn. A disk write needs several
+ * turns to be noticed, so a larger value would blame a healthy disk for a shortage of CPU time.
+ */
+const lateTicksMax = 2;
 
 /**
  * A monotonic clock that leaves out the pauses of this process, which it detects by missing ticks. Timeouts that blame
@@ -28,10 +31,7 @@ export class RunningTime {
   }
 
   get ms(): number {
-    const { now, options } = this.#turn;
-    // An idle node gets no tick for up to two heartbeat intervals.
-    const gapMsMax = 2 * options.timing.heartbeatTicks * options.timing.tickMs + lateMsMax;
-    return this.#baseMs + Math.min(now.monoMs - this.#tickedAtMs, gapMsMax);
+    return this.#msWithin(1);
   }
 
   /** Records `count` ticks. Returns true if so many ticks were dropped that a whole heartbeat interval is missing. */
@@ -40,10 +40,16 @@ export class RunningTime {
     const { tickMs, heartbeatTicks } = options.timing;
     this.#lostMs += now.monoMs - this.#tickedAtMs - count * tickMs;
     this.#ticksSinceHeartbeat += count;
-    this.#baseMs = this.ms;
+    this.#baseMs = this.#msWithin(count);
     this.#tickedAtMs = now.monoMs;
     const isHeartbeatLate = this.#lostMs >= heartbeatTicks * tickMs;
     if (isHeartbeatLate || this.#ticksSinceHeartbeat >= heartbeatTicks) this.#lostMs = this.#ticksSinceHeartbeat = 0;
     return isHeartbeatLate;
+  }
+
+  /** The current reading, if `ticks` were expected to pass since the last tick. */
+  #msWithin(ticks: number): number {
+    const { now, options } = this.#turn;
+    return this.#baseMs + Math.min(now.monoMs - this.#tickedAtMs, (ticks + lateTicksMax) * options.timing.tickMs);
   }
 }

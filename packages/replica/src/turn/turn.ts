@@ -3,7 +3,7 @@ import { Clocks } from './clocks.ts';
 import { DiskHealth } from './disk-health.ts';
 import { Epoch } from './epoch.ts';
 import { isRaftGroupMessage, type PeerMessage } from './peer-message.ts';
-import type { Now, ReplicaOptions, RequestHandle } from './replica-api.ts';
+import type { Now, ReplicaOptions, RequestHandle, TimeSlice } from './replica-api.ts';
 import type { Answer } from '@skerry/api';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import { HistoryDefault } from './history-default.ts';
@@ -70,7 +70,10 @@ export class Turn {
   now: Now;
   readonly runningTime: RunningTime;
   /** Checked between steps of deferrable work. If it returns false, the remaining work continues in the next turn. */
-  hasTime: () => boolean = () => true;
+  readonly hasTime = (): boolean => this.#hasTime(this.slice);
+  /** The kind of work that the flush is doing. */
+  slice: TimeSlice = 'log';
+  #hasTime: (slice: TimeSlice) => boolean = () => true;
   /** True if some partition has applied an entry in this turn. The others may then have to wait for the next turn. */
   hasApplied = false;
   /** True if a snapshot chunk was sent in this turn. Further chunks may then have to wait for the next turn. */
@@ -134,9 +137,10 @@ export class Turn {
     this.#deadlineSlot = this.#slotOf(now.monoMs);
   }
 
-  beginFlush(now: Now, hasTime: () => boolean): void {
+  beginFlush(now: Now, hasTime: (slice: TimeSlice) => boolean): void {
     this.now = now;
-    this.hasTime = hasTime;
+    this.#hasTime = hasTime;
+    this.slice = 'log';
     this.hasApplied = false;
     this.hasSentSnapshotChunk = false;
     this.#responseBytes = 0;

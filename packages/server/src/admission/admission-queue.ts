@@ -139,8 +139,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
     if (this.#backlog.size === 0 && this.#freeSlots > 0) return this.#start(request, flow, request.arrivedMs);
     // With many clients queued, the reserve would let a few of them overtake the others repeatedly.
     if (isLight && flow.waiting.size === 0 && this.#reserveCount + this.#backlog.size < reservedSlots) {
-      request.usesReservedSlot = true;
-      this.#reserveCount++;
+      this.#reserveSlot(request);
       return this.#start(request, flow, request.arrivedMs);
     }
     request.phase = 'queued';
@@ -203,6 +202,20 @@ export class AdmissionQueue<R extends Admitted<R>> {
     return Math.max(1, this.#busyCount, this.#previousBusyCount, this.#backlog.size);
   }
 
+  #reserveSlot(request: R): void {
+    request.usesReservedSlot = true;
+    this.#reserveCount++;
+  }
+
+  /**
+   * True if the flow, whose turn it is, may take a reserved slot. New requests cannot while many clients are queued. The
+   * limit of a node that is short of CPU time is then at its minimum, and a fleet would pass in batches of eight.
+   */
+  #mayUseReserve(flow: Flow<R>): boolean {
+    const isLight = flow.startedCount + flow.waiting.size <= lightRequestsMax;
+    return isLight && this.#reserveCount < Math.min(reservedSlots, this.#backlog.size);
+  }
+
   #start(request: R, flow: Flow<R>, nowMs: number): void {
     request.phase = 'started';
     request.startedMs = nowMs;
@@ -253,12 +266,14 @@ export class AdmissionQueue<R extends Admitted<R>> {
     this.#policy.update(nowMs);
     // A `Set` iterator revisits a flow that is deleted and added again, which gives round-robin order.
     for (const flow of this.#backlog) {
-      if (this.#freeSlots <= 0) return;
-      let quantum = Math.ceil(this.#freeSlots / this.#backlog.size);
+      const isFull = this.#freeSlots <= 0;
+      if (isFull && !this.#mayUseReserve(flow)) return;
+      let quantum = isFull ? 1 : Math.ceil(this.#freeSlots / this.#backlog.size);
       for (const request of flow.waiting) {
         if (this.#rejectIfLate(request, flow, nowMs)) continue;
         this.#dequeue(request, flow);
         this.#policy.served();
+        if (isFull) this.#reserveSlot(request);
         this.#start(request, flow, nowMs);
         if (--quantum === 0) break;
       }

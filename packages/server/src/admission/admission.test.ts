@@ -97,6 +97,16 @@ describe('a node with more requests than it can serve', () => {
     expect(Math.min(...clients.map(({ latenciesMs }) => latenciesMs.length))).toBeGreaterThanOrEqual(3);
   });
 
+  it('passes a fleet in large batches, although its first slow responses bring the limit to its minimum (I29)', () => {
+    const node = new Node();
+    node.perMs = 100;
+    node.baseMs = 300;
+    const clients = Array.from({ length: 500 }, () => new Client(node));
+    for (const client of clients) client.send(1);
+    node.run(3_000);
+    expect(clients.filter(({ latenciesMs }) => latenciesMs.length === 1)).toHaveLength(500);
+  });
+
   it('rejects excess non-blocking requests early, keeps its throughput, and counts the rejections', () => {
     const node = new Node();
     const client = new Client(node);

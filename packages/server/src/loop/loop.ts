@@ -19,6 +19,7 @@ import { fatalOf, type Fatal } from '../runtime/fatal.ts';
 import { LoadMeter } from './load.ts';
 import type { ReadClocks, ReplicaLike } from './replica-like.ts';
 import { Ticker } from './ticker.ts';
+import { turnBudget } from './turn-budget.ts';
 
 export interface TurnLoopOptions {
   readonly replica: ReplicaLike;
@@ -40,13 +41,10 @@ export interface TurnLoopOptions {
   readonly onFatal: (fatal: Fatal) => void;
 }
 
-/**
- * The time budget of one turn for work that can be deferred. The rest continues in the next turn. This keeps
- * heartbeats, which are due every 50 ms, and small requests from waiting longer than a few turns.
- */
-const flushMsMax = 2;
 /** A node that has written within this time expects more messages, and collects them into one turn. */
 const recentWriteMs = 100;
+
+const monotonicMs = (): number => performance.now();
 
 /**
  * Drives the `Replica` of a node. Events from sockets, the disk and the clock are passed to the replica as they arrive.
@@ -259,8 +257,7 @@ export class TurnLoop {
     this.#turns++;
     const now = this.#now ?? this.#options.readClocks();
     this.#now = null;
-    const endMs = performance.now() + flushMsMax;
-    const effects = this.#replica.flush(now, () => performance.now() < endMs);
+    const effects = this.#replica.flush(now, turnBudget(now.monoMs, monotonicMs));
     if (effects !== null) {
       if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
       this.#performEffects(effects);

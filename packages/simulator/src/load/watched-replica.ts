@@ -7,6 +7,7 @@ import {
   type Now,
   type PeerMessage,
   type RequestHandle,
+  type TimeSlice,
 } from '@skerry/replica';
 
 export type Partition = Replica['partitionsForTests'][number];
@@ -60,7 +61,7 @@ export class WatchedReplica extends Replica {
     super.receive(from, message, now);
   }
 
-  override flush(now: Now, hasTime?: () => boolean): Effects | null {
+  override flush(now: Now, hasTime?: (slice: TimeSlice) => boolean): Effects | null {
     const effects = super.flush(now, hasTime);
     this.#watcher.onTurn(this);
     return effects;
