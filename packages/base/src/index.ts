@@ -69,4 +69,5 @@ export {
   SeededRandom,
   type Random,
 } from './random.ts';
+export { RoundTripEstimate, roundTripSampleCount, silenceAllowanceMs } from './round-trip-estimate.ts';
 export { timerMsMax, withLongDelays, type SetTimer } from './long-timer.ts';

@@ -31,6 +31,7 @@ export type * from '@skerry/api';
 export {
   anyAddress,
   isAdmitted,
+  receivingEveryMs,
   type LinkAdmission,
   type LinkedLives,
   type LinkEvents,

@@ -298,7 +298,8 @@ export class Replica {
     if (message.kind === 'announcement') {
       if (this.#lives.receive(from, message.fields) || this.#issuedDots.receive(from, message.fields)) return;
       if (this.#turn.disks.receive(from, message.fields)) return;
-      const { rememberedBy } = message.fields;
+      const { rememberedBy, receivingFrom } = message.fields;
+      if (receivingFrom !== undefined) return this.#turn.routes.recordData(receivingFrom);
       return rememberedBy === undefined
         ? this.#upgrade.receive(from, message.fields)
         : this.#voters.rejoin(rememberedBy);
@@ -390,9 +391,17 @@ export class Replica {
     if (this.#regions.isRemoved(from) || this.#lives.isRemoved) return;
     if (!isParcelsFrame(frame)) return this.#deliverFrame(from, frame);
     for (const parcel of this.#regions.receiveParcels(frame)) this.#deliverFrame(parcel.from, parcel.frame);
+    this.#regions.noteTraffic(from, frame);
+  }
+
+  /** Bytes of an incomplete frame or batch are arriving from another region. */
+  receiving(from: RegionId, now: Now): void {
+    this.#turn.now = now;
+    if (!this.#lives.isRemoved) this.#regions.receiving(from);
   }
 
   #deliverFrame(from: RegionId, frame: Uint8Array): void {
+    this.#regions.noteTraffic(from, frame);
     if (isVoterFrame(frame)) this.#voters.messenger.receive(from, frame, false);
     else this.#regions.receiveFrame(from, frame);
   }

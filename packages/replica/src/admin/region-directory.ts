@@ -3,7 +3,7 @@ import type { Responder } from '../turn/responder.ts';
 import { dropCoveredMarks, dropRetiredLogs, sessionPositions } from '../offline/session-marks.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import type { LogBatch } from '../ports/link.ts';
+import { receivingEveryMs, type LogBatch } from '../ports/link.ts';
 import type { DirectoryEntry, Seen } from '../turn/replica-api.ts';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import type { ControlOperation, LockRegionOperation, RegionStatus } from '@skerry/api';
@@ -12,7 +12,8 @@ import { isRemoved } from '../state/regions/removals.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Parcel } from '../turn/parcel.ts';
-import { partitionOfFrame, tryDecodeLinkFrame } from '../regions/link-message.ts';
+import { linkSilenceMs } from '../turn/region-timing.ts';
+import { isDataFrame, partitionOfFrame, tryDecodeLinkFrame } from '../regions/link-message.ts';
 import { partitionCountMax, rankOf, toClientForm, sliceOf } from '../state/slice.ts';
 import { ReplicationProgress } from './progress.ts';
 import { Synchronization } from './synchronization.ts';
@@ -64,6 +65,8 @@ export class RegionDirectory {
    * For each partition that this node does not host, the log positions that its replicas reported in their responses.
    */
   readonly #remotePositions: Map<PartitionId, Map<ReplicaId, number>> = new Map();
+  /** When the peers were last told that data of each region is arriving. */
+  readonly #receivingToldMs: Map<RegionId, number> = new Map();
   #isChanged = true;
   #seenVersion = 0;
   malformedCount = 0;
@@ -190,6 +193,27 @@ export class RegionDirectory {
 
   isRemoved(region: RegionId): boolean {
     return isRemoved(this.#first.state.header, region);
+  }
+
+  /** Counts data as a sign of life if the sender's beats are overdue. While they arrive, the data creates no extra work. */
+  noteTraffic(from: RegionId, frame: Uint8Array): void {
+    if (!isDataFrame(frame)) return;
+    const { now, options } = this.#turn;
+    const partition = this.#partitionOf(partitionOfFrame(frame));
+    const { links } = partition === null || this.#places.isRemote(partition.id) ? this.#first : partition;
+    const beatMs = links.heartbeats.of(from)?.atMs ?? now.monoMs;
+    const isOverdue = now.monoMs - beatMs > linkSilenceMs(options.timing) / 2;
+    if (isOverdue) this.receiving(from);
+  }
+
+  /** Data of the region is arriving ahead of its beats. Only this node sees that, so it tells its peers. */
+  receiving(region: RegionId): void {
+    const { now, routes, connected } = this.#turn;
+    if (!this.#records().has(region)) return;
+    if (now.monoMs - (this.#receivingToldMs.get(region) ?? -Infinity) < receivingEveryMs / 2) return;
+    this.#receivingToldMs.set(region, now.monoMs);
+    routes.recordData(region);
+    for (const peer of connected) this.#turn.send(peer, { kind: 'announcement', fields: { receivingFrom: region } });
   }
 
   /** Any node accepts a frame, and relays it to the leader of its partition. */
@@ -335,8 +359,8 @@ export class RegionDirectory {
 
   #statusOf(record: RegionRecord): RegionStatus {
     const { region, evicted, nodes } = record;
-    const isUp = this.#places.hosted.every(({ links }) => links.heartbeats.isFresh(region));
-    const via = isUp && !evicted ? this.#turn.routes.relaysTo(region) : [];
+    const isUp = this.#places.hosted.every(({ links }) => links.heartbeats.isUp(region));
+    const via = isUp && !evicted ? this.#turn.routes.lastRelaysTo(region) : [];
     return {
       region,
       state: evicted ? 'evicted' : isUp ? 'up' : 'down',

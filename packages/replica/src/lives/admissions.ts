@@ -1,7 +1,8 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { noLife } from '../state/regions/removed-lives.ts';
 import type { AdmittedLife } from '../turn/admitted-life.ts';
-import { regionDownAfterMs } from '../turn/region-routes.ts';
+import type { RegionLiveness } from '../turn/region-liveness.ts';
+import { regionDownAfterMs } from '../turn/region-timing.ts';
 import type { Now } from '../turn/replica-api.ts';
 
 interface Admission {
@@ -18,12 +19,12 @@ interface Admission {
  * sends it to the other nodes, and a node that starts takes the lives that its region has committed.
  */
 export class Admissions {
-  readonly #turn: { readonly now: Now };
+  readonly #turn: { readonly now: Now; readonly liveness: RegionLiveness };
   readonly #byRegion: Map<RegionId, Admission> = new Map();
   /** Since when this node could have received heartbeats without interruption. */
   #listeningSinceMs: number;
 
-  constructor(turn: { readonly now: Now }) {
+  constructor(turn: { readonly now: Now; readonly liveness: RegionLiveness }) {
     this.#turn = turn;
     this.#listeningSinceMs = turn.now.monoMs;
   }
@@ -37,7 +38,7 @@ export class Admissions {
   isUp(region: RegionId): boolean {
     const admission = this.#byRegion.get(region);
     if (admission === undefined) return false;
-    return this.#isRecent(Math.max(admission.sinceMs, admission.heardMs, this.#listeningSinceMs));
+    return this.#turn.liveness.isAlive(region, Math.max(admission.sinceMs, admission.heardMs, this.#listeningSinceMs));
   }
 
   /** True if this node has been listening for less time than it takes to see that a region is down. */
@@ -95,7 +96,9 @@ export class Admissions {
 
   list({ withUnproven }: { readonly withUnproven: boolean }): AdmittedLife[] {
     return [...this.#byRegion].flatMap(([region, { life, rank, heardMs, isProven }]) =>
-      isProven || withUnproven ? [{ region, life, rank, isHeard: this.#isRecent(heardMs) }] : [],
+      isProven || withUnproven
+        ? [{ region, life, rank, isHeard: heardMs > -Infinity && this.#turn.liveness.isAlive(region, heardMs) }]
+        : [],
     );
   }
 

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkRefusal, RefusalReason, RefusedRegion } from '../ports/link.ts';
-import { regionDownAfterMs } from '../turn/region-routes.ts';
+import { regionDownAfterMs } from '../turn/region-timing.ts';
 import type { Now } from '../turn/replica-api.ts';
 
 /** What the other side's link logs. A WebSocket close reason leaves about 100 bytes. */

@@ -14,8 +14,11 @@ export interface RegionLink {
   send(region: RegionId, frame: Uint8Array): void;
   /** The durable log per origin and partition, or null if the link carries only frames. */
   readonly log: LinkLog | null;
-  /** Replaces the list of other regions and their addresses. Regions that are not listed are disconnected. */
-  setRegions(regions: readonly RegionContacts[]): void;
+  /**
+   * Replaces the list of other regions and their addresses. Regions that are not listed are disconnected. `unavailable` is the reason
+   * to give them if the list is empty because of this node's own state.
+   */
+  setRegions(regions: readonly RegionContacts[], unavailable?: string): void;
   /** Fault injection: blocks all traffic between this node and that region, including logs, until {@link heal}. */
   cut(region: RegionId): void;
   heal(region: RegionId): void;
@@ -62,6 +65,8 @@ export interface RegionCaller {
 
 export const anyAddress = '*';
 
+export const receivingEveryMs = 250;
+
 /** Why a node exchanges no frames with a caller. The caller's link logs it, and retries. */
 export interface LinkRefusal {
   readonly code:
@@ -92,6 +97,11 @@ export interface LinkEvents {
    */
   admit(caller: RegionCaller): LinkVerdict;
   receive(from: RegionId, frame: Uint8Array): void;
+  /**
+   * Bytes of the region are arriving, but have completed no frame or batch for {@link receivingEveryMs}. The link reports this at most
+   * once in that time. Its own pings do not count, because a node that sends them may belong to no working region.
+   */
+  receiving?(from: RegionId): void;
   entries(batch: LogBatch): void;
   /**
    * The durable log reports that it has all entries of `origin` up to `last`. This is only a hint, and may be wrong.
@@ -99,6 +109,7 @@ export interface LinkEvents {
   published(partition: PartitionId, origin: ReplicaId, last: number): void;
   /** The region has become reachable, so frames are likely to arrive until `regionDown`. */
   regionUp(region: RegionId): void;
+  /** The region is disconnected or silent. Frames that are in flight may still arrive. */
   regionDown(region: RegionId): void;
 }
 

@@ -5,6 +5,7 @@ import {
   bool,
   count,
   list,
+  map,
   optional,
   record,
   region,
@@ -25,6 +26,7 @@ import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-reco
 import { tagged, type Tags } from '../state/tagged.ts';
 import { admittedLivesLayout, type AdmittedLife } from '../turn/admitted-life.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
+import type { SlowLinks } from '../turn/region-liveness.ts';
 
 /** The sender's record of a region, as carried in its heartbeats. */
 export interface ReportedRegion {
@@ -48,6 +50,8 @@ export interface BeatItems {
   readonly digest?: Digest | undefined;
   readonly announcement?: Announcement | undefined;
   readonly retired?: RetiredReport | undefined;
+  /** The logs whose next entry is on its way to the sender in parts. Regions that pull them from the sender keep waiting. */
+  readonly arriving?: readonly ReplicaId[] | undefined;
   /** Only partition 0 has this item and all that follow. */
   readonly nodes?: RegionDirectoryEntry['nodes'] | undefined;
   readonly regions?: readonly ReportedRegion[] | undefined;
@@ -62,6 +66,9 @@ export interface BeatItems {
   readonly neighbors?: readonly RegionId[] | undefined;
   /** The neighbors that do not receive the sender's beats. The sender cannot relay to them. */
   readonly oneWay?: readonly RegionId[] | undefined;
+  /** The neighbors whose beats, and the beats that they relay, wait behind data that the sender is receiving. */
+  readonly congested?: readonly RegionId[] | undefined;
+  readonly slowLinks?: SlowLinks | undefined;
 }
 
 /** How much of the receiver's beats the sender has. */
@@ -118,6 +125,9 @@ export const beatItemTags: Tags<BeatItems> = {
   roles: [20, regionRolesLayout],
   removedLives: [27, removedLivesByNameLayout],
   lives: [28, admittedLivesLayout],
+  congested: [29, list(region)],
+  arriving: [31, list(replica)],
+  slowLinks: [30, map(region, count)],
 };
 
 export const beatFields: Fields<Beat> = {

@@ -5,7 +5,7 @@ import { isRetired } from '../state/regions/retired-logs.ts';
 import { noRoles, unrecordedSetting } from '../state/regions/region-roles.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
 import type { AdmittedLife } from '../turn/admitted-life.ts';
-import { idleBeatMs, linkSilenceMs, regionDownAfterMs } from '../turn/region-routes.ts';
+import { idleBeatMs, linkSilenceMs } from '../turn/region-timing.ts';
 import { randomWriter } from '../turn/restored.ts';
 import { BeatCopies, type BeatCopy } from './beat-copies.ts';
 import type { Beat, BeatItems } from './beat-message.ts';
@@ -94,9 +94,9 @@ export class Beats {
   }
 
   #isAcknowledging(region: RegionId): boolean {
-    const { now, options } = this.#partition.turn;
+    const { now, options, liveness } = this.#partition.turn;
     const acknowledgedMs = this.#recipients.get(region)?.acknowledgedMs ?? Number.NEGATIVE_INFINITY;
-    return now.monoMs - acknowledgedMs <= linkSilenceMs(options.timing);
+    return now.monoMs - acknowledgedMs <= liveness.silenceMs(region, linkSilenceMs(options.timing));
   }
 
   /** True if the beat responds to one that this leader has sent. */
@@ -154,7 +154,7 @@ export class Beats {
   }
 
   #sendTo(region: RegionId, series: BeatSeries, mayWait: boolean): void {
-    const { link, routes, clocks, now, regionVersions } = this.#partition.turn;
+    const { link, routes, clocks, now, regionVersions, liveness } = this.#partition.turn;
     if (!regionVersions.isLinked(region)) return;
     const recipient = this.#recipientOf(region);
     // A silent region may have a new leader that has no copy, and needs this region's addresses before it can say so.
@@ -171,7 +171,7 @@ export class Beats {
       isRelayed: false,
       sentMs: Math.floor(now.monoMs),
       wallMs: Math.max(0, Math.floor(clocks.wallMs())),
-      ack: this.copies.ackOf(region, now.monoMs, regionDownAfterMs),
+      ack: this.copies.ackOf(region, now.monoMs, liveness.silenceMs(region)),
       streamCount: this.#parts.streamCount(region),
       ...series.changesAfter(base),
     } as const;
@@ -190,7 +190,8 @@ export class Beats {
     const { roles: known = noRoles } = state.header;
     const roles = unrecordedSetting(known, turn.options) === null ? known : undefined;
     const { voterRecord: voters, lives } = this;
-    const ofRegion = id === 0 ? { nodes, regions, voters, lives, roles, ...turn.routes.report() } : {};
+    const slowLinks = turn.liveness.ownSlowLinks;
+    const ofRegion = id === 0 ? { nodes, regions, voters, lives, roles, slowLinks, ...turn.routes.report() } : {};
     const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));

@@ -78,6 +78,17 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
   },
   pull: { kind: 'pull', origin: replicaId(11), from: 4, again: true },
   entries: { kind: 'entries', origin: replicaId(11), region: r2, first: 4, entries },
+  entryPart: {
+    kind: 'entryPart',
+    origin: replicaId(11),
+    sequence: 4,
+    checksum: 5,
+    total: 9,
+    offset: 6,
+    bytes: utf8Encode('one'),
+  },
+  pagePart: { kind: 'pagePart', transfer: replicaId(11), attempt: 2, total: 9, offset: 6, bytes: utf8Encode('one') },
+  pageAck: { kind: 'pageAck', transfer: replicaId(11), length: 6, gapIn: 2 },
   trimmed: { kind: 'trimmed', origin: replicaId(11), first: 4 },
   digestsAsk: { kind: 'digestsAsk', exchange },
   digests: {
@@ -122,8 +133,9 @@ describe('a link frame', () => {
     expect(encodeLinkFrame(partitionId(258), decoded)).toEqual(frame);
   });
 
-  it('round-trips with empty lists and absent fields', () => {
+  it('round-trips with empty lists and optional fields', () => {
     const empty: LinkMessage[] = [
+      { ...messages.pull, offset: 70_000 },
       { ...messages.heartbeat, positions: [], nodes: [], regions: [] },
       { ...messages.digests, positions: [], context: context(), takenAway: UnseenRemovals.empty() },
       { ...messages.keys, positions: [], keys: [], next: null },

@@ -46,6 +46,7 @@ import {
   type Beat,
   type ReportedRegion,
 } from './beat-message.ts';
+import type { Part } from './reassembly.ts';
 
 /** A position in a region log. Entries between `applied` and `received` may be held back for the rest of a transaction. */
 export interface LogPosition {
@@ -108,9 +109,30 @@ export type LinkMessage =
   | { readonly kind: 'parcels'; readonly parcels: readonly Parcel[] }
   /**
    * Acknowledges all entries before `from`, and requests the rest, including future entries. With `again`, the receiver
-   * resends from `from`, whatever it has already sent.
+   * resends from `from`, whatever it has already sent. `offset` also acknowledges that many bytes of entry `from`.
    */
-  | { readonly kind: 'pull'; readonly origin: ReplicaId; readonly from: number; readonly again: boolean }
+  | {
+      readonly kind: 'pull';
+      readonly origin: ReplicaId;
+      readonly from: number;
+      readonly again: boolean;
+      readonly offset?: number | undefined;
+    }
+  /**
+   * A part of a large entry. `checksum` keeps apart the copies of different regions, should they differ. This message, the next two and
+   * the `offset` of a pull need cluster version 0.6 in the receiving region.
+   */
+  | (Part & {
+      readonly kind: 'entryPart';
+      readonly origin: ReplicaId;
+      readonly sequence: number;
+      readonly checksum: number;
+    })
+  /** A part of the frame of a large anti-entropy response; see `PageTransfers`. */
+  | (Part & { readonly kind: 'pagePart'; readonly transfer: ReplicaId; readonly attempt: number })
+  /** The sender has the first `length` bytes. `gapIn` is the attempt in which the bytes after them were lost, if a probe has shown that. */
+  | { readonly kind: 'pageAck'; readonly transfer: ReplicaId; readonly length: number; readonly gapIn: number | null }
+  /** Without entries, this is a probe: it shows that all entries before `first` were sent. */
   | {
       readonly kind: 'entries';
       readonly origin: ReplicaId;
@@ -206,7 +228,7 @@ function followedBy<T>(field: Field<T>, ...padding: readonly Field<void>[]): Fie
   };
 }
 
-/** Tagged fields at the end of a message that 0.3 also knows. */
+/** Optional fields at the end of a message that an earlier release also knows. */
 function trailing<T>(fields: Field<T>): Field<T | undefined> {
   return {
     write: (w, value) => (value === undefined ? undefined : fields.write(w, value)),
@@ -214,6 +236,16 @@ function trailing<T>(fields: Field<T>): Field<T | undefined> {
   };
 }
 
+const partFields = { total: count, offset: count, bytes };
+/** An offset of 0 is left out, so a byte of 0 after a pull is malformed. */
+const pullOffset = trailing<number>({
+  write: (w, offset) => w.varint(offset),
+  read(r) {
+    const offset = r.varint();
+    if (offset === 0) throw new DecodeError('a pull has an offset of 0');
+    return offset;
+  },
+});
 const pageFields = trailing(tagged<PageFields>({ release: [1, count], ahead: [2, positionsLayout] }));
 const reservedStamp = reserved(stamp, stampZero);
 
@@ -235,7 +267,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
       regions: reportedRegionsLayout,
     },
   ],
-  pull: [1, { origin: replica, from: count, again: bool }],
+  pull: [1, { origin: replica, from: count, again: bool, offset: pullOffset }],
   entries: [2, { origin: replica, region, first: count, entries: list(bytes) }],
   trimmed: [3, { origin: replica, first: count }],
   digestsAsk: [5, { exchange: followedBy(exchange, reserved(uint48, 0), reservedStamp) }],
@@ -284,6 +316,9 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   beat: [33, beatFields],
   parcels: [parcelsCode, { parcels: parcelsLayout }],
   beatAsk: [35, {}],
+  entryPart: [36, { origin: replica, sequence: count, checksum: count, ...partFields }],
+  pagePart: [37, { transfer: replica, attempt: count, ...partFields }],
+  pageAck: [38, { transfer: replica, length: count, gapIn: optional(count) }],
   voters: [voterCodes.first, { record: voterRecordLayout }],
   positionsAsk: [17, { ...roundFields, after: logPositions }],
   positions: [voterCodes.last, { ...roundFields, counts: bool, positions: logPositions }],
@@ -313,6 +348,21 @@ export function isAnnouncement(message: LinkMessage): boolean {
 export function isVoterFrame(frame: Uint8Array): boolean {
   const code = frame[3] ?? 0;
   return frame[0] === version && code >= voterCodes.first && code <= voterCodes.last;
+}
+
+/** The codes of `digests`, `keys`, `values` and `purges`. */
+const pageCodes: ReadonlySet<number | undefined> = new Set([6, 8, 10, 31]);
+/** Those, and the codes of `entries`, `entryPart`, `pagePart` and `parcels`. */
+const dataCodes: ReadonlySet<number | undefined> = new Set([...pageCodes, 2, 36, 37, parcelsCode]);
+
+/** True if the frame claims to hold a response of anti-entropy. */
+export function isPageFrame(frame: Uint8Array): boolean {
+  return pageCodes.has(frame[3]);
+}
+
+/** True for the kinds of frames that can fill a link, and so delay the beats behind them. */
+export function isDataFrame(frame: Uint8Array): boolean {
+  return dataCodes.has(frame[3]);
 }
 
 /** Like {@link decodeLinkFrame}, but returns null for a malformed frame. */

@@ -9,6 +9,7 @@ import type { LinkMessage } from './link-message.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 import type { QueuedEntry, Source } from './log-source.ts';
+import { placeOf, Reassembly } from './reassembly.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import { removedLivesOf } from '../state/regions/removed-lives.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
@@ -128,6 +129,24 @@ export class LogReceiver {
     if (count >= sources.length) for (const source of sources) source.confirmedMs = this.#partition.turn.now.monoMs;
   }
 
+  /** The logs whose next entry is arriving in parts. */
+  arrivingLogs(): ReplicaId[] {
+    const { now, liveness } = this.#partition.turn;
+    const logs: ReplicaId[] = [];
+    for (const { origin, region, partMs } of this.#sources.values())
+      if (partMs > -Infinity && now.monoMs - partMs <= slowLinkFactor * liveness.retryMs(region)) logs.push(origin);
+    return logs;
+  }
+
+  /** A relay passes on only whole entries. Pulling one from its writer meanwhile would send it over the same slow link again. */
+  onArriving(relay: RegionId, logs: readonly ReplicaId[] = []): void {
+    for (const origin of logs) {
+      const source = this.#sources.get(origin);
+      if (source?.from === relay && source.preferred === relay)
+        source.progressMs = source.partMs = this.#partition.turn.now.monoMs;
+    }
+  }
+
   /** Queues received entries for proposal. `from` is null if they come from the link's durable log. */
   onEntries(
     from: RegionId | null,
@@ -156,8 +175,30 @@ export class LogReceiver {
       source.waitingBytes += one.entry.length;
     }
     source.received += readable.length;
+    source.partial = null;
     source.progressMs = this.#partition.turn.now.monoMs;
     source.needsAck = from !== null;
+  }
+
+  /** Adds a part of a large entry. The parts that have arrived are kept across reconnects and changes of the source. */
+  onPart(from: RegionId, part: Extract<LinkMessage, { kind: 'entryPart' }>): void {
+    const { origin, sequence, checksum, total } = part;
+    const source = this.#sources.get(origin);
+    if (source === undefined || sequence <= source.received) return;
+    if (sequence > source.received + 1 || part.bytes.length === 0) {
+      if (sequence === source.received + 1 && part.offset <= offsetOf(source)) return;
+      this.#partition.linkCounters.gaps++;
+      if (from === source.from) this.#repairGap(source);
+      return;
+    }
+    if (source.partial?.checksum !== checksum || source.partial.parts.total !== total)
+      source.partial = { checksum, parts: new Reassembly(total) };
+    const entry = source.partial.parts.add(part);
+    source.progressMs = source.partMs = this.#partition.turn.now.monoMs;
+    source.needsAck = true;
+    if (entry === null) return;
+    source.partial = null;
+    this.onEntries(from, { origin, first: sequence, entries: [entry] });
   }
 
   /**
@@ -239,7 +280,7 @@ export class LogReceiver {
     });
   }
 
-  /** The connection to a region has opened or closed, so any data in flight on it is lost. */
+  /** The connection to a region has opened or closed, so data in flight on it may be lost. */
   regionChanged(region: RegionId): void {
     for (const source of this.#sources.values()) if (source.from === region) source.from = null;
   }
@@ -267,12 +308,14 @@ export class LogReceiver {
         else if (monoMs - Math.max(source.pulledMs, source.confirmedMs) > keepAliveMs) this.#pull(source, false);
         continue;
       }
-      // The sender is paused by backpressure, which does not count as silence.
-      if (isFull(source)) source.progressMs = monoMs;
-      const isSlow = source.from !== null && this.#heartbeats.isFresh(source.from);
-      const isSilent = monoMs - source.progressMs > linkRetryMs * (isSlow ? slowLinkFactor : 1);
+      // Backpressure has paused the sender, or the entries wait behind other data. Neither counts as silence.
+      const sender = source.from ?? source.region;
+      if (isFull(source) || turn.liveness.isCongested(sender)) source.progressMs = monoMs;
+      const allowanceMs = turn.liveness.allowanceMs(sender);
+      const isSlow = source.from !== null && this.#heartbeats.isUp(source.from);
+      const isSilent = monoMs - source.progressMs > (isSlow ? slowLinkFactor * linkRetryMs + allowanceMs : linkRetryMs);
       // The link's durable log gets some time to deliver the entries before they are pulled.
-      const awaitsLinkLog = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs;
+      const awaitsLinkLog = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs + allowanceMs;
       if (awaitsLinkLog && source.from === null && source.preferred === null) continue;
       if (source.from === null || isSilent) this.#chooseRegion(source);
       else if (monoMs - source.pulledMs > keepAliveMs && !isFull(source)) this.#pull(source, false);
@@ -283,7 +326,7 @@ export class LogReceiver {
   #followRoute(source: Source): void {
     const { routes, options } = this.#partition.turn;
     const { region, origin } = source;
-    const isWritten = this.#heartbeats.isFresh(region) && this.#heartbeats.of(region)?.heartbeat.origin === origin;
+    const isWritten = this.#heartbeats.isUp(region) && this.#heartbeats.of(region)?.heartbeat.origin === origin;
     const preferred = isWritten ? (routes.relaysTo(region)[0] ?? (options.linkHasLog ? null : region)) : null;
     if (preferred !== source.preferred && preferred !== null && preferred !== source.from) source.from = null;
     source.preferred = preferred;
@@ -294,9 +337,11 @@ export class LogReceiver {
    * new, and from a third region as soon as their source has missed two heartbeats.
    */
   bypassLateSources(): void {
-    const { now, options } = this.#partition.turn;
+    const { now, options, liveness } = this.#partition.turn;
     const isResponsive = (region: RegionId): boolean =>
-      now.monoMs - this.#heartbeats.lastReceivedMs(region) < 2.5 * options.timing.linkHeartbeatMs;
+      liveness.isCongested(region) ||
+      now.monoMs - this.#heartbeats.lastReceivedMs(region) <
+        2.5 * options.timing.linkHeartbeatMs + liveness.allowanceMs(region) / 4;
     for (const source of this.#sources.values()) {
       if (source.from === null && now.monoMs - source.progressMs > options.timing.linkHeartbeatMs / 2)
         this.#chooseRegion(source);
@@ -335,9 +380,12 @@ export class LogReceiver {
       isSubscribed: false,
       from: null,
       chosenMs: monoMs,
+      lastFrom: null,
       preferred: null,
       received: applied,
       proposed: applied,
+      partial: null,
+      partMs: Number.NEGATIVE_INFINITY,
       waiting: [],
       waitingBytes: 0,
       inFlight: [],
@@ -386,15 +434,22 @@ export class LogReceiver {
   }
 
   #pullFrom(source: Source, region: RegionId | null): void {
+    const { now, regionVersions } = this.#partition.turn;
+    // The same region continues its stream, and its probe shows whether anything was lost.
+    const continues = region !== null && region === source.lastFrom && regionVersions.readsParts(region);
     source.from = region;
-    source.chosenMs = source.progressMs = this.#partition.turn.now.monoMs;
-    this.#pull(source, true);
+    source.lastFrom = region ?? source.lastFrom;
+    source.chosenMs = source.progressMs = now.monoMs;
+    // The pull that reported the last gap may have been lost with the connection.
+    source.gap = null;
+    this.#pull(source, !continues);
   }
 
   #repairGap(source: Source): void {
-    const { now, options } = this.#partition.turn;
-    const { gap, received: after } = source;
-    if (gap?.after === after && now.monoMs - gap.atMs < options.timing.linkRetryMs) return;
+    const { now, liveness } = this.#partition.turn;
+    const { gap } = source;
+    const after = placeOf(source.received, offsetOf(source));
+    if (gap?.after === after && now.monoMs - gap.atMs < liveness.retryMs(source.from ?? source.region)) return;
     source.gap = { after, atMs: now.monoMs };
     this.#pull(source, true);
   }
@@ -402,7 +457,21 @@ export class LogReceiver {
   #pull(source: Source, again: boolean): void {
     if (source.from === null) return;
     source.pulledMs = this.#partition.turn.now.monoMs;
-    this.#send(source.from, { kind: 'pull', origin: source.origin, from: source.received + 1, again });
+    this.#sendPull(source.from, source, again);
+  }
+
+  /** Asks a region for entries that its heartbeats do not report. It sends at most one window of them, because it gets no acknowledgments. */
+  pullUnreported(region: RegionId, origin: ReplicaId): void {
+    const { state, turn } = this.#partition;
+    if (turn.liveness.isCongested(region)) return;
+    const unopened = { origin, received: state.regions.received(origin), partial: null };
+    this.#sendPull(region, this.#sources.get(origin) ?? unopened, true);
+  }
+
+  #sendPull(to: RegionId, source: Pick<Source, 'origin' | 'received' | 'partial'>, again: boolean): void {
+    const offset = this.#partition.turn.regionVersions.readsParts(to) ? offsetOf(source) : 0;
+    const pull = { kind: 'pull', origin: source.origin, from: source.received + 1, again } as const;
+    this.#send(to, offset === 0 ? pull : { ...pull, offset });
   }
 
   #propose(source: Source): void {
@@ -470,6 +539,11 @@ export class LogReceiver {
     if ([...state.header.regions.keys()].every((region) => upToDate.includes(region)))
       proposals.proposeOwn({ kind: 'retain', reports: [], cuts: [{ origin, until: proposed + 1 }] });
   }
+}
+
+/** The bytes of the next entry that have arrived. */
+function offsetOf({ partial }: Pick<Source, 'partial'>): number {
+  return partial?.parts.length ?? 0;
 }
 
 function isFull({ waitingBytes }: Source): boolean {

@@ -6,7 +6,6 @@ import { isReplaced } from '../state/regions/ended-logs.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import { isRetired, retiredChecksum } from '../state/regions/retired-logs.ts';
-import { regionDownAfterMs } from '../turn/region-routes.ts';
 import type { BeatCopies } from './beat-copies.ts';
 import type { RetiredReport } from './beat-message.ts';
 import type { LogReceiver } from './log-receiver.ts';
@@ -50,7 +49,7 @@ export class LogRetirement {
     const checksum = retiredChecksum(header);
     const isDisputed = [...header.regions.keys()].some((region) => {
       const copy = this.#parts.copies.of(region);
-      if (copy === null || turn.now.monoMs - copy.atMs > regionDownAfterMs) return false;
+      if (copy === null || turn.now.monoMs - copy.atMs > turn.liveness.silenceMs(region)) return false;
       return (copy.items.retired?.checksum ?? 0) !== checksum;
     });
     return { checksum, logs: isDisputed ? [...header.retired.logs] : [] };

@@ -1,26 +1,39 @@
-import type { RegionId, ReplicaId } from '@skerry/base';
+import { crc32, emptyBytes, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/congestion-window.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
+import { placeOf } from './reassembly.ts';
 
-/** A region that acknowledges nothing for this long gets no more entries until it pulls again. An idle stream stays open. */
+/** A stream that gets no acknowledgment for this long, plus the link's allowance, is suspended. An idle stream stays open. */
 const streamIdleMsMax = 5_000;
 
-/** The progress of sending one log to one region. `next` is the next entry to send. */
+/** The progress of sending one log to one region. */
 interface LogStream {
+  readonly to: RegionId;
+  readonly origin: ReplicaId;
+  /** The next entry to send, and how many of its bytes were already sent in parts. */
   next: number;
+  offset: number;
+  /** A copy of entry `next` while it is sent in parts. */
+  large: { readonly entry: Uint8Array; readonly checksum: number } | null;
   readonly batcher: Batcher;
   /** The last time that the region pulled, or had acknowledged everything. */
   pulledMs: number;
-  /** Tracks the entries in flight. */
-  readonly flow: Flow;
+  /**
+   * Tracks the bytes in flight. Null while the stream is suspended: it then sends nothing until the region has either acknowledged
+   * all that was sent, or reported a gap.
+   */
+  flow: Flow | null;
 }
 
 /**
  * Sends region logs from the leader. Other regions pull from their positions, and the leader streams the entries as
- * fast as they acknowledge them.
+ * fast as they acknowledge them. A large entry travels in parts, so that beats can pass it.
+ *
+ * A late acknowledgment causes no retransmission (I29). The leader sends an empty message instead, a *probe*, which follows the
+ * entries through the same queues. If they were lost, the receiver sees a gap, and pulls them again.
  */
 export class LogSender {
   readonly #partition: PartitionCore;
@@ -32,30 +45,32 @@ export class LogSender {
     this.#send = send;
   }
 
-  onPull(from: RegionId, { origin, from: next, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
+  onPull(from: RegionId, { origin, from: next, offset = 0, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
     const state = this.#partition.state.header.origins.get(origin);
     // A relay may be asked for a log before its first entry has arrived.
     if (state !== undefined && next < state.first)
       return this.#send(from, { kind: 'trimmed', origin, first: state.first });
     const streams = this.#byRegion.get(from) ?? new Map<ReplicaId, LogStream>();
     this.#byRegion.set(from, streams);
-    const { monoMs } = this.#partition.turn.now;
-    let stream = streams.get(origin);
-    stream?.flow.recordAck(next - 1, monoMs);
-    if (stream === undefined || again || next > stream.next || stream.flow.isLost(monoMs)) {
-      stream?.flow.end();
-      const flow = this.#partition.turn.link.windowOf(from).newFlow();
-      stream = { next, batcher: new Batcher(batchPolicies.toRegion), pulledMs: monoMs, flow };
-      streams.set(origin, stream);
+    const { now, link } = this.#partition.turn;
+    const stream = streams.get(origin);
+    stream?.flow?.recordAck(placeOf(next, offset), now.monoMs);
+    const ahead = stream === undefined ? 0 : stream.next - next || stream.offset - offset;
+    if (stream === undefined || again || ahead < 0 || (ahead === 0 && stream.flow === null)) {
+      stream?.flow?.end();
+      const [batcher, flow] = [new Batcher(batchPolicies.toRegion), link.windowOf(from).newFlow()];
+      streams.set(origin, { to: from, origin, next, offset, large: null, batcher, pulledMs: now.monoMs, flow });
+      return;
     }
-    stream.pulledMs = monoMs;
+    stream.pulledMs = now.monoMs;
+    if (ahead > 0 && stream.flow?.isInFlight(now.monoMs) !== true) this.#probe(stream);
   }
 
   /** The number of logs that are streamed to the region, and need no further pull. */
   streamCount(region: RegionId): number {
     const { monoMs } = this.#partition.turn.now;
     let count = 0;
-    for (const { flow } of this.#byRegion.get(region)?.values() ?? []) if (!flow.isLost(monoMs)) count++;
+    for (const { flow } of this.#byRegion.get(region)?.values() ?? []) if (flow?.isLost(monoMs) === false) count++;
     return count;
   }
 
@@ -63,7 +78,8 @@ export class LogSender {
   get isWaiting(): boolean {
     const { origins } = this.#partition.state.header;
     for (const streams of this.#byRegion.values())
-      for (const [origin, { next }] of streams) if (next <= (origins.get(origin)?.applied ?? 0)) return true;
+      for (const [origin, { next, flow }] of streams)
+        if (flow !== null && next <= (origins.get(origin)?.applied ?? 0)) return true;
     return false;
   }
 
@@ -72,54 +88,94 @@ export class LogSender {
    * waits for replication.
    */
   flush(isAwaited: boolean): void {
-    const { state, turn } = this.#partition;
+    const { state } = this.#partition;
     for (const [region, streams] of this.#byRegion) {
       if (state.header.regions.get(region)?.outSince !== null) {
-        this.regionGone(region);
+        this.suspend(region);
+        this.#byRegion.delete(region);
         continue;
       }
-      for (const [origin, stream] of streams) {
-        const log = state.header.origins.get(origin);
-        if (stream.flow.bytes === 0) stream.pulledMs = turn.now.monoMs;
-        const isOver = isRetired(state.header, origin) && stream.next > (log?.applied ?? 0);
-        if (isOver || turn.now.monoMs - stream.pulledMs > streamIdleMsMax) {
-          stream.flow.end();
-          streams.delete(origin);
-          continue;
-        }
-        if (log === undefined) continue;
-        if (!isAwaited && stream.batcher.shouldWait(turn.now.monoMs, { count: log.applied - stream.next + 1 }))
-          continue;
-        while (stream.next <= log.applied && stream.flow.hasRoom) {
-          if (stream.next < log.first) {
-            this.#send(region, { kind: 'trimmed', origin, first: log.first });
-            stream.flow.end();
-            streams.delete(origin);
-            break;
-          }
-          const entries = state.values.log.read(origin, stream.next, turn.link.windowOf(region).pieceBytes);
-          if (entries.length === 0) break;
-          this.#send(region, { kind: 'entries', origin, region: log.region, first: stream.next, entries });
-          const bytes = entries.reduce((sum, entry) => sum + entry.length, 0);
-          stream.next += entries.length;
-          stream.batcher.recordSend(turn.now.monoMs);
-          stream.flow.recordSend(stream.next - 1, bytes, turn.now.monoMs);
-        }
+      for (const stream of streams.values()) {
+        if (this.#advance(stream, isAwaited) === 'open') continue;
+        stream.flow?.end();
+        streams.delete(stream.origin);
       }
     }
   }
 
-  regionGone(region: RegionId): void {
-    this.#end(this.#byRegion.get(region));
-    this.#byRegion.delete(region);
+  /** The connection to the region is lost or silent, so the entries in flight may or may not arrive. */
+  suspend(region: RegionId): void {
+    for (const stream of this.#byRegion.get(region)?.values() ?? []) suspend(stream);
   }
 
   clear(): void {
-    for (const streams of this.#byRegion.values()) this.#end(streams);
+    for (const region of this.#byRegion.keys()) this.suspend(region);
     this.#byRegion.clear();
   }
 
-  #end(streams: ReadonlyMap<ReplicaId, LogStream> = new Map()): void {
-    for (const { flow } of streams.values()) flow.end();
+  #advance(stream: LogStream, isAwaited: boolean): 'open' | 'over' {
+    const { state, turn } = this.#partition;
+    const { monoMs } = turn.now;
+    const { to, origin, flow } = stream;
+    const log = state.header.origins.get(origin);
+    if (isRetired(state.header, origin) && stream.next > (log?.applied ?? 0)) return 'over';
+    if (flow === null) return 'open';
+    if (flow.bytes === 0) stream.pulledMs = monoMs;
+    else if (monoMs - stream.pulledMs > streamIdleMsMax + turn.liveness.allowanceMs(to)) {
+      suspend(stream);
+      return 'open';
+    }
+    if (log === undefined) return 'open';
+    if (!isAwaited && stream.batcher.shouldWait(monoMs, { count: log.applied - stream.next + 1 })) return 'open';
+    while (stream.next <= log.applied && flow.hasRoom) {
+      if (stream.next < log.first) {
+        this.#send(to, { kind: 'trimmed', origin, first: log.first });
+        return 'over';
+      }
+      const bytes = this.#sendNext(stream, log.region);
+      if (bytes === 0) break;
+      stream.batcher.recordSend(monoMs);
+      flow.recordSend(placeOf(stream.next, stream.offset), bytes, monoMs);
+    }
+    return 'open';
   }
+
+  /** Sends one message of the log that `writer` writes. Returns its bytes of entries, or 0 if the next entry cannot be read. */
+  #sendNext(stream: LogStream, writer: RegionId): number {
+    const { state, turn } = this.#partition;
+    const { to: region, origin, next } = stream;
+    const window = turn.link.windowOf(region);
+    if (stream.large === null) {
+      const entries = state.values.log.read(origin, next, window.pieceBytes);
+      const [entry] = entries;
+      if (entry === undefined) return 0;
+      const isSplit = entry.length > window.pieceBytes && turn.regionVersions.readsParts(region);
+      if (stream.offset >= entry.length) stream.offset = 0;
+      if (!isSplit && stream.offset === 0) {
+        this.#send(region, { kind: 'entries', origin, region: writer, first: next, entries });
+        stream.next += entries.length;
+        return entries.reduce((sum, { length }) => sum + length, 0);
+      }
+      stream.large = { entry: entry.slice(), checksum: crc32(entry) };
+    }
+    const { offset } = stream;
+    const { entry, checksum } = stream.large;
+    const bytes = entry.subarray(offset, offset + window.partBytes);
+    this.#send(region, { kind: 'entryPart', origin, sequence: next, checksum, total: entry.length, offset, bytes });
+    stream.offset += bytes.length;
+    if (stream.offset === entry.length) Object.assign(stream, { next: next + 1, offset: 0, large: null });
+    return bytes.length;
+  }
+
+  #probe({ to, origin, next, offset }: LogStream): void {
+    const region = this.#partition.state.header.origins.get(origin)?.region ?? to;
+    if (offset === 0) this.#send(to, { kind: 'entries', origin, region, first: next, entries: [] });
+    else
+      this.#send(to, { kind: 'entryPart', origin, sequence: next, checksum: 0, total: 0, offset, bytes: emptyBytes });
+  }
+}
+
+function suspend(stream: LogStream): void {
+  stream.flow?.end();
+  stream.flow = stream.large = null;
 }

@@ -1,5 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { Positions } from '../state/regions/region-record.ts';
+import type { Reassembly } from './reassembly.ts';
 
 /** A received entry that waits to be proposed. */
 export interface QueuedEntry {
@@ -21,11 +22,17 @@ export interface Source {
   /** The region from which entries are pulled. Null if they come from the link's log, or no region is chosen yet. */
   from: RegionId | null;
   chosenMs: number;
+  /** The region that was chosen last. Unlike `from`, it outlasts a reconnect, after which that region's stream may still be intact. */
+  lastFrom: RegionId | null;
   /** The region from which new entries arrive soonest, as of the last tick. Null if none is expected to send any. */
   preferred: RegionId | null;
   /** The last entry received. `proposed` is the last entry proposed. */
   received: number;
   proposed: number;
+  /** The parts of entry `received + 1` that have arrived. */
+  partial: { readonly checksum: number; readonly parts: Reassembly } | null;
+  /** The last time that a part arrived here, or at the relay from which this region pulls. */
+  partMs: number;
   readonly waiting: QueuedEntry[];
   waitingBytes: number;
   /** The commands that are proposed but not applied, each with its last entry and its size. */
@@ -41,7 +48,7 @@ export interface Source {
   /** An acknowledgement is due. */
   needsAck: boolean;
   /**
-   * The last gap detected: after which entry, and when. All messages in flight behind a gap reveal the same gap, which
+   * The last gap detected: after which place in the log, and when. All messages in flight behind a gap reveal the same gap, which
    * needs only one pull.
    */
   gap: { readonly after: number; readonly atMs: number } | null;

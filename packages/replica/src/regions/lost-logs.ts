@@ -8,7 +8,7 @@ import { decodeRegionEntry } from '../state/regions/region-entry.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
-import type { LinkMessage } from './link-message.ts';
+import type { LogReceiver } from './log-receiver.ts';
 
 const checkEveryMs = 2_000;
 /** Time for the remaining regions to exchange their entries of a replaced log, and to complete its transactions. */
@@ -54,7 +54,7 @@ function usesEvictionSensitiveFeature(used: ReadonlySet<string>): boolean {
 export class LostLogs {
   readonly #partition: PartitionCore;
   readonly #heartbeats: RegionHeartbeats;
-  readonly #send: (to: RegionId, message: LinkMessage) => void;
+  readonly #logReceiver: LogReceiver;
   /**
    * For each replaced log with held entries: its position, and since when that has not changed while all regions were
    * reachable.
@@ -62,14 +62,10 @@ export class LostLogs {
   readonly #stuck: Map<ReplicaId, { readonly position: string; readonly sinceMs: number }> = new Map();
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    partition: PartitionCore,
-    heartbeats: RegionHeartbeats,
-    send: (to: RegionId, message: LinkMessage) => void,
-  ) {
+  constructor(partition: PartitionCore, heartbeats: RegionHeartbeats, logReceiver: LogReceiver) {
     this.#partition = partition;
     this.#heartbeats = heartbeats;
-    this.#send = send;
+    this.#logReceiver = logReceiver;
   }
 
   clear(): void {
@@ -100,8 +96,7 @@ export class LostLogs {
   #pullHeldBackEntries(origin: ReplicaId, owner: RegionId): void {
     const { regions } = this.#partition.state;
     for (const { region } of regions.activeRegions())
-      if (region !== owner && this.#heartbeats.isFresh(region))
-        this.#send(region, { kind: 'pull', origin, from: regions.received(origin) + 1, again: true });
+      if (region !== owner && this.#heartbeats.isFresh(region)) this.#logReceiver.pullUnreported(region, origin);
   }
 
   #discardIfStuck(origin: ReplicaId): void {

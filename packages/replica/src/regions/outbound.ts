@@ -61,7 +61,10 @@ export class Outbound {
   onBeat(from: RegionId, beat: Beat): void {
     this.#partition.turn.clocks.onRegionTime(beat.wallMs);
     if (beat.ack === null || this.#partition.id !== 0 || !this.#parts.beats.isOwnAck(beat)) return;
-    this.#clocks.recordSample(from, { sentMs: beat.ack.sentMs, wallMs: beat.wallMs }, this.#partition.turn.now.monoMs);
+    const { now, routes, liveness } = this.#partition.turn;
+    this.#clocks.recordSample(from, { sentMs: beat.ack.sentMs, wallMs: beat.wallMs }, now.monoMs);
+    // Relays hold idle beats, so only a direct round trip measures the network.
+    if (!beat.isRelayed && routes.relaysTo(from).length === 0) liveness.recordRoundTrip(from, beat.ack.sentMs);
   }
 
   /** The last entry of this region's log that the other region has confirmed. */

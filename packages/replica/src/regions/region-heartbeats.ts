@@ -1,7 +1,7 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { takenPositions } from '../state/regions/region-log.ts';
 import { covers } from '../state/regions/region-record.ts';
-import { regionDownAfterMs } from '../turn/region-routes.ts';
+import type { RegionLiveness } from '../turn/region-liveness.ts';
 import type { Now } from '../turn/replica-api.ts';
 import type { Heartbeat } from './link-message.ts';
 
@@ -23,9 +23,9 @@ export class RegionHeartbeats {
   readonly #lagMarks: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
   /** The highest reported position in each log. Null after a position has fallen, until it is needed again. */
   #heads: Map<ReplicaId, number> | null = null;
-  readonly #turn: { readonly now: Now };
+  readonly #turn: { readonly now: Now; readonly liveness: RegionLiveness };
 
-  constructor(turn: { readonly now: Now }) {
+  constructor(turn: { readonly now: Now; readonly liveness: RegionLiveness }) {
     this.#turn = turn;
   }
 
@@ -66,8 +66,16 @@ export class RegionHeartbeats {
     return this.#byRegion.get(region)?.atMs ?? Number.NEGATIVE_INFINITY;
   }
 
+  /** True if the region's heartbeat is recent enough to describe its present state. */
   isFresh(region: RegionId): boolean {
-    return this.#turn.now.monoMs - this.lastReceivedMs(region) <= regionDownAfterMs;
+    const { now, liveness } = this.#turn;
+    return now.monoMs - this.lastReceivedMs(region) <= liveness.silenceMs(region);
+  }
+
+  /** True if the region's heartbeat is fresh, or the next one waits behind data that keeps arriving. */
+  isUp(region: RegionId): boolean {
+    const latest = this.#byRegion.get(region);
+    return latest !== undefined && this.#turn.liveness.isAlive(region, latest.atMs);
   }
 
   /** Every origin (region log) that any region has reported. */
@@ -88,10 +96,10 @@ export class RegionHeartbeats {
     return this.#heads.get(origin) ?? 0;
   }
 
-  /** The regions with a recent heartbeat that have applied entry `sequence`, most advanced first. */
+  /** The regions that are up and have applied entry `sequence`, most advanced first. */
   regionsWith(origin: ReplicaId, sequence: number): RegionId[] {
     const candidates = [...this.#byRegion].filter(
-      ([region, { positions }]) => this.isFresh(region) && (positions.get(origin) ?? 0) >= sequence,
+      ([region, { positions }]) => this.isUp(region) && (positions.get(origin) ?? 0) >= sequence,
     );
     return candidates
       .sort(([, a], [, b]) => (b.positions.get(origin) ?? 0) - (a.positions.get(origin) ?? 0))

@@ -20,6 +20,7 @@ import { LogReceiver } from './log-receiver.ts';
 import {
   encodeLinkFrame,
   isAnnouncement,
+  isPageFrame,
   partitionOfFrame,
   tryDecodeLinkFrame,
   type Heartbeat,
@@ -28,12 +29,13 @@ import {
 import { needsCausalMergeSwitch, startsOnCausalMerge } from './merge-rule.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
+import { PageTransfers } from './page-transfers.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { LogRetirement } from './log-retirement.ts';
 import { RemovedRegions } from './removed-regions.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
-import { idleBeatMs } from '../turn/region-routes.ts';
+import { idleBeatMs } from '../turn/region-timing.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 
 const reconcileEveryMs = 200;
@@ -57,6 +59,7 @@ export class RegionLinks {
   readonly #responder: AntiEntropyResponder;
   readonly #comparisons: Comparisons;
   readonly #logSender: LogSender;
+  readonly #transfers: PageTransfers;
   readonly #returning: ReturningRegions;
   readonly #earlierIncarnations: EarlierIncarnations;
   readonly #lostLogs: LostLogs;
@@ -84,6 +87,7 @@ export class RegionLinks {
     this.#partition = partition;
     this.heartbeats = new RegionHeartbeats(partition.turn);
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
+    this.#transfers = new PageTransfers(partition, send);
     this.logReceiver = new LogReceiver(partition, this.heartbeats, send);
     this.antiEntropy = new AntiEntropy(partition, {
       send,
@@ -98,6 +102,7 @@ export class RegionLinks {
       items: () => ({
         announcement: this.announcements.own(),
         retired: this.#retirement.report(),
+        arriving: this.logReceiver.arrivingLogs(),
         removals: partition.id === 0 ? partition.state.header.removals : undefined,
         removedLives: partition.state.header.removedLives,
       }),
@@ -113,7 +118,7 @@ export class RegionLinks {
       logReceiver.closeSourcesOf(region);
     });
     this.outbound = new Outbound(partition, { heartbeats: this.heartbeats, beats: this.beats, send });
-    this.#lostLogs = new LostLogs(partition, this.heartbeats, send);
+    this.#lostLogs = new LostLogs(partition, heartbeats, logReceiver);
     this.#returning = new ReturningRegions(partition, this.announcements, send);
     this.#publisher = new LogPublisher(partition, () => this.#returning.markLogSent());
     this.#earlierIncarnations = new EarlierIncarnations(partition);
@@ -136,6 +141,8 @@ export class RegionLinks {
     this.#comparisons.clear();
     this.#responder.clear();
     this.#logSender.clear();
+    this.#transfers.clear();
+    if (this.#partition.id === 0) this.#partition.turn.liveness.clearMeasurements();
     this.beats.clear();
     this.#reports.clear();
     this.#retirement.clear();
@@ -163,11 +170,13 @@ export class RegionLinks {
     this.announcements.announce(region);
     if (this.beats.isUsedFor(region)) this.beats.sendNow(region);
     else this.#sendHeartbeats([region]);
+    this.#transfers.regionUp(region);
   }
 
   regionDown(region: RegionId): void {
     this.logReceiver.regionChanged(region);
-    this.#logSender.regionGone(region);
+    this.#logSender.suspend(region);
+    this.#transfers.regionDown(region);
     this.#partition.turn.link.onRegionDown(region);
     this.antiEntropy.regionGone(region);
     this.#responder.regionGone(region);
@@ -200,13 +209,26 @@ export class RegionLinks {
     if (message.kind === 'beatAsk') return void this.#incompleteAtFollowers.add(from);
     if (message.kind === 'back') return this.#returning.readmit(record, message.evictedAt);
     // `outSince` is set while the region is evicted.
-    if (record.outSince !== null) return;
+    if (record.outSince === null) this.#dispatch(from, message, frame);
+  }
+
+  /** Handles a message of a region that replicates with this leader. */
+  #dispatch(from: RegionId, message: LinkMessage, frame: Uint8Array): void {
     switch (message.kind) {
       case 'pull':
         if (!this.#returning.detectRestore(message.origin, message.from - 1)) this.#logSender.onPull(from, message);
         return;
       case 'entries':
         return this.logReceiver.onEntries(from, message);
+      case 'entryPart':
+        return this.logReceiver.onPart(from, message);
+      case 'pagePart': {
+        const page = this.#transfers.onPart(from, message);
+        if (page !== null && isPageFrame(page)) this.receive(from, page);
+        return;
+      }
+      case 'pageAck':
+        return this.#transfers.onAck(from, message);
       case 'trimmed':
         if (this.logReceiver.onTrimmed(from, message.origin, message.first)) this.#beginExchange(from);
         return;
@@ -216,18 +238,24 @@ export class RegionLinks {
       case 'clock':
         return this.outbound.receive(from, message);
       case 'digestsAsk':
-        if (!this.#returning.hasRegressed(from) && !this.#partition.proposals.isLogRestored)
-          this.#responder.answer(from, message);
+        if (this.#returning.hasRegressed(from) || this.#partition.proposals.isLogRestored) return;
+        if (this.#transfers.onRequest(from, frame)) this.#responder.answer(from, message);
         return;
       case 'purgesAsk':
       case 'keysAsk':
       case 'valuesAsk':
-        return this.#responder.answer(from, message);
+        if (this.#transfers.onRequest(from, frame)) this.#responder.answer(from, message);
+        return;
+      case 'announcement':
+      case 'beat':
+      case 'beatAsk':
+      case 'heartbeat':
+      case 'back':
       case 'voters':
       case 'positionsAsk':
       case 'positions':
       case 'parcels':
-        // The node handles these before they reach a partition.
+        // The node or `receive` has already handled these.
         return;
       case 'digests':
       case 'purges':
@@ -259,6 +287,7 @@ export class RegionLinks {
     this.logReceiver.tick();
     if (this.#isAwaited) this.logReceiver.bypassLateSources();
     this.antiEntropy.tick();
+    this.#transfers.tick();
     this.announcements.tick(this.beats);
     this.#lostLogs.tick();
     this.#retirement.tick();
@@ -285,7 +314,8 @@ export class RegionLinks {
   /** True while a later turn may have something to propose or send, even if nothing arrives. */
   get hasWork(): boolean {
     if (!this.#partition.isLeader) return false;
-    return this.#isAwaited || this.antiEntropy.isRunning || this.logReceiver.isWaiting || this.#logSender.isWaiting;
+    const isSending = this.#logSender.isWaiting || this.#transfers.isWaiting;
+    return this.#isAwaited || this.antiEntropy.isRunning || this.logReceiver.isWaiting || isSending;
   }
 
   /**
@@ -322,6 +352,7 @@ export class RegionLinks {
   sendApplied(): void {
     if (!this.#partition.isLeader) return;
     this.#returning.tick();
+    this.#transfers.flush();
     // The last entries of a restored log may never have been committed.
     if (this.#partition.proposals.isLogRestored) return;
     this.#logSender.flush(this.#isAwaited);
@@ -357,8 +388,10 @@ export class RegionLinks {
 
   #send(to: RegionId, message: LinkMessage): void {
     if (!this.#partition.turn.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
-    if (message.kind === 'entries' || message.kind === 'digests') this.#returning.markLogSent();
-    this.#partition.turn.link.send(to, this.#encode(message));
+    const { kind } = message;
+    if (kind === 'entries' || kind === 'entryPart' || kind === 'digests') this.#returning.markLogSent();
+    const frame = this.#encode(message);
+    if (!isPageFrame(frame) || !this.#transfers.start(to, frame)) this.#partition.turn.link.send(to, frame);
   }
 
   #encode(message: LinkMessage): Uint8Array {
@@ -394,11 +427,16 @@ export class RegionLinks {
     const isRoutable = id === 0 && state.header.regions.has(from);
     if (isRoutable && !beat.isRelayed) turn.routes.recordDirectBeat(from);
     if (!hasNews) return;
-    const { neighbors, oneWay } = copy.items;
-    if (isRoutable && neighbors !== undefined) turn.routes.recordNeighbors(from, neighbors, oneWay);
+    const { neighbors, oneWay, congested = [], slowLinks } = copy.items;
+    if (isRoutable && neighbors !== undefined) {
+      turn.routes.recordNeighbors(from, neighbors, oneWay);
+      turn.routes.recordCongested(from, congested);
+      turn.liveness.recordSlowLinks(from, slowLinks);
+    }
     if (isRoutable && isLeader && !state.regions.isEvicted(from)) this.#removed.adopt(copy.items);
     this.outbound.onBeat(from, beat);
     this.logReceiver.onStreamCount(from, beat.streamCount);
+    this.logReceiver.onArriving(from, copy.items.arriving);
     this.#onHeartbeat(from, copy.heartbeat);
   }
 
@@ -453,7 +491,7 @@ export class RegionLinks {
       if (isRemoved(state.header, reported.region)) continue;
       // A stale eviction of a region that has returned would expire its leases here. If the eviction is current, the
       // region's heartbeats will stop.
-      if (reported.evicted && this.heartbeats.isFresh(reported.region)) continue;
+      if (reported.evicted && this.heartbeats.isUp(reported.region)) continue;
       proposals.proposeOwn({ kind: 'regionSet', ...reported, nodes: null });
     }
     if (isSettled) this.#settledDirectories.set(region, { nodes: record.nodes, heartbeat });

@@ -44,6 +44,12 @@ export interface RegionsOptions {
   readonly joined?: number;
 }
 
+/** A link that delivers frames in order, at a limited rate, and queues the rest. */
+export interface SlowLine {
+  readonly kbitPerSecond: number;
+  readonly roundTripMs: number;
+}
+
 interface InFlight {
   readonly from: RegionId;
   readonly to: RegionId;
@@ -61,6 +67,8 @@ export class RegionsWorld {
   readonly #options: RegionsOptions;
   readonly #random: SeededRandom;
   readonly #cuts: Set<string> = new Set();
+  /** By direction: the slow lines, and when each will have transmitted all that was sent. */
+  readonly #lines: Map<string, SlowLine & { freeAtMs: number }> = new Map();
   #inFlight: InFlight[] = [];
   /** The link's logs: batches by partition and origin. */
   readonly logs: Map<string, LogBatch[]> = new Map();
@@ -163,11 +171,24 @@ export class RegionsWorld {
   cut(a: string, b: string): void {
     this.#cuts.add(`${a}|${b}`).add(`${b}|${a}`);
     this.#inFlight = this.#inFlight.filter(({ from, to }) => !this.isCut(from, to));
+    for (const [direction, line] of this.#lines) if (this.#cuts.has(direction)) line.freeAtMs = 0;
     for (const [one, other] of [
       [a, b],
       [b, a],
     ] as const)
       this.#tell(one, (replica, now) => replica.regionDown(regionId(other), now));
+  }
+
+  setLine(a: string, b: string, line: SlowLine): void {
+    for (const direction of [`${a}|${b}`, `${b}|${a}`]) this.#lines.set(direction, { ...line, freeAtMs: 0 });
+  }
+
+  /** The slow lines deliver nothing for `ms`, and lose nothing. */
+  stallLines(ms: number): void {
+    for (const line of this.#lines.values()) line.freeAtMs = Math.max(line.freeAtMs, this.#nowMs) + ms;
+    this.#inFlight = this.#inFlight.map((one) =>
+      this.#lines.has(`${one.from}|${one.to}`) ? { ...one, atMs: one.atMs + ms } : one,
+    );
   }
 
   /** Drops all frames in one direction of a link until {@link heal}, and tells neither region. */
@@ -272,6 +293,12 @@ export class RegionsWorld {
       if (this.isCut(from, to) || !this.#worlds.has(to) || happens(lossPerMille)) continue;
       const frame = this.#filtered(from, to, whole);
       if (frame === null) continue;
+      const line = this.#lines.get(`${from}|${to}`);
+      if (line !== undefined) {
+        line.freeAtMs = Math.max(line.freeAtMs, this.#nowMs) + (8 * frame.length) / line.kbitPerSecond;
+        this.#inFlight.push({ from, to, frame: frame.slice(), atMs: line.freeAtMs + line.roundTripMs / 2 });
+        continue;
+      }
       const copies = happens(duplicatesPerMille) ? 2 : 1;
       for (let i = 0; i < copies; i++)
         this.#inFlight.push({

@@ -233,7 +233,7 @@ function mayLackParts(
   const sender = place === null ? undefined : header.origins.get(place.origin)?.region;
   if (place === null || sender === undefined) return false;
   const { origin, sequence } = place;
-  if (!regions.isEnded(origin, sender) && heartbeats.isFresh(sender)) return false;
+  if (!regions.isEnded(origin, sender) && heartbeats.isUp(sender)) return false;
   // A heartbeat that still reports a replaced log is stale, because it comes from disks that no longer exist.
   const isLate = (region: RegionId): boolean =>
     heartbeats.of(region)?.heartbeat.origin === origin && isReplaced(origin, { header, region: regions.own });

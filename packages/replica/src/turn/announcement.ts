@@ -46,6 +46,8 @@ export interface Announcement {
   readonly lastDots?: ReadonlyMap<number, number> | undefined;
   /** Sent to peers while the node's disk is slow: the duration of a write. See `DiskHealth`. */
   readonly slowSyncMs?: number | undefined;
+  /** Sent to peers while data of this other region arrives ahead of its overdue beats. See `RegionLiveness`. */
+  readonly receivingFrom?: RegionId | undefined;
 }
 
 /** The encoding dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
@@ -68,6 +70,7 @@ const encodedLayout = tagged<EncodedAnnouncement>({
   writer: [16, replica],
   lastDots: [17, map(count, count)],
   slowSyncMs: [18, count],
+  receivingFrom: [21, region],
 });
 
 export const announcementLayout: Field<Announcement> = {

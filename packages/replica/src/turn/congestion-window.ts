@@ -74,15 +74,25 @@ export class CongestionWindow {
     return Math.max(this.#rates.now, this.#rates.before);
   }
 
+  /** In each round trip, the window grows by the ratio of this time to the base delay. A long path therefore needs a longer queue. */
+  get #targetQueueMs(): number {
+    return Math.max(this.#queueMs, (this.#base?.delayMs ?? 0) / 2);
+  }
+
   get windowBytes(): number {
     if (this.#base === null) return windowBytesStart;
-    const windowMs = this.#base.delayMs + (this.#drainingSinceMs === null ? this.#queueMs : 0);
+    const windowMs = this.#base.delayMs + (this.#drainingSinceMs === null ? this.#targetQueueMs : 0);
     return clamp(this.#rate * windowMs, windowBytesMin, windowBytesMax);
   }
 
   /** The recommended size of one message. */
   get pieceBytes(): number {
-    return this.#base === null ? windowBytesStart / 2 : clamp(this.#rate * pieceMs, pieceBytesMin, pieceBytesMax);
+    return this.#base === null ? windowBytesStart / 2 : this.partBytes;
+  }
+
+  /** The size of the parts of a larger message. They are small until the rate is known. */
+  get partBytes(): number {
+    return Math.floor(clamp(this.#rate * pieceMs, pieceBytesMin, pieceBytesMax));
   }
 
   /** The recommended size of one page of a response whose pages are requested one at a time. */
@@ -123,7 +133,7 @@ export class CongestionWindow {
 
   #measureBase({ sentMs }: SentMessage, delayMs: number, nowMs: number): void {
     const base = this.#base;
-    const isDrained = this.#drainingSinceMs !== null && sentMs - this.#drainingSinceMs > this.#queueMs;
+    const isDrained = this.#drainingSinceMs !== null && sentMs - this.#drainingSinceMs > this.#targetQueueMs;
     if (base === null || delayMs <= base.delayMs || isDrained) {
       this.#base = { delayMs, atMs: nowMs };
       this.#drainingSinceMs = null;

@@ -1,7 +1,8 @@
 import type { RegionId } from '@skerry/base';
 import type { LogBatch } from '../ports/link.ts';
 import { encodeParcels, type Parcel } from './parcel.ts';
-import { idleBeatMs, type RegionRoutes } from './region-routes.ts';
+import type { RegionRoutes } from './region-routes.ts';
+import { idleBeatMs } from './region-timing.ts';
 import type { LinkEffects, Now, ReplicaOptions } from './replica-api.ts';
 import { CongestionWindow } from './congestion-window.ts';
 

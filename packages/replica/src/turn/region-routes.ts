@@ -1,21 +1,16 @@
 import { compareText, type RegionId } from '@skerry/base';
-import type { Now, ReplicaOptions, ReplicaTiming } from './replica-api.ts';
-
-/** A region that has sent no heartbeat for this long, directly or through others, is down. */
-export const regionDownAfterMs = 3_000;
+import { congestedMs, type RegionLiveness } from './region-liveness.ts';
+import type { Now, ReplicaOptions } from './replica-api.ts';
 
 /** Paths are computed again after this time, because the reports behind them expire. */
 const pathsValidMs = 50;
 const direct: readonly RegionId[] = [];
 
-/** The interval of beats without news. It is short enough to keep voter records and announcements current too. */
-export function idleBeatMs({ linkHeartbeatMs, linkRetryMs }: ReplicaTiming): number {
-  return Math.min(2 * linkHeartbeatMs, linkRetryMs, regionDownAfterMs / 3);
-}
-
-/** A link is broken after three missed beats. By default, the detour then works before the region counts as down. */
-export function linkSilenceMs(timing: ReplicaTiming): number {
-  return Math.max(1_000, 3 * idleBeatMs(timing));
+/** The parts of `Turn` that `RegionRoutes` uses. */
+interface RoutesTurn {
+  readonly now: Now;
+  readonly options: ReplicaOptions;
+  readonly liveness: RegionLiveness;
 }
 
 interface NeighborReport {
@@ -34,15 +29,17 @@ interface NeighborReport {
  * stored, so the links of a lost region expire everywhere.
  */
 export class RegionRoutes {
-  readonly #turn: { readonly now: Now; readonly options: ReplicaOptions };
+  readonly #turn: RoutesTurn;
   /** When each region's latest beat came over its direct link. */
   readonly #heardMs: Map<RegionId, number> = new Map();
+  /** When this region last received data from each region whose beats were overdue. */
+  readonly #dataMs: Map<RegionId, number> = new Map();
   /** The regions to which this node has lost its connection. Their beats may still arrive through other nodes. */
   readonly #disconnected: Set<RegionId> = new Set();
   readonly #reports: Map<RegionId, NeighborReport> = new Map();
   #paths: { readonly relays: ReadonlyMap<RegionId, readonly RegionId[]>; readonly atMs: number } | null = null;
 
-  constructor(turn: { readonly now: Now; readonly options: ReplicaOptions }) {
+  constructor(turn: RoutesTurn) {
     this.#turn = turn;
   }
 
@@ -54,9 +51,32 @@ export class RegionRoutes {
   recordNeighbors(region: RegionId, list: readonly RegionId[], oneWay?: readonly RegionId[]): void {
     const { monoMs } = this.#turn.now;
     const known = this.#reports.get(region);
+    // A region that was down has no known path.
+    if (this.#currentReport(region) === null) this.#turn.liveness.recordRelays(region, direct);
     if (known?.list === list && known.oneWay === oneWay) return void (known.atMs = monoMs);
     this.#reports.set(region, { list, neighbors: new Set(list), oneWay, atMs: monoMs });
     this.#paths = null;
+  }
+
+  /** Data of the region has arrived ahead of its overdue beats. It shows that the region, and a working link to it, still work. */
+  recordData(region: RegionId): void {
+    const { monoMs } = this.#turn.now;
+    if (this.#isNeighbor(region)) this.#heardMs.set(region, monoMs);
+    this.#dataMs.set(region, monoMs);
+    this.#excuse(region);
+  }
+
+  /** `relay` reports that it receives data from these neighbors, ahead of their beats. */
+  recordCongested(relay: RegionId, neighbors: readonly RegionId[]): void {
+    for (const region of neighbors) if (this.relaysTo(region).at(-1) === relay) this.#excuse(region);
+  }
+
+  /** The beats of the regions behind `sender` wait in the same queue as its own. */
+  #excuse(sender: RegionId): void {
+    const { liveness } = this.#turn;
+    liveness.recordData(sender);
+    for (const region of this.#reports.keys())
+      if (this.#currentReport(region) !== null && this.relaysTo(region).includes(sender)) liveness.recordData(region);
   }
 
   setConnected(region: RegionId, isConnected: boolean): void {
@@ -74,18 +94,34 @@ export class RegionRoutes {
    * This region's links, for its beats. It names the one-way links itself, because the report of their other end may have no
    * path yet: two regions would then send their beats into such links forever, and never learn better.
    */
-  report(): { readonly neighbors: readonly RegionId[]; readonly oneWay: readonly RegionId[] } {
+  report(): Readonly<Record<'neighbors' | 'oneWay' | 'congested', readonly RegionId[]>> {
+    const { monoMs } = this.#turn.now;
     const neighbors = this.neighbors();
-    return { neighbors, oneWay: neighbors.filter((region) => !this.#hearsUs(region)) };
+    return {
+      neighbors,
+      oneWay: neighbors.filter((region) => !this.#hearsUs(region)),
+      congested: neighbors.filter((region) => monoMs - (this.#dataMs.get(region) ?? -Infinity) <= congestedMs),
+    };
   }
 
   /** The regions between this one and `region`, nearest first. It is empty if the direct link works, or no path is known. */
   relaysTo(region: RegionId): readonly RegionId[] {
-    if (this.#isNeighbor(region) && this.#hearsUs(region)) return direct;
+    const relays = this.#isNeighbor(region) && this.#hearsUs(region) ? direct : this.#currentPaths().get(region);
+    if (relays !== undefined) this.#turn.liveness.recordRelays(region, relays);
+    return relays ?? direct;
+  }
+
+  /** Like {@link relaysTo}, but a region that has lost its last path keeps that path. It has not regained its direct link. */
+  lastRelaysTo(region: RegionId): readonly RegionId[] {
+    this.relaysTo(region);
+    return this.#turn.liveness.lastRelaysTo(region);
+  }
+
+  #currentPaths(): ReadonlyMap<RegionId, readonly RegionId[]> {
     const { monoMs } = this.#turn.now;
     if (this.#paths === null || monoMs - this.#paths.atMs > pathsValidMs)
       this.#paths = { relays: this.#shortestPaths(), atMs: monoMs };
-    return this.#paths.relays.get(region) ?? direct;
+    return this.#paths.relays;
   }
 
   /** A breadth-first search. */
@@ -104,9 +140,9 @@ export class RegionRoutes {
   }
 
   #isNeighbor(region: RegionId): boolean {
-    const { now, options } = this.#turn;
+    const { now, liveness } = this.#turn;
     const silentMs = now.monoMs - (this.#heardMs.get(region) ?? Number.NEGATIVE_INFINITY);
-    return silentMs <= linkSilenceMs(options.timing) && !this.#disconnected.has(region);
+    return silentMs <= liveness.directSilenceMs(region) && !this.#disconnected.has(region);
   }
 
   /**
@@ -124,6 +160,6 @@ export class RegionRoutes {
 
   #currentReport(region: RegionId): NeighborReport | null {
     const report = this.#reports.get(region);
-    return report !== undefined && this.#turn.now.monoMs - report.atMs <= regionDownAfterMs ? report : null;
+    return report !== undefined && this.#turn.liveness.isAlive(region, report.atMs) ? report : null;
   }
 }

@@ -92,6 +92,11 @@ export class RegionVersions {
       this.#byRegion.set(region, { ...unannounced, lineage: unversionedRelease, atMs });
   }
 
+  /** True if every node of the region accepts entries and pages in parts, and probes a stream instead of repeating it. */
+  readsParts(region: RegionId): boolean {
+    return isAtLeast(this.of(region)?.clusterVersion ?? initialVersion, 6);
+  }
+
   /** The reason why the region is rejected, or null if it is not. */
   rejectionOf(region: RegionId): string | null {
     const other = this.#byRegion.get(region);

@@ -16,6 +16,7 @@ import { RoundTrips } from './round-trips.ts';
 import { RunningTime } from './running-time.ts';
 import { Schedule } from './schedule.ts';
 import { HashRanges } from './hash-ranges.ts';
+import { RegionLiveness } from './region-liveness.ts';
 import { RegionRoutes } from './region-routes.ts';
 import { RegionVersions } from './region-versions.ts';
 import { Versions } from './versions.ts';
@@ -108,6 +109,8 @@ export class Turn {
   readonly link: LinkOutbox = new LinkOutbox(this);
   /** The paths to the regions that this node cannot reach directly. */
   readonly routes: RegionRoutes = new RegionRoutes(this);
+  /** The timeouts of other regions, and their signs of life apart from beats. */
+  readonly liveness: RegionLiveness;
   /** The members of this region with their addresses, as announced to other regions. */
   nodes: RegionDirectoryEntry['nodes'] = [];
   #responseBytes = 0;
@@ -132,6 +135,7 @@ export class Turn {
     this.versions = new Versions(options, store);
     this.regionVersions = new RegionVersions(this.versions);
     this.now = now;
+    this.liveness = new RegionLiveness(this);
     this.runningTime = new RunningTime(this);
     this.epoch = new Epoch(this);
     this.#deadlineSlot = this.#slotOf(now.monoMs);

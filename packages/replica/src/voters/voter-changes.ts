@@ -165,12 +165,13 @@ export class VoterChanges {
 
   #nextRecord(own: VoterRecord, leader: LeaderState): VoterRecord {
     const { view } = this.#parts;
-    const { now, options } = this.#turn;
+    const { now, options, liveness } = this.#turn;
     const { region } = options;
     const imposedSet = this.#setWithoutBallot(own, leader);
     if (imposedSet !== null) return adopt(own, imposedSet);
     // Voters wait for different times, so that two proposers do not outbid each other forever.
-    const ballotTimeoutMs = options.timing.linkRetryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
+    const retryMs = Math.max(options.timing.linkRetryMs, ...own.set.voters.map((one) => liveness.retryMs(one.region)));
+    const ballotTimeoutMs = retryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
     const mayBeginBallot = now.monoMs - leader.ballotMs >= ballotTimeoutMs;
     const next = nextRecord(own, { region, others: view.recentRecords(), wanted: view.wantedVoters(), mayBeginBallot });
     if (next === own) return own.set.version === 0 ? this.#acceptFounders(own) : this.#catchUp(own, leader);

@@ -89,7 +89,7 @@ export class VoterView {
 
   quorumOf(regions: RegionCount): Quorum {
     const { heartbeats } = this.firstPartition.links;
-    const isUp = (region: RegionId): boolean => region === this.#turn.options.region || heartbeats.isFresh(region);
+    const isUp = (region: RegionId): boolean => region === this.#turn.options.region || heartbeats.isUp(region);
     return quorumOf(regions, this.electorate, isUp);
   }
 
@@ -144,10 +144,10 @@ export class VoterView {
   }
 
   #recentOf(region: RegionId): VoterRecord | undefined {
-    const { now, options } = this.#turn;
+    const { liveness, options } = this.#turn;
     const latest = this.#latestOf(region);
-    const sinceMs = now.monoMs - missedRecordsMax * options.timing.linkRetryMs;
-    return latest !== undefined && latest.atMs >= sinceMs ? latest.record : undefined;
+    const ageMsMax = liveness.silenceMs(region, missedRecordsMax * options.timing.linkRetryMs);
+    return latest !== undefined && this.#turn.now.monoMs - latest.atMs <= ageMsMax ? latest.record : undefined;
   }
 
   /** The record that arrived last from the region, in a message of its own or with a beat. */

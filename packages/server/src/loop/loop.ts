@@ -59,6 +59,7 @@ export class TurnLoop {
   /** The callbacks through which the link to other regions reports its events. */
   readonly linkEvents: LinkEvents = {
     receive: (from, frame) => this.#handleEvent((now) => this.#replica.receiveFrame(from, frame, now)),
+    receiving: (from) => this.#handleEvent((now) => this.#replica.receiving(from, now)),
     entries: (batch) => this.#handleEvent((now) => this.#replica.receiveEntries(batch, now)),
     published: (partition, origin, last) =>
       this.#handleEvent((now) => this.#replica.published(partition, origin, last, now)),

@@ -29,6 +29,7 @@ export type FakeEvent =
   | { readonly kind: 'peerUp'; readonly node: NodeId }
   | { readonly kind: 'peerDown'; readonly node: NodeId; readonly reset: boolean }
   | { readonly kind: 'receiveFrame'; readonly from: RegionId; readonly frame: Uint8Array }
+  | { readonly kind: 'receiving'; readonly from: RegionId }
   | { readonly kind: 'receiveEntries'; readonly batch: LogBatch }
   | {
       readonly kind: 'published';
@@ -113,6 +114,10 @@ export class FakeReplica implements ReplicaLike {
 
   receiveFrame(from: RegionId, frame: Uint8Array): void {
     this.#note({ kind: 'receiveFrame', from, frame });
+  }
+
+  receiving(from: RegionId): void {
+    this.#note({ kind: 'receiving', from });
   }
 
   receiveEntries(batch: LogBatch): void {

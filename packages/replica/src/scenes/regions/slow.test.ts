@@ -46,7 +46,13 @@ describe('a slow response from a region', () => {
   it('does not cause the values of a state exchange to be sent twice', () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const bytes = catchUp({ limits }, (message) =>
-      message.kind === 'values' ? sum(message.values.map(({ value }) => value)) : 0,
+      sum(
+        message.kind === 'values'
+          ? message.values.map(({ value }) => value)
+          : message.kind === 'pagePart'
+            ? [message.bytes]
+            : [],
+      ),
     );
     expect(bytes / (keys * valueBytes)).toBeGreaterThan(0.9);
     expect(bytes / (keys * valueBytes)).toBeLessThan(1.1);
@@ -59,7 +65,7 @@ describe('a slow response from a region', () => {
     world.ask('r1', set('before', 'v'));
     world.until(() => world.isConverged(), 5_000, 'the first');
     // The last frame is lost, and nothing follows that would show the gap.
-    world.passes = (_from, _to, { kind }) => kind !== 'entries' || ++entries > 1;
+    world.passes = (_from, _to, message) => message.kind !== 'entries' || message.entries.length === 0 || ++entries > 1;
     world.ask('r1', set('k', 'v'));
     world.until(() => entries > 0, 5_000, 'it was sent');
     world.until(() => world.isConverged(), 3_000, 'convergence');
