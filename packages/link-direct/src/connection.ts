@@ -1,16 +1,21 @@
 import { DecodeError } from '@skerry/base';
+import { receivingEveryMs } from '@skerry/replica';
 import { closeWithReason, Keepalive, nodeCloseCode } from '@skerry/sockets';
 import { WebSocket, type RawData } from 'ws';
 import type { LinkCounters } from './counters.ts';
 import { checkMessage, encodeMessage, frameHeaderBytes, framesOf } from './framing.ts';
 import type { LinkHello } from './hello.ts';
 import type { DirectLinkLimits } from './limits.ts';
+import { RoundTripProbe } from './round-trip-probe.ts';
 
 /**
  * Frames are batched into messages of up to this size. On a slow link, a larger message would delay everything queued
  * behind it.
  */
 const messageBytes = 32 * 1_024;
+
+/** A silent connection stays open for this long, unless another replaces it. TCP delivers its data if the path recovers. */
+export const lingerMs = 30_000;
 
 /** The close code of a second connection between the same two nodes. */
 const duplicateCode = 'DUPLICATE';
@@ -24,15 +29,22 @@ export interface LinkConnectionOptions {
   readonly url: string | null;
   readonly limits: DirectLinkLimits;
   readonly counters: LinkCounters;
+  /** Lengthens the timeout until the round trip is measured. */
+  readonly graceMs: number;
   readonly onFrame: (frame: Uint8Array) => void;
+  /** See `LinkEvents.receiving`. */
+  readonly onReceiving: () => void;
+  /** Called when the connection becomes `alive`. */
+  readonly onAlive: (connection: LinkConnection, before: 'new' | 'silent') => void;
+  readonly onSilent: (connection: LinkConnection, reason: string) => void;
   /** Called once, when the connection stops sending and receiving. `reason` is a message for the log. */
   readonly onEnd: (connection: LinkConnection, reason: string) => void;
 }
 
 /**
  * A WebSocket between nodes of two regions, after the handshake. Small frames that are sent together share a message. A
- * side that has nothing to send sends pings. The other side sends no pongs, because a pong queued behind megabytes of
- * entries on a slow link would come too late.
+ * side that has nothing to send sends empty pings, which get no pong. Any byte is a sign of life. Pongs only measure the
+ * round trip, because they may be queued behind data.
  */
 export class LinkConnection {
   readonly hello: LinkHello;
@@ -40,7 +52,16 @@ export class LinkConnection {
   readonly url: string | null;
   readonly #socket: WebSocket;
   readonly #keepalive: Keepalive;
+  readonly #roundTrip: RoundTripProbe;
   readonly #options: LinkConnectionOptions;
+  /** A connection is `new` until its first bytes arrive, and `silent` from its timeout until the next ones do. */
+  #state: 'new' | 'alive' | 'silent' = 'new';
+  /** False for an accepted connection on which nothing has arrived. The other side may have abandoned its attempt. */
+  wasEstablished: boolean;
+  /** True if the current chunk of bytes has completed a message, ping or pong. */
+  #hasCompleted = false;
+  /** Since when bytes have arrived without completing one, or when that was last reported. */
+  #incompleteSinceMs: number | null = null;
   /** The largest frame that both sides accept. */
   readonly frameBytesMax: number;
   #frames: Uint8Array[] = [];
@@ -55,9 +76,23 @@ export class LinkConnection {
 
   constructor(socket: WebSocket, options: LinkConnectionOptions) {
     this.#socket = socket;
-    const onDead = (silentMs: number): void => this.terminate(`nothing was received for ${Math.round(silentMs)} ms`);
-    this.#keepalive = new Keepalive(socket, { limits: options.limits, expectsPongs: false, onDead });
     this.#options = options;
+    this.wasEstablished = options.url !== null;
+    const { limits, graceMs } = options;
+    const roundTrip = new RoundTripProbe({ limits, graceMs, ping: (payload) => this.#sendControl('ping', payload) });
+    this.#roundTrip = roundTrip;
+    this.#keepalive = new Keepalive(socket, {
+      limits: {
+        pingMs: limits.pingMs,
+        get deadMs() {
+          return roundTrip.timeoutMs;
+        },
+      },
+      expectsPongs: false,
+      onBytes: (bytes, gapMs) => this.#onBytes(bytes, gapMs),
+      patience: { lingerMs, onSilent: (silentMs) => this.#onSilent(silentMs) },
+      onDead: (silentMs) => this.terminate(silenceText(silentMs)),
+    });
     this.hello = options.hello;
     this.pairing = options.pairing;
     this.url = options.url;
@@ -66,6 +101,14 @@ export class LinkConnection {
       this.#closed = resolve;
     });
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
+    socket.on('ping', (payload) => {
+      this.#onComplete();
+      if (payload.length > 0) this.#sendControl('pong', payload);
+    });
+    socket.on('pong', (payload) => {
+      this.#onComplete();
+      roundTrip.onPong(payload, performance.now());
+    });
     socket.on('close', (code, reason) => {
       this.isRetired ||= reason.toString().startsWith(duplicateCode);
       this.#end(reason.length > 0 ? `reported by the peer: ${reason.toString()}` : `the connection closed (${code})`);
@@ -77,6 +120,16 @@ export class LinkConnection {
       this.#end(error.message);
       socket.terminate();
     });
+    roundTrip.probe(performance.now());
+  }
+
+  get isSilent(): boolean {
+    return this.#state === 'silent';
+  }
+
+  /** It is 0 until it is measured. */
+  get roundTripMs(): number {
+    return this.#roundTrip.roundTripMs;
   }
 
   /** False from the moment that either side starts to close it. */
@@ -142,7 +195,47 @@ export class LinkConnection {
     this.#keepalive.sent();
   }
 
+  #sendControl(kind: 'ping' | 'pong', payload: Uint8Array): void {
+    if (this.#ended || !this.isOpen || this.unsentBytes > this.#options.limits.unsentBytesMax) return;
+    this.#socket[kind](payload);
+    this.#keepalive.sent();
+  }
+
+  #onComplete(): void {
+    this.#hasCompleted = true;
+    // A node of 0.5, which has no pairing, never responds to a probe.
+    if (this.pairing === null) this.#roundTrip.endGrace();
+    this.#setAlive();
+  }
+
+  #onBytes(bytes: number, gapMs: number): void {
+    if (this.#ended) return;
+    const nowMs = performance.now();
+    this.#setAlive();
+    this.#roundTrip.onBytes(bytes, gapMs, nowMs);
+    this.#incompleteSinceMs = this.#hasCompleted ? null : (this.#incompleteSinceMs ?? nowMs);
+    this.#hasCompleted = false;
+    if (nowMs - (this.#incompleteSinceMs ?? nowMs) < receivingEveryMs) return;
+    this.#incompleteSinceMs = nowMs;
+    this.#options.onReceiving();
+  }
+
+  #setAlive(): void {
+    const before = this.#state;
+    if (before === 'alive' || this.#ended) return;
+    this.#state = 'alive';
+    this.wasEstablished = true;
+    this.#options.onAlive(this, before);
+  }
+
+  #onSilent(silentMs: number): void {
+    if (!this.wasEstablished) return this.terminate(silenceText(silentMs));
+    this.#state = 'silent';
+    this.#options.onSilent(this, silenceText(silentMs));
+  }
+
   #receive(data: RawData, isBinary: boolean): void {
+    this.#onComplete();
     if (this.#ended) return;
     const { counters, onFrame } = this.#options;
     try {
@@ -172,4 +265,8 @@ export class LinkConnection {
     this.#frameBytes = 0;
     this.#options.onEnd(this, reason);
   }
+}
+
+function silenceText(silentMs: number): string {
+  return `nothing was received for ${Math.round(silentMs)} ms`;
 }

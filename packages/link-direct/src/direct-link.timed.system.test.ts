@@ -141,12 +141,17 @@ describe('a direct link to a region with several nodes', () => {
     await connect(a, ...contacts);
     await until('one has it', () => contacts.some((contact) => contact.up()));
     const [first, second] = chosen(contacts);
+    // The grace period of a new connection is over after a round trip.
+    first.send('there');
+    await until('the frame', () => a.events.frames.length === 1);
+    a.send('back');
+    await until('the response', () => first.events.frames.length === 1);
     first.proxy.freeze(true);
     const frozenMs = performance.now();
     await until('the other one has it', () => second!.up());
     expectTimeBelow(performance.now() - frozenMs, 2_000);
     await until('the side behind the cable has noticed', () => !first.up());
-    expect(a.notes.join('\n')).toMatch(/lost a connection to a region.*nothing was received for 1\d\d\d ms/);
+    expect(a.notes.join('\n')).toMatch(/a connection to a region is silent.*nothing was received for 1\d\d\d ms/);
   });
 
   test('keeps an idle connection open', async () => {

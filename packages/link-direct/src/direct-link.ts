@@ -63,6 +63,8 @@ export class DirectLink implements RegionLink {
   /** The authentication failures that have already been logged. */
   readonly #strangers: Set<string> = new Set();
   readonly #server: WebSocketServer;
+  /** Why this node links with no region at present, if its own state is the reason. */
+  #unavailable: string | undefined;
   #closed: Promise<void> | null = null;
 
   constructor(options: DirectLinkOptions) {
@@ -87,14 +89,16 @@ export class DirectLink implements RegionLink {
     else remote.send(frame);
   }
 
-  setRegions(regions: readonly RegionContacts[]): void {
+  setRegions(regions: readonly RegionContacts[], unavailable?: string): void {
     if (this.#closed !== null) return;
+    this.#unavailable = unavailable;
     const named = new Map(regions.map((contacts) => [contacts.region, contacts]));
     named.delete(this.#options.region);
     for (const [region, remote] of this.#regions) {
       if (named.has(region)) continue;
       this.#regions.delete(region);
-      void remote.close('UNKNOWN_REGION', `region ${region} is no longer known`);
+      if (unavailable === undefined) void remote.close('UNKNOWN_REGION', `region ${region} is no longer known`);
+      else void remote.close('UNAVAILABLE', unavailable);
       this.#tellSoon();
     }
     for (const [region, contacts] of named) this.#remote(region).setContacts(contacts);
@@ -119,6 +123,8 @@ export class DirectLink implements RegionLink {
     ];
     if ('code' in verdict) return this.#refuse(socket, verdict, lines);
     const remote = this.#regions.get(region);
+    if (remote === undefined && this.#unavailable !== undefined)
+      return this.#refuse(socket, { code: 'UNAVAILABLE', detail: this.#unavailable });
     if (remote === undefined)
       return this.#refuse(socket, {
         code: 'UNKNOWN_REGION',
@@ -165,7 +171,7 @@ export class DirectLink implements RegionLink {
     const connections = [...this.#regions.values()].flatMap((remote) => remote.connections);
     return {
       ...metricsOf(this.#counters),
-      link_connections: connections.length,
+      link_connections: connections.filter(({ isSilent }) => !isSilent).length,
       link_unsent_bytes: connections.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0),
     };
   }

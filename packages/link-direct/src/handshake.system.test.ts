@@ -45,6 +45,17 @@ describe('the handshake', () => {
     await until('it is back', () => again.up());
   });
 
+  test('gives the reason why a node links with no region, on closing and on refusing', async () => {
+    const [dialler, listener] = [await startNode(harness, 1), await startNode(harness, 2)];
+    await connect(dialler, listener);
+    listener.link.setRegions([], 'no leader');
+    await until('a refusal', () => dialler.notes.some((note) => note.startsWith('cannot connect')));
+    expect(dialler.notes.slice(1)).toEqual([
+      expect.stringMatching(/^lost a connection.*UNAVAILABLE: no leader/),
+      expect.stringMatching(/^cannot connect.*UNAVAILABLE.*no leader/),
+    ]);
+  });
+
   test('logs a repeated rejection only once', async () => {
     const [dialler, listener] = [await startNode(harness, 1), await startNode(harness, 2)];
     dialler.know(listener);

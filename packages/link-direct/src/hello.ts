@@ -39,6 +39,8 @@ export type LinkRefusalCode =
   | 'CUT'
   | 'OVERLOADED'
   | 'STOPPING'
+  /** The node reaches no leader of its own region, so it could not pass frames on. */
+  | 'UNAVAILABLE'
   /** There was no response, or the response did not come from a region link. */
   | 'UNREACHABLE';
 

@@ -10,7 +10,10 @@ export interface DirectLinkLimits {
   readonly acceptedMax: number;
   /** A side sends a ping when it has sent nothing for this long. */
   readonly pingMs: number;
-  /** A connection is considered dead when nothing was received for this long. It must be at least twice `pingMs`. */
+  /**
+   * A connection counts as down when nothing was received for this long, or longer if its round trip is long. It must be at least
+   * twice `pingMs`.
+   */
   readonly deadMs: number;
   /**
    * The timeout for connecting to one address and exchanging hellos. It doubles each time it expires, up to eight times

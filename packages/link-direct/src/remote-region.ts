@@ -1,4 +1,4 @@
-import type { Random, RegionId } from '@skerry/base';
+import { silenceAllowanceMs, type Random, type RegionId } from '@skerry/base';
 import { isAdmitted, type LinkEvents, type RegionContacts } from '@skerry/replica';
 import { Dialer, problemWith, proofOf, type Dialed, type LiveCertificates } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
@@ -23,6 +23,9 @@ import type { DirectLinkLimits } from './limits.ts';
 /** A duplicate connection is closed only after this time, when the first exchange on it is over and the other has proven to work. */
 const duplicateKeepMs = 3_000;
 
+/** The accepting side cannot estimate the round trip, so it waits this many times `handshakeMs` longer for the first bytes. */
+const acceptGraceFactor = 3;
+
 /** A node of the other region that this node has admitted. */
 export interface AcceptedNode {
   readonly hello: LinkHello;
@@ -39,7 +42,7 @@ export interface RemoteRegionOptions {
   readonly counters: LinkCounters;
   /** The number of regions to which this node has no connection. */
   readonly unreachableCount: () => number;
-  readonly events: Pick<LinkEvents, 'introduce' | 'admit' | 'receive'>;
+  readonly events: Pick<LinkEvents, 'introduce' | 'admit' | 'receive' | 'receiving'>;
   /** Called when {@link RemoteRegion.up} may have changed. */
   readonly onChange: (region: RemoteRegion) => void;
   /** Writes a message to the log. */
@@ -47,8 +50,10 @@ export interface RemoteRegionOptions {
 }
 
 /**
- * One node's connections to one other region. The node dials only while it has none, because each idle connection costs
- * pings. All frames go out on one connection as long as that lasts, since two would not keep their order.
+ * One node's connections to one other region. The node dials only while it has none that works, because each idle connection
+ * costs pings. All frames go out on one connection as long as that works, since two would not keep their order.
+ *
+ * A silent connection counts as down, but stays open (I29). Either it resumes and the dial is abandoned, or the dial replaces it.
  */
 export class RemoteRegion {
   readonly region: RegionId;
@@ -57,7 +62,12 @@ export class RemoteRegion {
   #dialled: LinkConnection | null = null;
   /** The inbound connections, by node name. A node has one connection at a time, so a second one replaces the first. */
   readonly #accepted: Map<string, LinkConnection> = new Map();
+  /** A node's second connection waits here for its first bytes, because the node may have abandoned it in favor of the first. */
+  readonly #successors: Map<string, LinkConnection> = new Map();
+  /** It is never a silent connection. */
   #sender: LinkConnection | null = null;
+  /** The round trip of the last connection that fell silent or ended. */
+  #roundTripMs = 0;
   #duplicateTimer: NodeJS.Timeout | undefined;
   #isEstablished = false;
   #pairing: string | undefined;
@@ -74,6 +84,7 @@ export class RemoteRegion {
       ...options,
       path: linkPath,
       slowdownMax: options.unreachableCount,
+      roundTripMs: () => this.#roundTripMs,
       socketOptions: () => ({
         headers: {
           ...headers,
@@ -109,7 +120,11 @@ export class RemoteRegion {
   }
 
   get connections(): LinkConnection[] {
-    return [...(this.#dialled === null ? [] : [this.#dialled]), ...this.#accepted.values()];
+    return [
+      ...(this.#dialled === null ? [] : [this.#dialled]),
+      ...this.#accepted.values(),
+      ...this.#successors.values(),
+    ];
   }
 
   /** The node that frames are sent to, as `region/node`, or null if there is no connection. */
@@ -155,10 +170,9 @@ export class RemoteRegion {
 
   accept(socket: WebSocket, node: AcceptedNode): void {
     const { hello } = node;
-    const connection = this.#connect(socket, node, null);
-    const before = this.#accepted.get(hello.node);
-    this.#accepted.set(hello.node, connection);
-    before?.close('REPLACED', 'replaced by a newer connection');
+    const graceMs = acceptGraceFactor * this.#options.limits.handshakeMs;
+    const connection = this.#connect(socket, node, { url: null, graceMs });
+    replace(this.#accepted.has(hello.node) ? this.#successors : this.#accepted, connection);
     this.#dialer.connected();
     this.#connected(connection);
   }
@@ -192,14 +206,17 @@ export class RemoteRegion {
     for (const connection of this.connections) connection.terminate('closed by this node');
   }
 
-  #connect(socket: WebSocket, node: AcceptedNode, url: string | null): LinkConnection {
+  #connect(socket: WebSocket, node: AcceptedNode, origin: { url: string | null; graceMs: number }): LinkConnection {
     const { limits, counters, events } = this.#options;
     return new LinkConnection(socket, {
       ...node,
-      url,
+      ...origin,
       limits,
       counters,
       onFrame: (frame) => events.receive(this.region, frame),
+      onReceiving: () => events.receiving?.(this.region),
+      onAlive: (connection, before) => this.#alive(connection, before),
+      onSilent: (connection, reason) => this.#silent(connection, reason),
       onEnd: (connection, reason) => this.#ended(connection, reason),
     });
   }
@@ -218,27 +235,65 @@ export class RemoteRegion {
     return { code: 'NOT_ADMITTED', detail: `this node refuses the region at that address with ${verdict.code}` };
   }
 
-  #opened({ socket, url, response }: Dialed): boolean {
+  #opened({ socket, url, response, elapsedMs }: Dialed): boolean {
     const node = this.#judge(url, response);
     if ('code' in node) {
       socket.terminate();
       this.#refused(url, node);
       return false;
     }
-    this.#dialled = this.#connect(socket, node, url);
+    const before = this.#dialled;
+    this.#dialled = this.#connect(socket, node, { url, graceMs: silenceAllowanceMs(elapsedMs / 2) });
     this.#connected(this.#dialled);
+    before?.terminate('it was silent, and a new connection has replaced it');
     return true;
   }
 
   #connected(connection: LinkConnection): void {
-    const { own, note, onChange } = this.#options;
+    const { note, onChange } = this.#options;
     this.#noted.clear();
     if (this.#sender === null)
       note({ region: this.region, node: connection.hello.node, url: connection.url }, 'connected to a region');
     this.#sender ??= connection;
     onChange(this);
-    // If two nodes have dialed each other at the same time, the node whose region name sorts last closes its outbound
-    // connection.
+    this.#checkDuplicate();
+  }
+
+  #alive(connection: LinkConnection, before: 'new' | 'silent'): void {
+    const { node } = connection.hello;
+    if (this.#successors.get(node) === connection) {
+      this.#successors.delete(node);
+      replace(this.#accepted, connection);
+    }
+    if (before === 'new') return;
+    this.#options.note(
+      { region: this.region, node, url: connection.url },
+      'a silent connection to a region has resumed',
+    );
+    this.#dialer.connected();
+    this.#dialer.abort();
+    if (this.#sender?.wasEstablished !== true) this.#sender = connection;
+    this.#options.onChange(this);
+    this.#checkDuplicate();
+  }
+
+  #silent(connection: LinkConnection, reason: string): void {
+    const { hello, url } = connection;
+    this.#options.note({ region: this.region, node: hello.node, url, reason }, 'a connection to a region is silent');
+    this.#stopSending(connection);
+    this.#resume();
+  }
+
+  #stopSending(connection: LinkConnection): void {
+    this.#roundTripMs = connection.roundTripMs;
+    if (this.#sender === connection)
+      this.#sender = this.#openConnection() ?? this.connections.find(({ isSilent }) => !isSilent) ?? null;
+    this.#options.onChange(this);
+  }
+
+  /** If two nodes have dialed each other at the same time, the node whose region name sorts last closes its outbound connection. */
+  #checkDuplicate(): void {
+    const { own } = this.#options;
     if (own.region < this.region || this.#dialled === null || !this.#accepted.has(this.#dialled.hello.node)) return;
     clearTimeout(this.#duplicateTimer);
     this.#duplicateTimer = setTimeout(() => this.#retireDuplicate(), duplicateKeepMs).unref();
@@ -246,22 +301,30 @@ export class RemoteRegion {
 
   #retireDuplicate(): void {
     const dialled = this.#dialled;
-    if (dialled === null || this.#accepted.get(dialled.hello.node)?.isOpen !== true) return;
+    const accepted = dialled === null ? undefined : this.#accepted.get(dialled.hello.node);
+    if (dialled === null || accepted?.isOpen !== true || accepted.isSilent) return;
     // Wait until this connection's backlog is sent, because frames on the other connection would overtake it.
     if (dialled.unsentBytes > 0) this.#duplicateTimer?.refresh();
     else dialled.retire();
   }
 
   #openConnection(): LinkConnection | undefined {
-    return this.connections.find(({ isOpen }) => isOpen);
+    return this.connections.find(({ isOpen, isSilent }) => isOpen && !isSilent);
   }
 
   #ended(connection: LinkConnection, reason: string): void {
     if (this.#dialled === connection) this.#dialled = null;
-    if (this.#accepted.get(connection.hello.node) === connection) this.#accepted.delete(connection.hello.node);
-    if (this.#sender === connection) this.#sender = this.#openConnection() ?? this.connections[0] ?? null;
-    this.#options.onChange(this);
+    const { node } = connection.hello;
+    const successor = this.#successors.get(node);
+    if (successor === connection) this.#successors.delete(node);
+    else if (this.#accepted.get(node) === connection) {
+      this.#successors.delete(node);
+      if (successor === undefined) this.#accepted.delete(node);
+      else this.#accepted.set(node, successor);
+    }
+    this.#stopSending(connection);
     if (this.#stopped || (connection.isRetired && this.up)) return;
+    if (!connection.wasEstablished) return this.#resume();
     this.#options.counters.connectionsLost++;
     const { region } = this;
     this.#options.note(
@@ -280,4 +343,10 @@ export class RemoteRegion {
     this.#noted.set(url, code);
     this.#options.note({ region: this.region, url, code, detail }, 'cannot connect to a region');
   }
+}
+
+function replace(connections: Map<string, LinkConnection>, connection: LinkConnection): void {
+  const before = connections.get(connection.hello.node);
+  connections.set(connection.hello.node, connection);
+  before?.close('REPLACED', 'replaced by a newer connection');
 }

@@ -30,25 +30,35 @@ type TestNodeLimits = NonNullable<Parameters<typeof startNode>[2]>['limits'] & o
 const large = { frameBytesMax: 2_000_000, unsentBytesMax: 4_000_000 };
 const twoSeconds = 'x'.repeat(1_250_000);
 
+const lostCounts = (...nodes: readonly TestNode[]) =>
+  nodes.map(({ link }) => link.metrics()['link_connections_lost_total']);
+
 describe('a direct link over a slow network', () => {
-  test('stays connected while bytes arrive, even if one message takes longer than deadMs', async () => {
+  test('stays connected while bytes arrive, even if one message takes longer than deadMs, and reports the bytes', async () => {
     const [a, b] = await overSlowLine(large);
     a.send(twoSeconds);
     await until('the frame', () => b.events.frames.length === 1, 10_000);
-    b.send(twoSeconds);
-    await until('the frame', () => a.events.frames.length === 1, 10_000);
-    expect([a, b].map(({ link }) => link.metrics()['link_connections_lost_total'])).toEqual([0, 0]);
+    expect([lostCounts(a, b), a.events.receivingCount]).toEqual([[0, 0], 0]);
+    expect(b.events.receivingCount).toBeGreaterThan(1);
   });
 
-  test('connects even if two round trips exceed the initial handshake timeout', async () => {
+  test('connects even if two round trips exceed the initial handshake timeout, and stays up through a pause (I29)', async () => {
     const [a, b] = [await startNode(harness, 1), await startNode(harness, 2)];
     const line = await Line.to(b.url, { roundTripMs: 700 });
     lines.push(line);
     await connect(a, { ...b, url: line.url });
-    expect(a.link.routes()[0]?.via).toBe('region-2/n1');
+    const before = b.events.changes.length;
+    line.cut();
+    const cutMs = performance.now();
+    await until('the pause is over', () => performance.now() - cutMs > 2_000);
+    line.heal();
+    a.send('after');
+    await until('the frame', () => b.events.frames.length === 1);
+    expect([a.events.changes, b.events.changes.slice(before)]).toEqual([['up region-2'], []]);
+    expect(lostCounts(a, b)).toEqual([0, 0]);
   });
 
-  test('detects a network failure in the middle of a message within about a second', async () => {
+  test('detects a network failure in the middle of a message within about a second, and resumes the message afterwards (I29)', async () => {
     const [a, b, line] = await overSlowLine(large);
     a.send(twoSeconds);
     await until('half of it is through', () => line.passed.there > 500_000);
@@ -56,5 +66,10 @@ describe('a direct link over a slow network', () => {
     const cutMs = performance.now();
     await until('both have noticed', () => !a.up() && !b.up());
     expectTimeBelow(performance.now() - cutMs, 2_000);
+    line.heal();
+    await until('the frame', () => b.events.frames.length === 1 && a.up() && b.up());
+    a.send('after');
+    await until('the next frame', () => b.events.frames.length === 2);
+    expect(lostCounts(a, b)).toEqual([0, 0]);
   });
 });

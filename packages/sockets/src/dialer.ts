@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { backoffMs, outageRetryMs, randomInt, type Random } from '@skerry/base';
+import { backoffMs, outageRetryMs, randomInt, silenceAllowanceMs, type Random } from '@skerry/base';
 import { WebSocket } from 'ws';
 import { dialNode, type DialOptions } from './dial.ts';
 import { dialFailure } from './failure.ts';
@@ -20,6 +20,8 @@ export interface Dialed {
   readonly response: IncomingMessage;
   /** The timeout for each further step of the handshake. */
   readonly timeoutMs: number;
+  /** The duration of the attempt, which took at least two round trips. */
+  readonly elapsedMs: number;
 }
 
 /** An attempt that opened no socket. */
@@ -41,6 +43,8 @@ export interface DialerOptions {
   readonly path?: string;
   /** A long outage extends `redialMsMax` by up to this factor (see `outageRetryMs`). The default is 1. */
   readonly slowdownMax?: () => number;
+  /** The round trip of the last connection, if it is known. It lengthens the first timeout. */
+  readonly roundTripMs?: () => number;
   readonly socketOptions: () => Pick<DialOptions, 'headers' | 'maxPayload'>;
   /** Takes over the socket. Returning true pauses the dialer; false counts as a failed attempt. */
   readonly onOpen: (dialed: Dialed) => boolean | Promise<boolean>;
@@ -53,6 +57,9 @@ export interface DialerOptions {
 const settledMs = 1_000;
 /** TCP repeats a lost SYN less and less often, so a longer wait for it would delay reconnecting after a network partition. */
 const connectMsMax = 4_000;
+
+/** Connecting, TLS and the upgrade take three round trips, and one more is the margin. */
+const roundTripsPerDial = 4;
 
 /** The longest handshake timeout. The accepting side uses it from the start, because it cannot tell how often the dialer has tried. */
 export function handshakeMsMax({ handshakeMs }: Pick<DialerLimits, 'handshakeMs'>): number {
@@ -146,7 +153,8 @@ export class Dialer {
     const history = this.#history.get(url) ?? { timeoutMs: 0, failure: null };
     this.#history.set(url, history);
     if (this.#attempts++ === 0) this.#failingSinceMs = performance.now();
-    const timeoutMs = Math.max(history.timeoutMs, limits.handshakeMs);
+    const expectedMs = Math.min(roundTripsPerDial * (this.#options.roundTripMs?.() ?? 0), connectMsMax);
+    const timeoutMs = Math.max(history.timeoutMs, limits.handshakeMs, Math.ceil(expectedMs));
     const startMs = performance.now();
     let timeoutMsMax = Math.min(handshakeMsMax(limits), Math.max(limits.handshakeMs, connectMsMax));
     // An invalid address fails like any other attempt.
@@ -155,7 +163,15 @@ export class Dialer {
       handshakeTimeout: timeoutMs,
       autoPong: false,
       finishRequest: (request) => {
-        request.once('socket', (tcp) => tcp.once('connect', () => (timeoutMsMax = handshakeMsMax(limits)))).end();
+        request.once('socket', (tcp) => {
+          tcp.once('connect', () => {
+            timeoutMsMax = handshakeMsMax(limits);
+            // Connecting took one round trip. The remaining steps get the time that packet loss may cost on such a path.
+            const allowanceMs = Math.min(silenceAllowanceMs(performance.now() - startMs), timeoutMsMax);
+            if (allowanceMs > timeoutMs) tcp.setTimeout(Math.ceil(allowanceMs));
+          });
+        });
+        request.end();
       },
     });
     this.#current = { socket, url };
@@ -192,7 +208,8 @@ export class Dialer {
     socket.once('open', () => {
       socket.off('close', onClose);
       history.failure = null;
-      const isConnected = onOpen({ socket, url, response: response as IncomingMessage, timeoutMs });
+      const elapsedMs = performance.now() - startMs;
+      const isConnected = onOpen({ socket, url, response: response as IncomingMessage, timeoutMs, elapsedMs });
       if (typeof isConnected === 'boolean') finish(isConnected);
       else void isConnected.then(finish);
     });

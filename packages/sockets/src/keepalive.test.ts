@@ -34,7 +34,7 @@ it('reports a connection that is silent for deadMs', () => {
 it('does not count a pause of this process as silence, because the peer may resume a little later (I29)', () => {
   pausedMs += 20_000;
   vi.advanceTimersByTime(2_500);
-  tcp.emit('data');
+  tcp.emit('data', Uint8Array.of(0));
   vi.advanceTimersByTime(2_500);
   expect(onDead).not.toHaveBeenCalled();
 });

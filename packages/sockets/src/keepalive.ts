@@ -12,6 +12,10 @@ export interface KeepaliveOptions {
   readonly expectsPongs: boolean;
   /** Extends the wait for the first bytes, which are a whole round trip away. */
   readonly graceMs?: number;
+  /** Called for each chunk of bytes, after the socket has handled it, with the time since the previous chunk. */
+  readonly onBytes?: (bytes: number, gapMs: number) => void;
+  /** If present, a connection that has received nothing for `deadMs` is only reported as silent. It is dead after `lingerMs` more. */
+  readonly patience?: { readonly lingerMs: number; readonly onSilent: (silentMs: number) => void };
   /** Called at most once. The owner must close the socket. */
   readonly onDead: (silentMs: number) => void;
 }
@@ -49,17 +53,22 @@ export class Keepalive {
   #sentAtMs: number = this.#receivedAtMs;
   #pingedAtMs: number = this.#receivedAtMs;
   #deadAtMs: number;
-  /** A check has found the connection silent, and has extended {@link #deadAtMs} by {@link confirmMs}. */
-  #isSuspected = false;
+  /** Entering `suspected` extends {@link #deadAtMs} by {@link confirmMs}, and entering `silent` by `lingerMs`. */
+  #state: 'alive' | 'suspected' | 'silent' = 'alive';
+  readonly #tcp: Socket;
+  /** The value of {@link encryptedBytesOf} when bytes last counted. */
+  #encryptedBytes: number;
 
   constructor(socket: WebSocket, options: KeepaliveOptions) {
     // ws does not expose the underlying TCP socket publicly.
     const tcp = (socket as unknown as { readonly _socket?: Socket })._socket;
     assert(typeof tcp?.on === 'function', 'an open WebSocket has a socket');
     this.#socket = socket;
+    this.#tcp = tcp;
+    this.#encryptedBytes = encryptedBytesOf(tcp);
     this.#options = options;
     this.#deadAtMs = this.#receivedAtMs + options.limits.deadMs + (options.graceMs ?? 0);
-    tcp.on('data', () => this.#received());
+    tcp.on('data', (chunk: Uint8Array) => this.#received(chunk.length));
     Keepalive.#running.add(this);
     Keepalive.#wakeBy(this.#dueMs());
   }
@@ -103,11 +112,14 @@ export class Keepalive {
     Keepalive.#wakeBy(firstDueMs);
   }
 
-  #received(): void {
+  #received(bytes: number): void {
     if (this.isMuted) return;
+    const previousMs = this.#receivedAtMs;
     this.#receivedAtMs = performance.now();
+    this.#encryptedBytes = encryptedBytesOf(this.#tcp);
     this.#deadAtMs = this.#receivedAtMs + this.#options.limits.deadMs;
-    this.#isSuspected = false;
+    this.#state = 'alive';
+    this.#options.onBytes?.(bytes, this.#receivedAtMs - previousMs);
   }
 
   /** No ping went out during a pause, so the peer's silence meanwhile means nothing. */
@@ -126,17 +138,32 @@ export class Keepalive {
   }
 
   #check(nowMs: number): void {
-    const { limits, onDead } = this.#options;
+    const { limits, patience, onDead } = this.#options;
+    if (nowMs >= this.#deadAtMs && encryptedBytesOf(this.#tcp) > this.#encryptedBytes) this.#received(0);
     if (nowMs >= this.#deadAtMs) {
-      if (this.#isSuspected) {
+      if (this.#state === 'alive') {
+        this.#state = 'suspected';
+        this.#deadAtMs = nowMs + confirmMs;
+      } else if (this.#state === 'suspected' && patience !== undefined) {
+        this.#state = 'silent';
+        this.#deadAtMs = nowMs + patience.lingerMs;
+        patience.onSilent(nowMs - this.#receivedAtMs);
+      } else {
         this.stop();
         return onDead(nowMs - this.#receivedAtMs);
       }
-      this.#isSuspected = true;
-      this.#deadAtMs = nowMs + confirmMs;
     }
     if (nowMs - this.#idleSinceMs() < (1 - pingTolerance) * limits.pingMs) return;
     this.#pingedAtMs = nowMs;
     if (!this.isMuted) this.#socket.ping();
   }
+}
+
+/**
+ * The bytes that a TLS socket has read from the network, or 0 for a plaintext one. TLS delivers nothing until a record of up to 16 kB is
+ * complete, which takes seconds on a narrow link. The handle is undocumented; without it, only complete records count.
+ */
+function encryptedBytesOf(socket: Socket): number {
+  const { _handle: handle } = socket as { readonly _handle?: { readonly _parent?: { readonly bytesRead?: number } } };
+  return handle?._parent?.bytesRead ?? 0;
 }

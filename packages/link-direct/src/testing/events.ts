@@ -6,9 +6,14 @@ export class RecordedEvents implements LinkEvents {
   readonly frames: string[] = [];
   readonly up: Set<RegionId> = new Set();
   readonly changes: string[] = [];
+  receivingCount = 0;
 
   receive(from: RegionId, frame: Uint8Array): void {
     this.frames.push(`${from}: ${new TextDecoder().decode(frame.subarray(0, 40))}`);
+  }
+
+  receiving(): void {
+    this.receivingCount++;
   }
 
   entries(): void {

@@ -103,6 +103,8 @@ export class DirectHarness implements LinkHarness {
     const text = typeof hello === 'string' ? hello : JSON.stringify({ ...whole, ...hello });
     const socket = new WebSocket(new URL(linkPath, to.url), {
       headers: { [helloHeader]: text, [wantedHeader]: wanted },
+      // A pong that meets a closed socket would fail before the close reason is read.
+      autoPong: false,
     });
     socket.on('error', () => {});
     return socket;

@@ -175,7 +175,7 @@ export const metricGroups: readonly MetricGroup[] = [
   {
     title: 'Direct links',
     help: {
-      link_connections: 'Open connections to other regions.',
+      link_connections: 'Open connections to other regions, without the silent ones.',
       link_connections_lost_total: 'Connections lost.',
       link_messages_sent_total: 'WebSocket messages sent.',
       link_sent_bytes_total: 'Bytes sent.',

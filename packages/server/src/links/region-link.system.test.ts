@@ -76,7 +76,10 @@ test('the inter-region link is given all other regions, including evicted ones, 
   for (const life of [0, 1]) links.setLives({ life, isRemoved: false, admitted, refused: [] });
   const contacts = admitted.map((admits) => ({ region: admits.region, urls: [`ws://${admits.region}:1`], admits }));
   // Nobody is dialed before this region has a life to show.
-  expect(told).toEqual([[], [], contacts].map((regions) => ['setRegions', regions]));
+  const unavailable = ['setRegions', [], expect.stringContaining('reaches no leader')];
+  expect(told).toEqual([unavailable, unavailable, ['setRegions', contacts, undefined]]);
+  links.setRegions([entry(r1, { self: true, stranded: true }), entry(r2), entry(r3)]);
+  expect(told.at(-1)).toEqual(unavailable);
   expect(links.describe()).toEqual([
     { region: r2, up: false, via: null },
     { region: r3, up: false, via: null },

@@ -62,6 +62,7 @@ export class LinkedRegions {
     this.#log = log;
     this.carrier = make({
       receive: (from, frame) => gate.receive(from, frame),
+      receiving: (from) => events.receiving?.(from),
       entries: (batch) => gate.entries(batch),
       published: (partition, origin, last) => events.published(partition, origin, last),
       introduce: (region) => events.introduce(region),
@@ -110,11 +111,12 @@ export class LinkedRegions {
   #updateLink(): void {
     const { life, admitted } = this.#lives;
     const isAble = life !== 0 && !this.#entries.some(({ stranded }) => stranded === true);
+    const unavailable = 'this node reaches no leader of its own region; use another node, or wait for a leader';
     const contacts = this.#others.flatMap((entry) => {
       const admits = admitted.find(({ region }) => region === entry.region);
       return isAble && admits !== undefined ? [{ ...contactsOf(entry), admits }] : [];
     });
-    this.carrier.link.setRegions(contacts);
+    this.carrier.link.setRegions(contacts, isAble ? undefined : unavailable);
   }
 
   #refusalWarning(refused: RefusedRegion): Warning {

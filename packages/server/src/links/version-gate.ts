@@ -44,7 +44,7 @@ interface RemoteRegion {
  *
  * The replica rejects regions of 0.3 and 0.4. The gate holds their traffic until the replica has the frame that decides this.
  */
-export class VersionGate implements Omit<LinkEvents, 'published' | 'introduce' | 'admit'> {
+export class VersionGate implements Omit<LinkEvents, 'published' | 'receiving' | 'introduce' | 'admit'> {
   readonly #events: LinkEvents;
   readonly #options: VersionGateOptions;
   readonly #remotes: Map<RegionId, RemoteRegion> = new Map();
