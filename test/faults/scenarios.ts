@@ -49,6 +49,7 @@ import { promote10k } from './promote-10k.ts';
 import { quorumless } from './quorumless.ts';
 import { regionCatchUp } from './region-catch-up.ts';
 import { regionCut } from './region-cut.ts';
+import { regionDetection } from './region-detection.ts';
 import { regionModel } from './region-model.ts';
 import { regionSteady } from './region-steady.ts';
 import { regionStop } from './region-stop.ts';
@@ -64,6 +65,7 @@ import { stayHome } from './stay-home.ts';
 import { twoSurvivors } from './two-survivors.ts';
 import { unsupportedVersion } from './unsupported-version.ts';
 import { upgradeHandles } from './upgrade-handles.ts';
+import { wideAreaLines } from './wide-area-lines/scenario.ts';
 
 /** Every check that `npm run faults` knows, in the order in which it runs them. A new one is a file of its own and a line here. */
 export const scenarios: readonly Scenario[] = [
@@ -102,6 +104,7 @@ export const scenarios: readonly Scenario[] = [
   partitions,
   badLines,
   slowLine,
+  wideAreaLines,
   powerCutSome,
   failingDisks,
   damagedData,
@@ -122,6 +125,7 @@ export const scenarios: readonly Scenario[] = [
   brokerFaults,
   lostRegion,
   regionStop,
+  regionDetection,
   datacenterOutage,
   regionCut,
   regionCatchUp,

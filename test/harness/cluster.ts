@@ -19,7 +19,7 @@ export interface ClusterOptions extends Pick<
   /** Each region's {@link RegionOptions.ports}. Default: free ones. */
   readonly ports?: readonly (readonly number[])[];
   /** Options that differ between regions. Its settings are added to the common ones. */
-  readonly ofRegion?: (name: string) => Pick<RegionOptions, 'bin' | 'settings' | 'env'>;
+  readonly ofRegion?: (name: string) => Pick<RegionOptions, 'bin' | 'settings' | 'env' | 'host' | 'runner'>;
 }
 
 /** Several regions of real nodes, linked, with fault injection allowed. */

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /**
- * Returns the path of a plain JavaScript file in this source directory. This module may run from the sources, or from
+ * Returns the path of a JavaScript or C file in this source directory. This module may run from the sources, or from
  * the `dist` of a directory in `test`.
  */
 export function besideSources(name: string): string {

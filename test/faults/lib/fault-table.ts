@@ -3,7 +3,7 @@ export const faultTable: Readonly<Record<string, readonly string[]>> = {
   F1: ['kills', 'bank', 'kill-points', 'failover-kill', 'holders-away'],
   F2: ['pauses', 'failover-pause'],
   F3: ['partitions', 'minority', 'region-cut', 'broker-faults'],
-  F4: ['bad-lines', 'slow-line', 'partitions'],
+  F4: ['bad-lines', 'slow-line', 'wide-area-lines', 'partitions'],
   F5: ['power-cut', 'power-cut-some'],
   F6: ['failing-disks', 'full-disk'],
   F7: ['slow-disks', 'all-disks-slow', 'failover-hung-disk'],
@@ -23,5 +23,5 @@ export const faultTable: Readonly<Record<string, readonly string[]>> = {
     'rolling-restart',
   ],
   F14: ['starved', 'overload'],
-  F15: ['lost-region', 'region-stop', 'datacenter-outage'],
+  F15: ['lost-region', 'region-stop', 'region-detection', 'datacenter-outage'],
 };

@@ -41,8 +41,8 @@ export class Networks {
   get regionOptions(): Pick<RegionOptions, 'host' | 'runner' | 'nodes'> {
     return {
       nodes: this.#nodes.length,
-      host: (node) => this.#address(node),
-      runner: (node) => ['ip', 'netns', 'exec', this.#space(node)],
+      host: (node) => this.address(node),
+      runner: (node) => ['ip', 'netns', 'exec', this.namespace(node)],
     };
   }
 
@@ -80,7 +80,7 @@ export class Networks {
 
   remove(): void {
     inUse.delete(this);
-    for (const node of this.#nodes) spawnSync('ip', ['netns', 'del', this.#space(node)]);
+    for (const node of this.#nodes) spawnSync('ip', ['netns', 'del', this.namespace(node)]);
     spawnSync('ip', ['link', 'del', this.#tag]);
   }
 
@@ -90,14 +90,14 @@ export class Networks {
       ['ip', 'addr', 'add', `${this.#subnet}.254/24`, 'dev', this.#tag],
       ['ip', 'link', 'set', this.#tag, 'up'],
       ...this.#nodes.flatMap((node, index) => {
-        const [space, outer] = [this.#space(node), `${this.#tag}v${index}`];
+        const [space, outer] = [this.namespace(node), `${this.#tag}v${index}`];
         const inside = ['ip', 'netns', 'exec', space];
         return [
           ['ip', 'netns', 'add', space],
           ['ip', 'link', 'add', outer, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', space],
           ['ip', 'link', 'set', outer, 'master', this.#tag, 'up'],
           [...inside, 'ip', 'link', 'set', 'lo', 'up'],
-          [...inside, 'ip', 'addr', 'add', `${this.#address(node)}/24`, 'dev', 'eth0'],
+          [...inside, 'ip', 'addr', 'add', `${this.address(node)}/24`, 'dev', 'eth0'],
           [...inside, 'ip', 'link', 'set', 'eth0', 'up'],
           [...inside, 'nft', 'add', 'table', 'inet', 'faults'],
           [...inside, 'nft', 'add', 'chain', 'inet', 'faults', 'in', '{ type filter hook input priority 0; }'],
@@ -112,21 +112,21 @@ export class Networks {
   }
 
   #drop(at: string, from: string, more: readonly string[]): void {
-    this.#nft(at, ['add', 'rule', 'inet', 'faults', 'in', 'ip', 'saddr', this.#address(from), ...more, 'drop']);
+    this.#nft(at, ['add', 'rule', 'inet', 'faults', 'in', 'ip', 'saddr', this.address(from), ...more, 'drop']);
   }
 
   #nft(node: string, args: readonly string[]): void {
-    const { status, stderr } = spawnSync('ip', ['netns', 'exec', this.#space(node), 'nft', ...args], {
+    const { status, stderr } = spawnSync('ip', ['netns', 'exec', this.namespace(node), 'nft', ...args], {
       encoding: 'utf8',
     });
     if (status !== 0) throw new Error(`nft ${args.join(' ')} at ${node}: ${stderr}`);
   }
 
-  #space(node: string): string {
+  namespace(node: string): string {
     return `${this.#tag}-${node}`;
   }
 
-  #address(node: string): string {
+  address(node: string): string {
     return `${this.#subnet}.${this.#nodes.indexOf(node) + 1}`;
   }
 }

@@ -1,14 +1,22 @@
 import { describe, test } from 'vitest';
 import { regionCatchUp } from '../../faults/region-catch-up.ts';
 import { regionCut } from '../../faults/region-cut.ts';
+import { regionDetection } from '../../faults/region-detection.ts';
 import { regionModel } from '../../faults/region-model.ts';
 import { regionSteady } from '../../faults/region-steady.ts';
 import { slowLine } from '../../faults/slow-line.ts';
-import { runCheck } from './run-check.ts';
+import { wideAreaLines } from '../../faults/wide-area-lines/scenario.ts';
+import { runCheck, runShort } from './run-check.ts';
 
 describe('replication between regions', () => {
   test('catches up over a slow, high-latency link, and sends nothing twice', (context) =>
     runCheck(context, slowLine, 1));
+  test.for(['direct', 'nats'] as const)(
+    'keeps its connections and its progress on lossy, stalling and intermittent lines (%s)',
+    { timeout: 1_200_000 },
+    (link, context) => runShort(context, wideAreaLines, { trials: 1, link }),
+  );
+  test('shows a killed or partitioned region as down', (context) => runCheck(context, regionDetection, 1));
   test('converges after a network partition', (context) => runCheck(context, regionCut, 1));
   test('catches up after a long outage', (context) => runCheck(context, regionCatchUp, 1));
   test('keeps up with a steady load', (context) => runCheck(context, regionSteady, 1));

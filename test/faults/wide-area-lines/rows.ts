@@ -1,0 +1,127 @@
+import type { LinkKind } from '../../harness/cluster.ts';
+import { DistantRegions, type Topology } from '../lib/distant-regions.ts';
+import { PacketLine, type PacketLineQuality } from '../lib/packet-line.ts';
+import type { Figure } from '../lib/scenario.ts';
+import { sendOverPlainTcp } from './plain-tcp.ts';
+import type { Disturbances } from './schedule.ts';
+import {
+  catchUp,
+  catchUpMsMax,
+  dataBytes,
+  differences,
+  fallBehind,
+  replicate,
+  transferMsMax,
+  type Transfer,
+} from './workloads.ts';
+
+export interface Row extends Disturbances {
+  readonly name: string;
+  readonly quality: PacketLineQuality;
+  readonly topology: Topology;
+  /** If false, the row's limits are only an aim, and exceeding them is no violation. */
+  readonly isRequired: boolean;
+}
+
+/** One run of a row, on lines of its own. */
+export interface Run {
+  readonly regions: readonly DistantRegions[];
+  readonly plainLine: PacketLine;
+  /** Does the work that needs much CPU time, which would disturb the measurement of other runs. */
+  readonly prepare: () => Promise<void>;
+  readonly measure: () => Promise<Figure[]>;
+  /** Checks the data after the measurement, and returns the violations. */
+  readonly verify: () => Promise<string[]>;
+}
+
+const lossy: PacketLineQuality = { roundTripMs: 300, mbitPerSecond: 10, lossPercent: 1 };
+const slow: PacketLineQuality = { roundTripMs: 700, mbitPerSecond: 1 };
+const overheadMax = 1.5;
+const shortRetention = { limits: { regionLogBytesMax: 64 * 1_024 } };
+
+export function rowsOf(link: LinkKind): Row[] {
+  const isDirect = link === 'direct';
+  const common = { topology: isDirect ? 'direct' : 'leaf nodes', isRequired: isDirect } as const;
+  const shared: Row = { name: 'shared server', quality: slow, topology: 'shared server', isRequired: true };
+  return [
+    { ...common, name: 'lossy', quality: lossy },
+    { ...common, name: 'slow', quality: slow, isRequired: true },
+    ...(isDirect ? [] : [shared]),
+    { ...common, name: 'stalling', quality: slow, stalls: true },
+    { ...common, name: 'intermittent', quality: slow, stalls: true, breaks: true },
+  ];
+}
+
+export function planRun(row: Row): Promise<Run> {
+  return row.breaks === true ? planCatchUp(row) : planReplication(row);
+}
+
+async function planReplication(row: Row): Promise<Run> {
+  const [regions, plainLine] = [await DistantRegions.plan(row), await PacketLine.create(row.quality)];
+  return {
+    regions: [regions],
+    plainLine,
+    prepare: () => regions.joined(),
+    measure: async () => {
+      const [own, plain] = await Promise.all([
+        replicate(regions, row),
+        sendOverPlainTcp(plainLine, { ...row, bytes: dataBytes, timeoutMs: transferMsMax }),
+      ]);
+      return [
+        ...timeFigures(own, plain, transferMsMax),
+        { name: 'bytes on the wire', value: own.wireBytes, unit: 'bytes', max: overheadMax * dataBytes },
+        { name: 'bytes of plain TCP', value: plain.wireBytes, unit: 'bytes' },
+        { name: 'idle bytes', value: own.idleBytesPerSecond, unit: 'per second' },
+        { name: 'connections lost', value: own.connectionsLost, unit: 'count', max: 0 },
+        { name: 'samples with a region down', value: own.downSamples, unit: 'count', max: 0 },
+      ];
+    },
+    verify: () => differences(regions),
+  };
+}
+
+async function planCatchUp(row: Row): Promise<Run> {
+  const options = { ...row, settings: shortRetention };
+  const [broken, unbroken] = [await DistantRegions.plan(options), await DistantRegions.plan(options)];
+  const plainLine = await PacketLine.create(row.quality);
+  /** Plain TCP sends as many bytes as the catch-up needs without breaks. */
+  const references = async (): Promise<[Transfer, Transfer]> => {
+    const needed = await catchUp(unbroken, { ...row, breaks: false });
+    return [
+      needed,
+      await sendOverPlainTcp(plainLine, { ...row, bytes: needed.wireBytes, timeoutMs: catchUpMsMax / 2 }),
+    ];
+  };
+  return {
+    regions: [broken, unbroken],
+    plainLine,
+    prepare: async () => {
+      await Promise.all([broken, unbroken].map((regions) => regions.joined().then(() => fallBehind(regions))));
+    },
+    measure: async () => {
+      const [own, [needed, plain]] = await Promise.all([catchUp(broken, row), references()]);
+      const times = own.wireBytes / needed.wireBytes;
+      return [
+        ...timeFigures(own, plain, catchUpMsMax),
+        { name: 'time without breaks', value: needed.ms, unit: 'ms', max: catchUpMsMax },
+        { name: 'bytes on the wire', value: own.wireBytes, unit: 'bytes' },
+        { name: 'bytes without breaks', value: needed.wireBytes, unit: 'bytes' },
+        { name: 'bytes against those without breaks', value: times, unit: 'times', max: overheadMax },
+      ];
+    },
+    verify: async () => {
+      const problems = [...(await differences(broken)), ...(await differences(unbroken))];
+      // A NATS stream outlasts the region's log, so a region may catch up from it instead.
+      if (row.topology === 'direct' && (await broken.far.metric('skerry_region_exchanges_total')) === 0)
+        problems.push('the far region completed no anti-entropy run');
+      return problems;
+    },
+  };
+}
+
+function timeFigures(own: Transfer, plain: Transfer, msMax: number): Figure[] {
+  return [
+    { name: 'time', value: own.ms, unit: 'ms', max: msMax },
+    { name: 'time of plain TCP', value: plain.ms, unit: 'ms' },
+  ];
+}
