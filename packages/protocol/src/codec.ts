@@ -203,6 +203,9 @@ function writeMessage(message: ClientMessage | ServerMessage): Wire {
     case 'ping':
     case 'dropped':
     case 'token':
+    case 'piece':
+    case 'mark':
+    case 'ack':
       return clientControlLayout.write(message);
     case 'welcome':
     case 'members':

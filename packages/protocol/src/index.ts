@@ -1,9 +1,18 @@
 export * from '@skerry/api';
 export { headerLimitProblem, mayRefuseHeaders, tokenSizeProblem } from '@skerry/base';
+export {
+  isPacingMessage,
+  PacedReceiver,
+  PacedSender,
+  pacingFeature,
+  smallPieceBytes,
+  smallPiecesFeature,
+} from './pacing.ts';
 export { ProtocolError } from './protocol-error.ts';
 export {
   frameBytesMaxDefault,
   protocolVersion,
+  type AckMessage,
   type AnswerMessage,
   type CancelMessage,
   type ClientLimits,

@@ -405,6 +405,9 @@ export const clientControlLayout: UnionField<ClientControlMessage> = union<Clien
   features: [6, { features: list(text) }],
   dropped: [8, { count: uint }],
   token: [9, { token: text }],
+  piece: [10, { bytes: binary, last: bool }],
+  mark: [11, { backlog: bool }],
+  ack: [12, { count: uint, timeMs: uint }],
 });
 export const requestTag = 1;
 export const requestIdLayout: Field<number> = requestId;
@@ -478,5 +481,8 @@ export const serverControlLayout: UnionField<ServerControlMessage> = union<Serve
   features: [6, { features: list(text) }],
   credit: [8, { queue: uint, requests: uint }],
   rejected: [9, { requestId }],
+  piece: [10, { bytes: binary, last: bool }],
+  mark: [11, { backlog: bool }],
+  ack: [12, { count: uint, timeMs: uint }],
 });
 export const answerTag = 1;

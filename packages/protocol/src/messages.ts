@@ -21,7 +21,8 @@ export type ClientMessage =
   | PingMessage
   | DroppedMessage
   | TokenMessage
-  | FeaturesMessage;
+  | FeaturesMessage
+  | PacingMessage;
 
 /** The first message of a client. The node accepts no other message before it. */
 export interface HelloMessage {
@@ -78,7 +79,33 @@ export type ServerMessage =
   | RejectedMessage
   | GoodbyeMessage
   | PongMessage
-  | FeaturesMessage;
+  | FeaturesMessage
+  | PacingMessage;
+
+/** Either side sends these, but only to a side that has announced the feature `pacing`. */
+export type PacingMessage = PieceMessage | MarkMessage | AckMessage;
+
+/** The next bytes of a large frame. Other frames may arrive between its pieces, but no pieces of them. */
+export interface PieceMessage {
+  readonly kind: 'piece';
+  readonly bytes: Uint8Array;
+  readonly last: boolean;
+}
+
+/** Requests an acknowledgment of the frames before it. */
+export interface MarkMessage {
+  readonly kind: 'mark';
+  /** True if the sender has held data back for lack of acknowledgments, so that later responses may be late. */
+  readonly backlog: boolean;
+}
+
+export interface AckMessage {
+  readonly kind: 'ack';
+  /** The number of pieces and marks received on this connection. */
+  readonly count: number;
+  /** When the last of them arrived, on a monotonic clock with any origin. */
+  readonly timeMs: number;
+}
 
 /**
  * What the sender supports: feature names, and fields of the form `name=value`. A reader skips those that it does not know. A node sends

@@ -79,6 +79,7 @@ class Agent {
   readonly #options: AgentOptions;
   readonly #installer: Installer;
   readonly #output: CommandOutput;
+  #client: Client | null = null;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
   #hasProbeFailed = false;
@@ -146,15 +147,17 @@ class Agent {
     const { connect, layers, home } = this.#options;
     const client = await connect(this.#installer.home ?? home, this.#installer.cluster);
     if (needsHome(layers)) this.#installer.home ??= client.home;
-    return client;
+    return (this.#client = client);
   }
 
   /** Logs when Skerry becomes unreachable, and when it is back, until the agent stops. */
   async #logContact(follower: PrefixFollower): Promise<void> {
     const { signal, log } = this.#options;
-    const startMs = performance.now();
+    let loadingMs = performance.now();
     for (let wasLost = false; !signal.aborted;) {
-      const isLost = (follower.sinceContactMs ?? performance.now() - startMs) > silenceMsMax;
+      // The follower counts contact only once it has the whole prefix, which can take minutes on a slow link.
+      if (this.#client?.connection && !this.#problems.has('unreachable')) loadingMs = performance.now();
+      const isLost = (follower.sinceContactMs ?? performance.now() - loadingMs) > silenceMsMax;
       if (isLost && !wasLost)
         log('problem', 'no contact with Skerry; the files stay as they are', { kind: 'unreachable' });
       else if (wasLost && !isLost) log('connected', 'in contact with Skerry');

@@ -155,6 +155,11 @@ export class Keepalive {
     this.#heard(nowMs);
   }
 
+  /** Records progress of a large transfer that consists of small frames. */
+  transferred(nowMs: number): void {
+    this.#transferMs = nowMs;
+  }
+
   beat(nowMs: number): Beat {
     this.#look(nowMs);
     if (nowMs > this.#checkDueMs + ownPauseMs && this.#checkDueMs > 0) {

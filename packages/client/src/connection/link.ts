@@ -4,14 +4,17 @@ import {
   ProtocolError,
   forceFeature,
   indirectFeature,
+  isPacingMessage,
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
+  pacingFeature,
   protocolVersion,
   lifeIn,
   regionRemovedFeature,
   renewalTimeIn,
   schemasFeature,
+  smallPiecesFeature,
   type ClientMessage,
   type ErrorCode,
   type GoodbyeMessage,
@@ -28,6 +31,7 @@ import type { Host } from '../host.ts';
 import type { TokenSocket } from './access-token.ts';
 import { newestVoters } from './known-voters.ts';
 import { Keepalive, type KeepaliveOptions } from './keepalive.ts';
+import { Pacer } from './pacer.ts';
 import { TokenRenewal } from './token-renewal.ts';
 
 export interface LinkOptions extends KeepaliveOptions {
@@ -110,6 +114,8 @@ export class Link {
   readonly #listener: LinkListener;
   readonly #socket: TokenSocket;
   #renewal: TokenRenewal | null = null;
+  /** Null unless the node has announced pacing, which 0.5 lacks. */
+  #pacer: Pacer | null = null;
   #welcome: WelcomeMessage | null = null;
   #welcomedMs = 0;
   #goodbye: GoodbyeMessage | null = null;
@@ -236,10 +242,7 @@ export class Link {
   send(original: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
     const message = this.#acceptsForce ? original : withoutForce(original);
-    if (!this.#hasSentFeatures && needsClientFeatures(message)) {
-      this.#hasSentFeatures = true;
-      this.#queue.push({ kind: 'features', features: [schemasFeature, indirectFeature] });
-    }
+    if (!this.#hasSentFeatures && needsClientFeatures(message, this.#pacer !== null)) this.#sendFeatures();
     if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
     // A single request may be as large as the frame limit, so send the earlier messages in a separate frame.
     if (this.#queueBytes + estimateBytes > frameTargetBytes) this.#flush();
@@ -254,6 +257,13 @@ export class Link {
     if (this.#flushPlanned) return;
     this.#flushPlanned = true;
     this.#host.endOfTurn(this.#flushAsPlanned);
+  }
+
+  #sendFeatures(): void {
+    this.#hasSentFeatures = true;
+    const features = [schemasFeature, indirectFeature];
+    if (this.#pacer !== null) features.push(pacingFeature, ...(this.isShortSighted ? [smallPiecesFeature] : []));
+    this.#queue.push({ kind: 'features', features });
   }
 
   #sendAlone(message: RequestMessage): void {
@@ -342,15 +352,30 @@ export class Link {
     this.#queue = [];
     this.#queueBytes = 0;
     this.#localReads = 0;
-    this.#socket.send(encodeFrame(messages));
+    if (this.#pacer === null) this.#socket.send(encodeFrame(messages));
+    else this.#pacer.send(messages, nowMs);
+  }
+
+  #startPacing(): Pacer {
+    return new Pacer({
+      host: this.#host,
+      write: (frame) => {
+        if (!this.#down) this.#socket.send(frame);
+      },
+      // The pings of a careful link identify a refused request by their order.
+      isUrgent: (message) => isUrgent(message) && this.#unread.size === 0 && !this.#isCareful,
+      onTransfer: (nowMs) => this.#keepalive.transferred(nowMs),
+    });
   }
 
   #receive(bytes: Uint8Array): void {
     if (this.#down) return;
-    this.#keepalive.frame(bytes.length, this.#host.nowMs());
+    const nowMs = this.#host.nowMs();
+    this.#keepalive.frame(bytes.length, nowMs);
     let messages: readonly ServerMessage[];
     try {
       messages = decodeServerFrame(bytes);
+      if (this.#pacer !== null && messages.some(isPacingMessage)) messages = this.#pacer.receive(messages, nowMs);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#end(error.message);
@@ -362,6 +387,7 @@ export class Link {
       if (message.kind !== 'features') continue;
       this.#isSupported ||= message.features.includes(wholeFeature);
       this.#acceptsForce ||= message.features.includes(forceFeature);
+      if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
@@ -458,9 +484,17 @@ function isRenewalRequest(message: ClientMessage): boolean {
   return message.kind === 'request' && isRenewal(message.operation);
 }
 
-/** True if the response can depend on the client's features: a write can violate a schema, and a region can be indirect. */
-function needsClientFeatures(message: ClientMessage): boolean {
-  return message.kind === 'request' && (message.id !== undefined || message.operation.kind === 'regions');
+/** The connection or a lease is lost if one of these is late, and none depends on an earlier message. */
+function isUrgent(message: ClientMessage): boolean {
+  return message.kind === 'ping' || message.kind === 'token' || isRenewalRequest(message);
+}
+
+/**
+ * True if the response can depend on the client's features: any response can be paced, a write can violate a schema, and a
+ * region can be indirect.
+ */
+function needsClientFeatures(message: ClientMessage, isPaced: boolean): boolean {
+  return message.kind === 'request' && (isPaced || message.id !== undefined || message.operation.kind === 'regions');
 }
 
 /** A node of 0.5 rejects the field `force`, and makes every change of members as if it were set. */

@@ -241,6 +241,9 @@ export class FakeCluster {
       case 'dropped':
       case 'features':
       case 'token':
+      case 'piece':
+      case 'mark':
+      case 'ack':
         return;
       case 'cancel':
         if (![knowsLaterTypes.requestId, knowsAddedFields.requestId].includes(message.requestId))

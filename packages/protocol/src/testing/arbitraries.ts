@@ -221,6 +221,12 @@ const writeId: fc.Arbitrary<WriteId> = fc.record({
 
 const regionCount = fc.oneof(positive, fc.constantFrom('majority' as const, 'all' as const, 'reachable' as const));
 
+const pacingMessage = fc.oneof(
+  fc.record({ kind: kind('piece'), bytes, last: fc.boolean() }),
+  fc.record({ kind: kind('mark'), backlog: fc.boolean() }),
+  fc.record({ kind: kind('ack'), count: uint, timeMs: uint }),
+);
+
 export const clientMessages: fc.Arbitrary<ClientMessage> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: kind('hello'), protocolVersion: uint, cluster: nullable(text) }) },
   {
@@ -250,6 +256,7 @@ export const clientMessages: fc.Arbitrary<ClientMessage> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: kind('features'), features: fc.array(text) }) },
   { weight: 1, arbitrary: fc.record({ kind: kind('dropped'), count: uint }) },
   { weight: 1, arbitrary: fc.record({ kind: kind('token'), token: text }) },
+  { weight: 1, arbitrary: pacingMessage },
 );
 
 const outcome = fc.constantFrom('applied' as const, 'refused' as const, 'notApplied' as const, 'undecided' as const);
@@ -466,6 +473,7 @@ export const serverMessages: fc.Arbitrary<ServerMessage> = fc.oneof(
   fc.record({ kind: kind('pong'), nonce: requestId }),
   fc.record({ kind: kind('credit'), queue: uint, requests: uint }),
   fc.record({ kind: kind('rejected'), requestId }),
+  pacingMessage,
 );
 
 /** Generates any value that a frame can hold, except -0, which the encoder does not distinguish from 0. */

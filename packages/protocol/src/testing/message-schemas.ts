@@ -438,6 +438,11 @@ const limits = z.strictObject({
   listLimitMax: positive,
 });
 
+const pacingMessages = [
+  z.strictObject({ kind: z.literal('piece'), bytes, last: z.boolean() }),
+  z.strictObject({ kind: z.literal('mark'), backlog: z.boolean() }),
+  z.strictObject({ kind: z.literal('ack'), count: uint, timeMs: uint }),
+] as const;
 const clientMessage = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('hello'), protocolVersion: uint, cluster: text.nullable() }),
   z
@@ -463,6 +468,7 @@ const clientMessage = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('features'), features: z.array(text) }),
   z.strictObject({ kind: z.literal('dropped'), count: uint }),
   z.strictObject({ kind: z.literal('token'), token: text }),
+  ...pacingMessages,
 ]);
 const serverMessage = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -489,6 +495,7 @@ const serverMessage = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('features'), features: z.array(text) }),
   z.strictObject({ kind: z.literal('credit'), queue: uint, requests: uint }),
   z.strictObject({ kind: z.literal('rejected'), requestId }),
+  ...pacingMessages,
 ]);
 
 type DeepReadonly<T> = T extends Uint8Array | string | number | boolean | null

@@ -1,4 +1,4 @@
-import { encodeFrame, nodeFeatures, protocolVersion } from '@skerry/protocol';
+import { encodeFrame, nodeFeatures, pacingFeature, protocolVersion, type ClientMessage } from '@skerry/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultClientLimits } from '../config/limits.ts';
 import { OpenRequests } from '../requests/requests.ts';
@@ -88,4 +88,20 @@ test('the handshake timeout does not close a connection whose hello waits in the
   socket.emit('message', hello, true);
   wait(defaultClientLimits.handshakeMs + 1);
   expect(socket.closes).toEqual([]);
+});
+
+describe('a paced connection closes', () => {
+  const piece = (bytes: Uint8Array, last: boolean): ClientMessage => ({ kind: 'piece', bytes, last });
+  const half = piece(new Uint8Array(defaultClientLimits.frameBytesMax / 2 + 1), false);
+
+  test.for<[string, ClientMessage[], string]>([
+    ['when pieces add up to more than a frame', [half, half], 'FRAME_TOO_LARGE'],
+    ['when pieces do not form a frame', [piece(Uint8Array.of(1), true)], 'MALFORMED_FRAME'],
+    ['when a piece contains a piece', [piece(encodeFrame([piece(hello, true)]), true)], 'MALFORMED_FRAME'],
+    ['when the client acknowledges what was not sent', [{ kind: 'ack', count: 1, timeMs: 0 }], 'MALFORMED_FRAME'],
+  ])('%s', ([, messages, code]) => {
+    socket.emit('message', encodeFrame([{ kind: 'features', features: [pacingFeature] }]), true);
+    for (const message of messages) socket.emit('message', encodeFrame([message]), true);
+    expect(socket.closes).toMatchObject([{ reason: expect.stringContaining(code) as string }]);
+  });
 });

@@ -4,7 +4,10 @@ import {
   type ErrorCode,
   type FeaturesMessage,
   type HelloMessage,
+  isPacingMessage,
   isRenewal,
+  PacedReceiver,
+  pacingFeature,
   ProtocolError,
   indirectFeature,
   knowsAddedFields,
@@ -15,6 +18,7 @@ import {
   type RequestId,
   type RequestMessage,
   schemasFeature,
+  smallPiecesFeature,
   type SeenMessage,
   type ServerMessage,
   withoutAddedFields,
@@ -86,6 +90,10 @@ export class ClientConnection implements RequestOwner {
   readonly #watches = new Set<RequestId>();
   /** Watches that were sent a page of the current state and have not requested the next, oldest first. */
   readonly #pagingWatches = new Set<RequestId>();
+  /** The open requests that are lease renewals, whose responses overtake all others. */
+  readonly #renewals = new Set<RequestId>();
+  /** Null until the client sends a piece or a mark. */
+  #receiver: PacedReceiver | null = null;
   /** The version of the applied positions that the client last received. */
   #seenVersion = -1;
   #isHandshakeDone = false;
@@ -126,6 +134,7 @@ export class ClientConnection implements RequestOwner {
     });
     this.#inbox = new Inbox(socket, host, {
       isBlocked: () => this.#outbox.isStuck,
+      readsWhileBlocked: () => this.#outbox.isPaced,
       handle: (message, nowMs) => this.#handle(message, nowMs),
     });
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
@@ -158,7 +167,9 @@ export class ClientConnection implements RequestOwner {
     }
     if (answer.kind === 'error') this.#host.countError(answer.code);
     this.#sendAppliedPositions();
+    const isUrgent = this.#renewals.size > 0 && this.#renewals.delete(requestId);
     if (answer === overloadError && this.#knowsAddedFields) this.#outbox.push({ kind: 'rejected', requestId });
+    else if (isUrgent) this.#outbox.pushUrgent({ kind: 'answer', requestId, answer: this.#forClientVersion(answer) });
     else this.#outbox.push({ kind: 'answer', requestId, answer: this.#forClientVersion(answer) });
     this.#host.scheduleFlush(this);
   }
@@ -280,11 +291,37 @@ export class ClientConnection implements RequestOwner {
       return;
     }
     try {
-      this.#inbox.add(decodeClientFrame(data, this.#host.limits.frameBytesMax));
+      this.#outbox.received(data.length);
+      const messages = decodeClientFrame(data, this.#host.limits.frameBytesMax);
+      if (messages.some(isPacingMessage)) for (const message of messages) this.#receivePaced(message);
+      else this.#enqueue(messages);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.goodbye(error.code, error.detail);
     }
+  }
+
+  /** Pieces and acknowledgments do not wait in the inbox, because the flow of data in both directions depends on them. */
+  #receivePaced(message: ClientMessage | RefusedRequest): void {
+    if (this.#ended) return;
+    if (!this.#isHandshakeDone) return this.#enqueue([message]);
+    if (message.kind === 'ack') return this.#outbox.acknowledge(message);
+    if (message.kind !== 'piece' && message.kind !== 'mark') return this.#enqueue([message]);
+    const { frameBytesMax } = this.#host.limits;
+    const nowMs = this.#host.nowMs();
+    const receiver = (this.#receiver ??= new PacedReceiver(nowMs));
+    const frame = receiver.receive(message, nowMs, frameBytesMax);
+    this.#outbox.pushUrgent(receiver.ack);
+    this.#host.scheduleFlush(this);
+    if (frame !== null) this.#enqueue(decodeClientFrame(frame, frameBytesMax));
+  }
+
+  /** The requests of a stuck client wait until it has read more, except for the urgent messages of a paced client. */
+  #enqueue(messages: readonly (ClientMessage | RefusedRequest)[]): void {
+    if (!this.#outbox.isStuck || !this.#outbox.isPaced) return this.#inbox.add(messages);
+    this.#inbox.add(messages.filter((message) => !isUrgentMessage(message)));
+    for (const message of messages)
+      if (isUrgentMessage(message) && !this.#ended) this.#handle(message, this.#host.nowMs());
   }
 
   #handle(message: ClientMessage | RefusedRequest, nowMs: number): void {
@@ -314,6 +351,8 @@ export class ClientConnection implements RequestOwner {
         this.#knowsSchemas = message.features.includes(schemasFeature);
         this.#knowsIndirect = message.features.includes(indirectFeature);
         this.#outbox.isLegacyClient = false;
+        if (message.features.includes(pacingFeature))
+          this.#outbox.startPacing(message.features.includes(smallPiecesFeature));
         this.#announceFeatures();
         return;
       case 'dropped':
@@ -323,8 +362,16 @@ export class ClientConnection implements RequestOwner {
         this.#renewToken(message.token);
         return;
       case 'ping':
-        this.#outbox.push({ kind: 'pong', nonce: message.nonce });
+        this.#outbox.pushUrgent({ kind: 'pong', nonce: message.nonce });
         this.#outbox.flush();
+        return;
+      case 'piece':
+      case 'mark':
+      case 'ack':
+        this.goodbye(
+          'MALFORMED_FRAME',
+          `the message ${message.kind} is not allowed inside a piece, or before the welcome`,
+        );
         return;
     }
   }
@@ -386,6 +433,7 @@ export class ClientConnection implements RequestOwner {
     } else {
       this.#host.countRequest(message.operation.kind);
       if (isWatch) this.#watches.add(requestId);
+      else if (isRenewal(message.operation)) this.#renewals.add(requestId);
       requests.submit(this.#source, message, nowMs);
     }
   }
@@ -411,6 +459,7 @@ export class ClientConnection implements RequestOwner {
     const handle = this.#source.find(requestId)?.handle;
     if (handle === undefined) return;
     this.#forgetWatch(requestId);
+    this.#renewals.delete(requestId);
     this.#host.requests.cancel(handle);
     if (this.#stopping) this.#host.scheduleFlush(this);
   }
@@ -454,4 +503,9 @@ export class ClientConnection implements RequestOwner {
     this.#pagingWatches.clear();
     this.#host.onEnded(this);
   }
+}
+
+function isUrgentMessage(message: ClientMessage | RefusedRequest): boolean {
+  if (message.kind === 'request') return isRenewal(message.operation);
+  return message.kind === 'ping' || message.kind === 'token';
 }

@@ -25,6 +25,8 @@ export interface InboxHost {
 export interface InboxReader {
   /** True while the client does not read its responses, so that no more requests are taken. */
   readonly isBlocked: () => boolean;
+  /** True if the socket must be read even while blocked, because it carries the acknowledgments that end the block. */
+  readonly readsWhileBlocked?: () => boolean;
   readonly handle: (message: Message, nowMs: number) => void;
 }
 
@@ -78,7 +80,7 @@ export class Inbox {
   /** Handles as many messages as this turn has time for. The socket stays paused while any are left. */
   read(): void {
     const host = this.#host;
-    const { isBlocked, handle } = this.#reader;
+    const { isBlocked, readsWhileBlocked, handle } = this.#reader;
     if (this.#frames.length === 0 || this.#setup === 'queued') return;
     let nowMs = host.nowMs();
     if (this.#turn !== host.turn()) {
@@ -98,9 +100,10 @@ export class Inbox {
       handle(message, nowMs);
     }
     const hasMore = this.#frames.length > 0;
-    if (hasMore && !this.#isPaused) this.#socket.pause();
-    else if (!hasMore && this.#isPaused && !isBlocked()) this.#socket.resume();
-    this.#isPaused = hasMore;
+    const mustPause = isBlocked() ? readsWhileBlocked?.() !== true : hasMore;
+    if (mustPause && !this.#isPaused) this.#socket.pause();
+    else if (!mustPause && this.#isPaused) this.#socket.resume();
+    this.#isPaused = mustPause;
     if (!hasMore || isBlocked() || host.backlog.has(this)) return;
     host.backlog.add(this);
     host.nextTurn(this.#continue);

@@ -2,6 +2,7 @@ import type { NodeId, RegionId } from '@skerry/base';
 import {
   nodeFeatures,
   lifeField,
+  pacingFeature,
   regionRemovedFeature,
   votersField,
   type FeaturesMessage,
@@ -11,7 +12,7 @@ import {
 } from '@skerry/protocol';
 import { releaseField, type DirectoryEntry, type NodeStatus, type RegionDirectoryEntry } from '@skerry/replica';
 
-const fixedFeatures: readonly string[] = [...nodeFeatures.features, releaseField];
+const fixedFeatures: readonly string[] = [...nodeFeatures.features, pacingFeature, releaseField];
 
 /**
  * The cluster topology that is sent to clients: this region's members and partition leaders, and the client URLs of all

@@ -78,6 +78,23 @@ describe('the outbox of a client on a slow connection', () => {
     expect(order()).toEqual([1, 'other', 'first', 'second']);
   });
 
+  test('keeps a small batch of a watch behind the pieces of a large one, which other responses overtake', () => {
+    outbox.startPacing(false);
+    outbox.push(watched(2, 'first', 100_000));
+    outbox.flush();
+    outbox.push(watched(2, 'second', 10));
+    outbox.push(watched(3, 'other', 10));
+    outbox.pushUrgent(pong);
+    outbox.flush();
+    passAll();
+    expect(order()).toEqual(['piece', 'piece', 'pong']);
+    outbox.acknowledge({ kind: 'ack', count: 2, timeMs: 0 });
+    outbox.flushAll();
+    passAll();
+    expect(order().filter((kind) => kind !== 'piece')).toEqual(['pong', 'other', 'second']);
+    expect(order().slice(-2)).toEqual(['piece', 'second']);
+  });
+
   test('sends a bounded counter as a plain counter to a client that has not announced support for it', () => {
     const view = { type: 'boundedCounter', total: '7', regions: [] } as const;
     const told: ServerMessage = {

@@ -1,6 +1,9 @@
 import {
   encodeFrame,
   forEarlierClient,
+  PacedSender,
+  smallPieceBytes,
+  type AckMessage,
   type AnswerMessage,
   type RequestId,
   type ServerMessage,
@@ -36,6 +39,9 @@ export interface OutboxOptions {
  * they are large. On a slow link they wait here rather than in the socket, so that a pong or a small response can
  * overtake megabytes of earlier data. While the backlog is too large, the node stops reading the client's requests.
  *
+ * The kernel still takes megabytes ahead of such a message. A client that acknowledges data is therefore *paced*: the outbox
+ * sends only as much as a window allows, and sends large frames in pieces, which small messages overtake too (I29).
+ *
  * Three orders are preserved:
  * - A `seen` message precedes the responses that depend on it. It carries the node's applied log positions, which the
  *   client merges into its session token.
@@ -52,7 +58,13 @@ export class Outbox {
   isLegacyClient = true;
   #small: ServerMessage[] = [];
   #large: ServerMessage[] = [];
-  /** Watches that have a response in `#large`. Their later responses must queue behind it. */
+  /** The messages of a paced client that need no room in the window. */
+  #urgent: ServerMessage[] = [];
+  /** Null unless the client is paced. */
+  #sender: PacedSender | null = null;
+  /** The bytes that a paced client has sent since it became stuck. */
+  #heldBytes = 0;
+  /** Watches that have a response in `#large`, or in a partly sent frame. Their later responses must queue behind it. */
   readonly #largeWatches: Set<RequestId> = new Set();
   /** The approximate size of all queued messages. */
   #queuedBytes = 0;
@@ -76,6 +88,43 @@ export class Outbox {
     return this.#stuckSinceMs !== null;
   }
 
+  /** True if the socket is read even while the client is stuck, for its acknowledgments and renewals. */
+  get isPaced(): boolean {
+    return this.#sender !== null && this.#heldBytes <= this.#options.limits.unreadBytesPause;
+  }
+
+  /** Paces the client from now on, unless a backlog has already formed without pacing. */
+  startPacing(wantsSmallPieces: boolean): void {
+    if (this.#sender !== null || this.#partialFrame !== null || this.isStuck) return;
+    this.#sender = new PacedSender(wantsSmallPieces ? smallPieceBytes : largeBytes, (frame) => this.#write(frame));
+  }
+
+  /** Throws `ProtocolError` if the client acknowledges more than was sent. */
+  acknowledge(ack: AckMessage): void {
+    this.#sender?.acknowledge(ack, this.#options.nowMs());
+    this.#onWritten();
+  }
+
+  /**
+   * Counts a frame from the client. The requests of a stuck client wait in memory, so above a limit the socket is paused after
+   * all. No acknowledgment can arrive then, and the window no longer applies until the backlog has drained.
+   */
+  received(bytes: number): void {
+    if (!this.isStuck || !this.isPaced) return;
+    this.#heldBytes += bytes;
+    if (this.isPaced) return;
+    this.#socket.pause();
+    this.#send(windowBytes);
+  }
+
+  /** Queues a small message that depends on no other, and that overtakes all others if the client is paced. */
+  pushUrgent(message: ServerMessage): void {
+    if (this.#sender === null) return this.push(message);
+    // Acknowledgments are cumulative.
+    if (message.kind === 'ack' && this.#urgent.at(-1)?.kind === 'ack') this.#urgent.pop();
+    this.#urgent.push(message);
+  }
+
   /** Queues a message for the next {@link flush}. */
   push(message: ServerMessage): void {
     const bytes = messageBytes(message);
@@ -87,7 +136,8 @@ export class Outbox {
       return;
     }
     this.#large.push(message);
-    if (message.kind === 'answer' && message.answer.kind === 'watch') this.#largeWatches.add(message.requestId);
+    if (message.kind === 'answer' && (message.answer.kind === 'watch' || message.answer.kind === 'changes'))
+      this.#largeWatches.add(message.requestId);
   }
 
   /**
@@ -96,15 +146,20 @@ export class Outbox {
    */
   trySendImmediately(seen: ServerMessage | null, response: AnswerMessage): boolean {
     const socket = this.#socket;
-    if (this.#queuedBytes > 0 || this.#small.length + this.#encodedFrames.length > 0 || this.#partialFrame !== null)
-      return false;
+    if (this.#hasBacklog) return false;
     if (this.isLegacyClient || socket.sendShort === undefined || socket.readyState !== socket.OPEN) return false;
     const bytes = answerBytes(response.answer);
     if (bytes >= largeBytes || socket.bufferedAmount > 0) return false;
     const frame = encodeFrame(seen === null ? [response] : [seen, response], bytes);
     // The positions of many partitions can make the frame long.
     if (frame.length >= frameBytes) return false;
-    socket.sendShort(frame);
+    if (this.#sender === null) {
+      socket.sendShort(frame);
+      return true;
+    }
+    const nowMs = this.#options.nowMs();
+    if (!this.#sender.prepare(nowMs)) return false;
+    this.#sender.sendWhole(frame, nowMs);
     return true;
   }
 
@@ -138,7 +193,7 @@ export class Outbox {
     this.#send(windowBytes);
     if (this.#stuckSinceMs !== null || this.#unsentBytes <= this.#options.limits.unreadBytesPause) return;
     this.#stuckSinceMs = this.#options.nowMs();
-    this.#socket.pause();
+    if (!this.isPaced) this.#socket.pause();
   }
 
   /** Sends all queued messages regardless of the limits. Call it only before closing the connection. */
@@ -151,15 +206,27 @@ export class Outbox {
   clear(): void {
     this.#small = [];
     this.#large = [];
+    this.#urgent = [];
+    this.#sender = null;
     this.#encodedFrames = [];
     this.#partialFrame = null;
     this.#largeWatches.clear();
     this.#queuedBytes = 0;
   }
 
+  /** Urgent messages do not count, because they need no order. */
+  get #hasBacklog(): boolean {
+    return this.#small.length + this.#large.length + this.#encodedFrames.length > 0 || this.#partlySentBytes > 0;
+  }
+
+  /** The unsent rest of a partly sent frame. */
+  get #partlySentBytes(): number {
+    if (this.#sender !== null) return this.#sender.unsentBytes;
+    return this.#partialFrame === null ? 0 : this.#partialFrame.bytes.length - this.#partialFrame.at;
+  }
+
   get #unsentBytes(): number {
-    const partialFrameBytes = this.#partialFrame === null ? 0 : this.#partialFrame.bytes.length - this.#partialFrame.at;
-    return this.#queuedBytes + partialFrameBytes + this.#socket.bufferedAmount;
+    return this.#queuedBytes + this.#partlySentBytes + this.#socket.bufferedAmount;
   }
 
   /** Writes frames until the socket buffers more than `bufferedMax` bytes, or this turn's byte budget is spent. */
@@ -171,28 +238,51 @@ export class Outbox {
         this.#sendNextTurn();
         return;
       }
-      const frame = (this.#partialFrame ??= this.#nextFrame());
-      if (frame === null) return;
-      if (frame.at === 0 && this.#trySendLast(frame.bytes)) return;
-      // Send in fragments, so that the socket's callback for each one shows the progress of a large message.
-      const fragment = frame.bytes.subarray(frame.at, frame.at + frameBytes);
-      frame.at += fragment.length;
-      this.#sentThisTurn.bytes += fragment.length;
-      const fin = frame.at === frame.bytes.length;
-      if (fin) this.#partialFrame = null;
-      this.#socket.send(fragment, { binary: true, fin }, this.#onWritten);
+      const mayWait = this.isPaced && bufferedMax < Number.POSITIVE_INFINITY;
+      if (!(this.#sender === null ? this.#sendFragment() : this.#sendPaced(this.#sender, mayWait))) return;
+      if (this.#large.length === 0 && this.#partlySentBytes === 0 && this.#largeWatches.size > 0)
+        this.#largeWatches.clear();
     }
   }
 
-  /** Sends the last frame of the queue directly if it is small, because nothing then waits for the socket to report its progress. */
-  #trySendLast(frame: Uint8Array): boolean {
-    const socket = this.#socket;
-    const isLast = this.#small.length + this.#large.length + this.#encodedFrames.length === 0;
-    if (!isLast || frame.length >= largeBytes || socket.bufferedAmount > 0 || this.isStuck) return false;
-    if (socket.sendShort === undefined) return false;
-    this.#partialFrame = null;
-    socket.sendShort(frame);
+  /** Sends in fragments, so that the socket's callback for each one shows the progress of a large message. */
+  #sendFragment(): boolean {
+    if (!this.#hasBacklog) return false;
+    const frame = (this.#partialFrame ??= { bytes: this.#nextFrame(frameBytes), at: 0 });
+    const fragment = frame.bytes.subarray(frame.at, frame.at + frameBytes);
+    frame.at += fragment.length;
+    const fin = frame.at === frame.bytes.length;
+    if (fin) this.#partialFrame = null;
+    if (fragment.length === frame.bytes.length) this.#write(fragment);
+    else {
+      this.#sentThisTurn.bytes += fragment.length;
+      this.#socket.send(fragment, { binary: true, fin }, this.#onWritten);
+    }
     return true;
+  }
+
+  /** Sends one frame or piece. Returns false if there is nothing to send, or if `mayWait` and the window is full. */
+  #sendPaced(sender: PacedSender, mayWait: boolean): boolean {
+    if (!this.#hasBacklog && this.#urgent.length === 0) return false;
+    const nowMs = this.#options.nowMs();
+    const hasRoom = this.#hasBacklog && (sender.prepare(nowMs) || !mayWait);
+    const hasSmall = this.#small.length + this.#encodedFrames.length > 0;
+    // A goodbye is last in `#large`, so it never overtakes the rest of a frame.
+    if (hasRoom && hasSmall) sender.sendWhole(this.#nextFrame(Math.min(frameBytes, sender.wholeBytesMax)), nowMs);
+    else if (this.#urgent.length > 0) this.#write(this.#encode(this.#urgent.splice(0), 0));
+    else if (!hasRoom) return false;
+    else if (sender.unsentBytes > 0) sender.sendNextPiece(nowMs);
+    else sender.send(this.#nextFrame(frameBytes), nowMs);
+    return true;
+  }
+
+  /** Writes a whole frame. The last small frame needs no callback, because nothing then waits for the socket's progress. */
+  #write(frame: Uint8Array): void {
+    const socket = this.#socket;
+    this.#sentThisTurn.bytes += frame.length;
+    const isShort = frame.length < largeBytes && !this.#hasBacklog && socket.bufferedAmount === 0 && !this.isStuck;
+    if (isShort && socket.sendShort !== undefined) socket.sendShort(frame);
+    else socket.send(frame, { binary: true, fin: true }, this.#onWritten);
   }
 
   #sendNextTurn(): void {
@@ -204,18 +294,22 @@ export class Outbox {
     });
   }
 
-  #nextFrame(): { readonly bytes: Uint8Array; at: number } | null {
+  /** Takes messages of about `bytesMax` from the backlog. Urgent messages lead a frame of small ones, to save a write. */
+  #nextFrame(bytesMax: number): Uint8Array {
     const encoded = this.#encodedFrames.shift();
-    if (encoded !== undefined) return { bytes: encoded, at: 0 };
+    if (encoded !== undefined) return encoded;
     const queuedBytesBefore = this.#queuedBytes;
-    const messages = this.#takeMessages();
-    if (messages.length === 0) return null;
-    const bytes = queuedBytesBefore - this.#queuedBytes;
-    return { bytes: encodeFrame(this.isLegacyClient ? messages.map(forEarlierClient) : messages, bytes), at: 0 };
+    let messages = this.#takeMessages(bytesMax);
+    if (this.#urgent.length > 0) messages = this.#urgent.splice(0).concat(messages);
+    return this.#encode(messages, queuedBytesBefore - this.#queuedBytes);
   }
 
-  #takeMessages(): ServerMessage[] {
-    if (this.#large.length === 0 && this.#queuedBytes <= frameBytes) {
+  #encode(messages: readonly ServerMessage[], bytes: number): Uint8Array {
+    return encodeFrame(this.isLegacyClient ? messages.map(forEarlierClient) : messages, bytes);
+  }
+
+  #takeMessages(bytesMax: number): ServerMessage[] {
+    if (this.#large.length === 0 && this.#queuedBytes <= bytesMax) {
       const all = this.#small;
       this.#small = [];
       this.#queuedBytes = 0;
@@ -224,11 +318,9 @@ export class Outbox {
     const queue = this.#small.length > 0 ? this.#small : this.#large;
     let bytes = 0;
     let count = 0;
-    while (count < queue.length && bytes < frameBytes) bytes += messageBytes(queue[count++] as ServerMessage);
+    while (count < queue.length && bytes < bytesMax) bytes += messageBytes(queue[count++] as ServerMessage);
     this.#queuedBytes -= bytes;
-    const taken = queue.splice(0, count);
-    if (this.#large.length === 0) this.#largeWatches.clear();
-    return taken;
+    return queue.splice(0, count);
   }
 
   readonly #onWritten = (): void => {
@@ -242,6 +334,7 @@ export class Outbox {
     this.#stuckSinceMs = this.#options.nowMs();
     if (this.#unsentBytes > this.#options.limits.unreadBytesPause / 2) return;
     this.#stuckSinceMs = null;
+    this.#heldBytes = 0;
     this.#socket.resume();
   }
 }
