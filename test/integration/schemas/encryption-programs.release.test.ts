@@ -33,7 +33,8 @@ function yamlOf(value: unknown, indent: string): string {
   return ` $\n${lines.join('')}${indent}$\n`;
 }
 
-const comments = fc.array(fc.option(line, { freq: 2 }), { minLength: 7, maxLength: 7 });
+const commentText = fc.oneof(line, fc.constant(' mark!'));
+const comments = fc.array(fc.option(commentText, { freq: 2 }), { minLength: 7, maxLength: 7 });
 const yaml = fc.tuple(fc.array(mapping, { minLength: 1, maxLength: 2 }), comments).map(([documents, texts]) => {
   let count = 0;
   const commented = (): string => texts[count++ % texts.length]?.replace(/^/, '#') ?? '';
@@ -42,18 +43,21 @@ const yaml = fc.tuple(fc.array(mapping, { minLength: 1, maxLength: 2 }), comment
 const linesOf = (...kinds: fc.Arbitrary<string>[]): fc.Arbitrary<string> =>
   fc.array(fc.oneof(...kinds), { minLength: 1 }).map((lines) => `${lines.join('\n')}\n`);
 const field = fc.tuple(fc.oneof(word, word, withSuffix(line)), line).map((parts) => parts.join('='));
-const comment = line.map((each) => `#${each}`);
+const comment = commentText.map((each) => `#${each}`);
 const multiline = fc.tuple(word, text).map(([key, value]) => `${key} = """${value}"""`);
 const section = word.map((name) => `[${name}]`);
-const rules = fc.oneof(
-  { weight: 3, arbitrary: fc.constant([]) },
-  fc.constantFrom(
+const rules = fc.oneof(fc.constant([]), {
+  weight: 4,
+  arbitrary: fc.constantFrom(
     ['--encrypted-regex', '^a'],
     ['--unencrypted-regex', '^a'],
     ['--encrypted-suffix', 'a'],
     ['--unencrypted-suffix', 'a'],
+    ['--encrypted-regex', '(?i)\\A(?:[[:upper:]]{2}|data|;)\\b'],
+    ['--encrypted-comment-regex', 'mark!'],
+    ['--unencrypted-comment-regex', 'mark!'],
   ),
-);
+});
 
 // Skipped where age or sops is not installed.
 describe.skipIf(!hasSops)(
@@ -83,28 +87,38 @@ describe.skipIf(!hasSops)(
       ['a.sops.env', linesOf(field, comment)],
       ['a.sops.ini', linesOf(field, comment, multiline, section)],
       ['a.sops.bin', fc.uint8Array()],
-    ])('accepts every file that sops writes and reads as %s, and rejects its plaintext', (name, plaintexts) => {
-      const encrypt = (plaintext: string | Uint8Array, flags: readonly string[]): Buffer | null => {
-        try {
-          const file = sopsEncrypt(name, plaintext, { to, flags });
-          sopsDecrypt(name, file, to[0] as Identity);
-          return file;
-        } catch {
-          // Some generated texts are not valid in their syntax, and for a few, sops writes a file that it cannot read.
-          // The property fails if too many are skipped.
-          return null;
-        }
-      };
-      fc.assert(
-        fc.property(plaintexts, rules, (plaintext, flags) => {
-          const file = encrypt(plaintext, flags);
-          fc.pre(file !== null);
-          expect(encryptionProblem(file, 'sops', name), file.toString()).toBeNull();
-          expect(describeSops(file, name)?.recipients).toEqual(to.map(({ recipient }) => recipient));
-          expect(encryptionProblem(Buffer.from(plaintext), 'sops', name)).not.toBeNull();
-        }),
-        { numRuns: 50, maxSkipsPerRun: 3 },
-      );
-    });
+    ])(
+      'accepts every file with an encrypted value that sops writes and reads as %s, and rejects it once a value is plain',
+      (name, plaintexts) => {
+        const encrypt = (plaintext: string | Uint8Array, flags: readonly string[]): Buffer | null => {
+          try {
+            const file = sopsEncrypt(name, plaintext, { to, flags });
+            sopsDecrypt(name, file, to[0] as Identity);
+            return file;
+          } catch {
+            // Some generated texts are not valid in their syntax, and for a few, sops writes a file that it cannot read.
+            // The property fails if too many are skipped.
+            return null;
+          }
+        };
+        fc.assert(
+          fc.property(plaintexts, rules, (plaintext, flags) => {
+            const file = encrypt(plaintext, flags);
+            const values = [
+              ...(file?.toString().matchAll(/(?<!mac"?\s*[:=]\s*"?)ENC\[[^\]]*type:(?!comment)\w+\]/g) ?? []),
+            ];
+            fc.pre(file !== null && values.length > 0);
+            expect(encryptionProblem(file, 'sops', name), file.toString()).toBeNull();
+            expect(describeSops(file, name)?.recipients).toEqual(to.map(({ recipient }) => recipient));
+            expect(encryptionProblem(Buffer.from(plaintext), 'sops', name)).not.toBeNull();
+            for (const [value] of values) {
+              const edited = file.toString().replace(value, 'hunter2');
+              expect(encryptionProblem(Buffer.from(edited), 'sops', name)?.plaintext, edited).toBeDefined();
+            }
+          }),
+          { numRuns: 50, maxSkipsPerRun: 6 },
+        );
+      },
+    );
   },
 );

@@ -11,7 +11,7 @@ import {
   sopsJsonSample as json,
   sopsYamlSample as yaml,
 } from '../../../../test/lib/encrypted-samples.ts';
-import { describeSops, encryptionProblem } from './index.ts';
+import { describeSops, encryptionProblem, recognizeEncrypted } from './index.ts';
 
 type Content = string | Uint8Array;
 
@@ -23,6 +23,7 @@ function problemOf(key: string, content: Content): string | null {
 const armored = armoredSample();
 const crlf = (text: string): string => text.replaceAll('\n', '\r\n');
 const stanzas = `-> ssh-rsa tag\n${'A'.repeat(64)}\n\n-> mlkem768x25519 ${'A'.repeat(1_494)}\nAA\n`;
+const secret = `x: ${value}\n`;
 const conflict = (text: string): string => `<<<<<<< HEAD\n${text}=======\n${text}>>>>>>> other\n`;
 
 const encrypted: [string, string, Content][] = [
@@ -36,22 +37,32 @@ const encrypted: [string, string, Content][] = [
   ['empty values', 'a.sops.yml', yaml(`#${comment}\n#\na: ""\nb: null\nc: [[], {}]\nd: ${value} #${comment}\n`)],
   ['several documents', 'a.sops.yaml', `${yaml()}---\n${yaml('')}`],
   ['CRLF and a byte-order mark', 'a.sops.yaml', `\uFEFF${crlf(yaml())}`],
-  ['an unencrypted branch', 'a.sops.yaml', yaml('a_unencrypted:\n    # one\n    b: [1] # two\n    # three\n')],
+  ['an unencrypted branch', 'a.sops.yaml', yaml(`${secret}a_unencrypted:\n    # one\n    b: [1] # two\n    # three\n`)],
   ['the comment of an empty unencrypted list', 'a.sops.yaml', yaml('a_unencrypted: []\n# one\n')],
   ['a mapping with only a comment', 'a.sops.yaml', yaml(`a:\n    b: {\n        #${comment}\n}\n`)],
-  ['a block scalar that looks like a comment', 'a.sops.yaml', yaml('a_unencrypted: |\n    # one\n')],
-  ['another suffix', 'a.sops.yaml', yaml('a_plain: 1\n', 'unencrypted_suffix: _plain')],
-  ...[
-    'encrypted_suffix',
-    'encrypted_regex',
-    'unencrypted_regex',
-    'encrypted_comment_regex',
-    'unencrypted_comment_regex',
-  ].map((rule): [string, string, Content] => [rule, 'a.sops.yaml', yaml('# one\na: 1\n', `${rule}: x`)]),
+  ['a block scalar that looks like a comment', 'a.sops.yaml', yaml(`${secret}a_unencrypted: |\n    # one\n`)],
+  ['another suffix', 'a.sops.yaml', yaml(`${secret}a_plain: 1\n`, 'unencrypted_suffix: _plain')],
+  ['encrypted_suffix', 'a.sops.yaml', yaml(`${secret}# one\nxa: 1\n`, 'encrypted_suffix: x')],
+  ['encrypted_regex', 'a.sops.yaml', yaml(`${secret}# one\nxa: 1\n`, 'encrypted_regex: ^x$')],
+  ['unencrypted_regex', 'a.sops.yaml', yaml(`${secret}a:\n  # one\n  b: [1]\n`, 'unencrypted_regex: ^a')],
+  ['encrypted_comment_regex', 'a.sops.yaml', yaml(`# enc\n${secret}a: 1\n`, 'encrypted_comment_regex: enc')],
+  ['a marker after a value', 'a.sops.yaml', yaml(`x: ${value} # enc\na: 1\n`, 'encrypted_comment_regex: enc')],
+  ['a marker after a dash', 'a.sops.yaml', yaml(`l:\n- # enc\n  ${secret}  a: 1\n`, 'encrypted_comment_regex: enc')],
+  ['unencrypted_comment_regex', 'a.sops.yaml', yaml(`${secret}e: []\n# dec\na: 1\n`, 'unencrypted_comment_regex: dec')],
+  [
+    'a document without secrets beside one with secrets',
+    'a.sops.yaml',
+    ['a: 1\n', secret].map((data) => yaml(data, 'encrypted_regex: x')).join('---\n'),
+  ],
+  [
+    'the section of loose keys',
+    'a.sops.ini',
+    `${ini(`a = 1\n[s]\nx = ${value}\n`)}unencrypted_regex = \`^DEFAULT$|;\`\n`,
+  ],
   ['the empty lists of older releases', 'a.sops.json', json({ a: [null, '', value] }, { kms: null, pgp: [] })],
   ['binary', 'a.sops.pem', json()],
-  ['comments and empty values', 'a.sops.env', dotenv(`#${comment}\nA=\nB_unencrypted=1\n`)],
-  ['a plain value that ends with CR', 'a.sops.env', dotenv('A_unencrypted=1\r\n')],
+  ['comments and empty values', 'a.sops.env', dotenv(`#${comment}\nA=\nB_unencrypted=1\nC=${value}\n`)],
+  ['a plain value that ends with CR', 'a.sops.env', dotenv(`A_unencrypted=1\r\nB=${value}\n`)],
   ['quoted keys', 'a.sops.ini', ini(`; ${comment}\n\`a=b\` = ${value}\n; one\n[s_unencrypted]\nc = """x\ny"""\n`)],
 ];
 
@@ -104,6 +115,34 @@ test.each<[string, string, Content, string]>([
     yaml('a_unencrypted: 1\n', 'unencrypted_suffix: _x'),
     '1: has a plain',
   ],
+  ...(
+    [
+      ['encrypted_suffix: x', 'ax: [{ b: hunter2 }]'],
+      ['encrypted_regex: (?i)^(data|x)$', 'Data: { password: hunter2 }'],
+      ['unencrypted_regex: ^kind$', 'password: hunter2'],
+      ['encrypted_comment_regex: enc', 'password: hunter2 # enc'],
+      ['unencrypted_comment_regex: dec', 'password: hunter2'],
+    ] as const
+  ).map(([rule, line]): [string, string, Content, string] => [
+    `a value that ${rule} selects`,
+    'a.sops.yaml',
+    yaml(`${secret}${line}\n`, rule),
+    `2: has a plain value that its ${rule.split(':')[0]}`,
+  ]),
+  [
+    'a selected comment',
+    'a.sops.yaml',
+    yaml(`x:\n  a: ${value}\n  # hunter2\n`, 'encrypted_regex: x'),
+    '3: has a plain comment',
+  ],
+  [
+    'a rule that selects nothing',
+    'a.sops.yaml',
+    yaml('a: hunter2\n', 'encrypted_regex: x'),
+    '-: has only plain values',
+  ],
+  ['only unencrypted keys', 'a.sops.env', dotenv('A_unencrypted=hunter2\n'), '-: has only plain values'],
+  ['a key appended under a rule', 'a.sops.ini', `${ini()}encrypted_regex = db\na = hunter2`, '10: has a plain value'],
   ['a merge conflict', 'a.sops.yaml', conflict(yaml()), '1: has an unresolved merge conflict'],
   ['a merge conflict', 'a.sops.env', conflict(dotenv()), '1: has an unresolved merge conflict'],
   ['both sides of a conflict', 'a.sops.env', dotenv().repeat(2), '8: has a duplicate key in its metadata'],
@@ -135,6 +174,38 @@ test('a SOPS file is described by its fields, and by the recipients of all its k
     recipients: ['age1one', 'F00D', 'arn:key', 'projects/p', 'https://azure/n/1', 'https://vault/sops/n'],
   });
   expect(describeSops(Buffer.from(ini()), 'a.sops.ini')).toEqual({ fields: ['db.password'], recipients: ['age1one'] });
+});
+
+test.each([
+  ['is invalid in Go', '(?=x)', 'a', 'encrypted_regex'],
+  ['expands to a billion states', '((a{1000}){1000}){1000}', 'a', 'encrypted_regex'],
+  ['needs too many steps', '(a?){1000}b', 'a'.repeat(100_000), 'encrypted_regex'],
+  ['would backtrack in JavaScript', '^(a+)+$', `${'a'.repeat(1_000)}b`, undefined],
+])('a rule that %s is evaluated within its budget, or named as unchecked', (_, pattern, key, uncheckedRule) => {
+  const file = json({ x: value, [key]: 'plain' }, { encrypted_regex: pattern });
+  expect(describeSops(Buffer.from(file), 'a.sops.json')).toEqual(expect.objectContaining({ recipients: ['age1one'] }));
+  expect(describeSops(Buffer.from(file), 'a.sops.json')?.uncheckedRule).toBe(uncheckedRule);
+});
+
+test('an encrypted file is recognized under any name, and a page that quotes one is not', () => {
+  const files = {
+    'a.enc.yaml': yaml(),
+    'a.yaml.enc': yaml(),
+    '.env.prod': dotenv(),
+    'a.cfg': ini(),
+    'a.pem': json(),
+    key: armored,
+  };
+  const kindOf = (key: string, text: string): string | undefined => {
+    const found = recognizeEncrypted(Buffer.from(text), key);
+    return found?.type ?? found?.format;
+  };
+  expect(
+    Object.entries(files)
+      .map(([key, text]) => kindOf(key, text))
+      .join(),
+  ).toBe('yaml,yaml,dotenv,ini,binary,age');
+  expect(kindOf('README.md', `A file looks like this:\n\n${yaml()}${armored}`)).toBeUndefined();
 });
 
 test('a long key is not copied into the path of each field below it', () => {

@@ -22,7 +22,10 @@ export function dotenvTree(text: string): Tree {
   return withMetadata(entries, metadata);
 }
 
-/** A comment belongs to the section of the header or the key that follows it. */
+/**
+ * A comment belongs to the section of the header or the key that follows it. SOPS places the comment of a key after that key, so a
+ * comment rule applies it to the next key.
+ */
 export function iniTree(text: string): Tree {
   const entries: Entry[] = [];
   const metadata: Entry[] = [];
@@ -34,7 +37,7 @@ export function iniTree(text: string): Tree {
     if (line === '') continue;
     // SOPS writes the keys of a list, which are all `-`, as `#1`, `#2` and so on.
     if (/^[#;]/.test(line) && !/^#\d+ *=/.test(line)) {
-      comments.push({ kind: 'comment', text: line.slice(1), offset });
+      comments.push({ kind: 'comment', text: line.slice(1).trimStart(), offset });
       continue;
     }
     let leaf: Leaf | null = null;
@@ -43,9 +46,9 @@ export function iniTree(text: string): Tree {
       section = key === metadataKey ? metadata : [];
       if (key !== metadataKey) entries.push({ kind: 'branch', key, offset, children: section });
     } else ({ leaf, end } = iniField(text, offset));
+    if (leaf !== null) section.push(leaf);
     for (const comment of comments) section.push(comment);
     comments = [];
-    if (leaf !== null) section.push(leaf);
   }
   return withMetadata([...entries, ...comments], metadata);
 }
@@ -62,7 +65,11 @@ function iniField(text: string, offset: number): { readonly leaf: Leaf; readonly
   if (equals === -1) throw invalid();
   const key = line.slice(keyStart, keyEnd).trim();
   const value = line.slice(equals + 1).trim();
-  if (!value.startsWith('"""')) return { leaf: { kind: 'leaf', key, text: value, offset }, end: offset + line.length };
+  if (!value.startsWith('"""'))
+    return {
+      leaf: { kind: 'leaf', key, text: value.replace(/^([`"])(.*)\1$/, '$2'), offset },
+      end: offset + line.length,
+    };
   const start = offset + line.indexOf('"""', equals) + '"""'.length;
   const close = text.indexOf('"""', start);
   if (close === -1) throw invalid();

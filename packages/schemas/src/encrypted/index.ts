@@ -1,8 +1,8 @@
 /* Recognizes the files that age and SOPS write, without a key. It decrypts nothing, and also runs in a browser. */
-import { sopsTypeOf, type EncryptionFormat, type Violation } from '@skerry/protocol';
+import { encryptionOf, sopsTypeOf, type EncryptionFormat, type SopsType, type Violation } from '@skerry/protocol';
 import { ParseError } from '../parsing/document.ts';
 import { checkAge } from './age.ts';
-import { readSops, type SopsDescription } from './sops.ts';
+import { PlaintextError, readSops, type Plaintext, type SopsDescription } from './sops.ts';
 
 export type { SopsDescription };
 
@@ -10,6 +10,17 @@ export interface EncryptionProblem {
   /** Continues a sentence such as "the value …". It never quotes the content. */
   readonly message: string;
   readonly line: number | null;
+  /** Present if the file has valid SOPS metadata, but leaves something unencrypted. */
+  readonly plaintext?: Plaintext;
+}
+
+/** A file that age or SOPS wrote, judged by its content. */
+export interface Recognized extends Pick<SopsDescription, 'uncheckedRule'> {
+  readonly format: EncryptionFormat;
+  /** The syntax of a SOPS file. */
+  readonly type?: SopsType;
+  /** Present if a SOPS file leaves something unencrypted. */
+  readonly problem?: EncryptionProblem;
 }
 
 const subjects: Readonly<Record<EncryptionFormat, string>> = {
@@ -30,10 +41,36 @@ export function encryptionProblem(bytes: Uint8Array, format: EncryptionFormat, k
     else readSops(bytes, sopsTypeOf(key));
     return null;
   } catch (error) {
-    if (!(error instanceof ParseError)) throw error;
-    // The error's `detail` is dropped, because it may quote the content.
-    return { message: `${subject}: it ${error.message}`, line: error.line };
+    return problemOf(error, format);
   }
+}
+
+function problemOf(error: unknown, format: EncryptionFormat): EncryptionProblem {
+  if (!(error instanceof ParseError)) throw error;
+  // The error's `detail` is dropped, because it may quote the content.
+  const problem = { message: `${subjects[format]}: it ${error.message}`, line: error.line };
+  return error instanceof PlaintextError ? { ...problem, plaintext: error.plaintext } : problem;
+}
+
+const ageStart = /^(?:age-encryption\.org\/v1\r?\n|\s*-----BEGIN AGE ENCRYPTED FILE-----)/;
+
+/** Recognizes an encrypted file under any name, or returns null. It parses only a file that contains an encrypted value of SOPS. */
+export function recognizeEncrypted(bytes: Uint8Array, key: string): Recognized | null {
+  const text = new TextDecoder().decode(bytes);
+  if (ageStart.test(text)) return { format: 'age' };
+  if (!text.includes('ENC[AES256_GCM,')) return null;
+  // The extension of a name such as `secrets.yaml.enc` or `.env.production` does not give the syntax.
+  const others: SopsType[] = encryptionOf(key) === 'sops' ? [] : ['json', 'yaml', 'dotenv', 'ini'];
+  for (const type of new Set([sopsTypeOf(key), ...others])) {
+    try {
+      const { uncheckedRule } = readSops(bytes, type);
+      return { format: 'sops', type, ...(uncheckedRule && { uncheckedRule }) };
+    } catch (error) {
+      const problem = problemOf(error, 'sops');
+      if (problem.plaintext !== undefined) return { format: 'sops', type, problem };
+    }
+  }
+  return null;
 }
 
 /**

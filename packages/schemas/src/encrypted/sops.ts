@@ -3,7 +3,9 @@ import { lineAt, ParseError } from '../parsing/document.ts';
 import { decodeValue } from '../parsing/parse.ts';
 import { printable } from '../wording.ts';
 import { dotenvTree, iniTree } from './flat-trees.ts';
+import { StepBudget } from './go-pattern.ts';
 import { jsonTree } from './json-tree.ts';
+import { selectiveRules, SopsRule } from './sops-rule.ts';
 import { metadataKey, type Branch, type Entry, type Leaf, type Tree } from './tree.ts';
 import { yamlTrees } from './yaml-tree.ts';
 
@@ -12,22 +14,42 @@ export interface SopsDescription {
   readonly fields: readonly string[];
   /** The public keys, fingerprints and key names that can decrypt the file, each once. */
   readonly recipients: readonly string[];
+  /** The name of a rule, such as `encrypted_regex`, whose pattern cannot be evaluated. Plain values may then have passed. */
+  readonly uncheckedRule?: string;
+}
+
+/**
+ * What a file with valid metadata leaves unencrypted.
+ * - `value`, `comment`: the default rule of SOPS requires its encryption.
+ * - `rule`: the file's own rule requires its encryption, or no value is encrypted at all. Release 0.5 accepted such files, so
+ *   they may already be stored.
+ */
+export type Plaintext = 'value' | 'comment' | 'rule';
+
+export class PlaintextError extends ParseError {
+  readonly plaintext: Plaintext;
+
+  constructor(plaintext: Plaintext, message: string, line: number | null) {
+    super(message, { line });
+    this.plaintext = plaintext;
+  }
+}
+
+/** The position of a collection in its document. */
+interface Scope {
+  readonly rule: SopsRule;
+  readonly path: string;
+  /** True if a key or a comment above the collection has marked it. */
+  readonly isMarked: boolean;
 }
 
 const encryptedValue = /^ENC\[AES256_GCM,data:[A-Za-z0-9+/=]*,iv:[A-Za-z0-9+/=]+,tag:[A-Za-z0-9+/=]+,type:[a-z]+\]$/;
-const defaultSuffix = '_unencrypted';
+/** SOPS puts the keys that precede the first section of an INI file into a section of this name. */
+const iniDefaultSection = 'DEFAULT';
 const pathLengthMax = 200;
 /** A post-quantum age recipient has about 2,000 characters. */
 const recipientLengthMax = 4_096;
 
-/** With one of these settings, the author has chosen which values to encrypt, so plain values are not checked. */
-const selectiveRules: readonly unknown[] = [
-  'encrypted_suffix',
-  'encrypted_regex',
-  'unencrypted_regex',
-  'encrypted_comment_regex',
-  'unencrypted_comment_regex',
-];
 const settingNames: ReadonlySet<unknown> = new Set([
   ...selectiveRules,
   'unencrypted_suffix',
@@ -55,7 +77,7 @@ export function readSops(bytes: Uint8Array, type: SopsType): SopsDescription {
   if ((type === 'json' || type === 'binary') && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
     throw new ParseError('starts with a byte-order mark, which sops cannot read; save it without one');
   const conflict = text.search(/^<{7} /m);
-  const reader = new SopsReader(text);
+  const reader = new SopsReader(text, type);
   try {
     const trees = treesOf(text, type);
     if (trees.length === 0) throw new ParseError('has no SOPS metadata');
@@ -64,7 +86,7 @@ export function readSops(bytes: Uint8Array, type: SopsType): SopsDescription {
     if (!(error instanceof ParseError) || conflict === -1) throw error;
     throw new ParseError('has an unresolved merge conflict', { line: lineAt(text, conflict) });
   }
-  return { fields: [...reader.fields], recipients: [...reader.recipients] };
+  return reader.finish();
 }
 
 function treesOf(text: string, type: SopsType): Tree[] {
@@ -82,12 +104,17 @@ function treesOf(text: string, type: SopsType): Tree[] {
 }
 
 class SopsReader {
-  readonly fields = new Set<string>();
-  readonly recipients = new Set<string>();
+  readonly #fields = new Set<string>();
+  readonly #recipients = new Set<string>();
   readonly #text: string;
+  readonly #type: SopsType;
+  readonly #budget = new StepBudget();
+  readonly #rules: SopsRule[] = [];
+  readonly #valueCounts = { encrypted: 0, plain: 0 };
 
-  constructor(text: string) {
+  constructor(text: string, type: SopsType) {
     this.#text = text;
+    this.#type = type;
   }
 
   read(tree: Tree): void {
@@ -96,29 +123,47 @@ class SopsReader {
     const settings = this.#settings(metadata);
     if (!encryptedValue.test(settings.get('mac') ?? '')) throw this.#error('has no MAC in its metadata', metadata);
     if (this.#readRecipients(metadata) === 0) throw this.#error('has no recipient in its metadata', metadata);
-    const isSelective = selectiveRules.some((rule) => settings.has(rule));
-    const suffix = isSelective ? null : (settings.get('unencrypted_suffix') ?? defaultSuffix);
+    const rule = new SopsRule(settings, this.#budget);
+    this.#rules.push(rule);
     const data = tree.filter((entry) => entry !== metadata);
-    this.#readData(data, '', suffix);
-    if (!isSelective) this.#checkMetadata(metadata);
+    const firstSection = data.findIndex(({ kind }) => kind === 'branch');
+    const loose = this.#type === 'ini' ? data.splice(0, firstSection === -1 ? data.length : firstSection) : [];
+    this.#readData(loose, { rule, path: '', isMarked: loose.length > 0 && rule.isMarkingKey(iniDefaultSection) });
+    this.#readData(data, { rule, path: '', isMarked: false });
+    this.#checkMetadata(metadata, rule);
   }
 
-  /** `suffix` marks the keys whose values may be plain. If it is null, all values may be. */
-  #readData(entries: readonly Entry[], path: string, suffix: string | null): void {
+  /** Checks what concerns all documents together, because one of them may hold nothing secret. */
+  finish(): SopsDescription {
+    const { encrypted, plain } = this.#valueCounts;
+    if (encrypted === 0 && plain > 0) {
+      const message = `has only plain values, because its ${this.#rules[0]?.name} selects none; correct that rule, and encrypt the file again`;
+      throw new PlaintextError('rule', message, null);
+    }
+    const uncheckedRule = this.#rules.find(({ hasFailed }) => hasFailed)?.name;
+    return { fields: [...this.#fields], recipients: [...this.#recipients], ...(uncheckedRule && { uncheckedRule }) };
+  }
+
+  #readData(entries: readonly Entry[], scope: Scope): void {
+    const { rule, path } = scope;
+    const commented = markedByComments(entries, rule);
+    // Outside the default rule, the layout leaves it open whether the comments of an empty collection belong to it or to the next key.
+    const checksComments = rule.isDefault || (!rule.readsComments && entries.some(({ kind }) => kind !== 'comment'));
     let index = 0;
     for (const entry of entries) {
       if (entry.kind === 'comment' || isListedComment(entry)) {
-        if (suffix !== null) this.#requireEncrypted(entry);
+        if (checksComments && rule.selects(scope.isMarked)) this.#requireEncrypted(entry, rule);
         continue;
       }
       const { key } = entry;
-      const inner = suffix !== null && typeof key === 'string' && key.endsWith(suffix) ? null : suffix;
+      const isMarked = scope.isMarked || commented.has(entry) || rule.isMarkingKey(key);
       const step = typeof key === 'number' ? `[${index++}]` : `${path === '' ? '' : '.'}${key}`;
       const field = (path + step).slice(0, pathLengthMax + 1);
-      if (entry.kind === 'branch') this.#readData(entry.children, field, inner);
+      if (entry.kind === 'branch') this.#readData(entry.children, { rule, path: field, isMarked });
       else {
-        if (inner !== null) this.#requireEncrypted(entry);
-        this.fields.add(printable(field, pathLengthMax));
+        if (rule.selects(isMarked)) this.#requireEncrypted(entry, rule);
+        if (entry.text !== '') this.#valueCounts[encryptedValue.test(entry.text) ? 'encrypted' : 'plain']++;
+        this.#fields.add(printable(field, pathLengthMax));
       }
     }
   }
@@ -141,22 +186,14 @@ class SopsReader {
    * The metadata ends the file, so a line that is appended by hand can land in it. Any list is accepted, because new releases of SOPS add
    * kinds of master keys.
    */
-  #checkMetadata({ children }: Branch): void {
-    for (const entry of children) {
-      if (entry.kind === 'leaf' && settingNames.has(entry.key)) continue;
-      if (entry.kind === 'branch' && entry.children.some(isListedBranch)) this.#checkComments(entry);
-      else this.#checkAll(entry);
-    }
-  }
-
-  #checkAll(entry: Entry): void {
-    if (entry.kind !== 'branch') this.#requireEncrypted(entry);
-    else for (const child of entry.children) this.#checkAll(child);
-  }
-
-  #checkComments(entry: Entry): void {
-    if (entry.kind === 'comment') this.#requireEncrypted(entry);
-    else if (entry.kind === 'branch') for (const child of entry.children) this.#checkComments(child);
+  #checkMetadata({ children }: Branch, rule: SopsRule): void {
+    const check = (entry: Entry, isMasterKey: boolean): void => {
+      if (entry.kind === 'branch') for (const child of entry.children) check(child, isMasterKey);
+      else if (entry.kind === 'comment' ? rule.isDefault : !isMasterKey) this.#requireEncrypted(entry, rule);
+    };
+    for (const entry of children)
+      if (entry.kind !== 'leaf' || !settingNames.has(entry.key))
+        check(entry, entry.kind === 'branch' && entry.children.some(isListedBranch));
   }
 
   /** Returns the number of encrypted data keys below the branch. */
@@ -165,21 +202,41 @@ class SopsReader {
     if (!leaves.get('enc'))
       return children.reduce((count, entry) => count + (entry.kind === 'branch' ? this.#readRecipients(entry) : 0), 0);
     const name = recipientFields.flatMap((field) => leaves.get(field) || []).join('/');
-    this.recipients.add(printable(name || 'an unknown kind of key', recipientLengthMax));
+    this.#recipients.add(printable(name || 'an unknown kind of key', recipientLengthMax));
     return 1;
   }
 
-  #requireEncrypted(entry: Exclude<Entry, Branch>): void {
-    const isComment = entry.kind === 'comment';
-    const text = isComment ? entry.text.trim() : entry.text;
+  #requireEncrypted(entry: Exclude<Entry, Branch>, rule: SopsRule): void {
+    const noun = entry.kind === 'comment' ? 'comment' : 'value';
+    const text = noun === 'comment' ? entry.text.trim() : entry.text;
     if (text === '' || encryptedValue.test(text)) return;
-    const message = `has a plain ${isComment ? 'comment' : 'value'}; remove it, and add it with "sops edit"`;
-    throw this.#error(message, entry);
+    const message = `has a plain ${noun}${rule.isDefault ? '' : ` that its ${rule.name} does not allow`}; remove it, and add it with "sops edit"`;
+    throw new PlaintextError(rule.isDefault ? noun : 'rule', message, lineAt(this.#text, entry.offset));
   }
 
   #error(message: string, { offset }: Entry): ParseError {
     return new ParseError(message, { line: lineAt(this.#text, offset) });
   }
+}
+
+/** Returns the entries that a comment marks. A comment applies to the entry on its own line, and otherwise to the next entry. */
+function markedByComments(entries: readonly Entry[], rule: SopsRule): ReadonlySet<Entry> {
+  const marked = new Set<Entry>();
+  if (!rule.readsComments) return marked;
+  const isMarker = (entry: Entry | undefined, isTrailing: boolean): boolean =>
+    entry?.kind === 'comment' && (entry.isTrailing === true) === isTrailing && rule.isMarkingComment(entry.text);
+  let isPending = false;
+  for (const [at, entry] of entries.entries()) {
+    if (entry.kind === 'comment' || isListedComment(entry)) {
+      isPending ||= isMarker(entry, false);
+      continue;
+    }
+    if (isPending || isMarker(entry.kind === 'branch' ? entry.children[0] : entries[at + 1], true)) marked.add(entry);
+    // An empty collection has taken the comments that precede the next entry.
+    const isEmpty = entry.kind === 'branch' && entry.children.every(({ kind }) => kind === 'comment');
+    isPending = isEmpty && entry.children.some((child) => isMarker(child, false));
+  }
+  return marked;
 }
 
 /** SOPS stores a comment in a list as an item. */

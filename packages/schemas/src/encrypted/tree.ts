@@ -22,6 +22,8 @@ export interface Leaf extends Placed {
 export interface Comment extends Placed {
   readonly kind: 'comment';
   readonly text: string;
+  /** True if the comment follows a key or a value on its line. It then applies to that entry, and not to the next one. */
+  readonly isTrailing?: boolean;
 }
 
 export type Entry = Branch | Leaf | Comment;

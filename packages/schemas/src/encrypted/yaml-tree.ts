@@ -23,7 +23,7 @@ export function yamlTrees(written: string): Tree[] {
   checkCharacters(text);
   const comments: Comment[] = [];
   const onComment = (comment: string, offset: number): void =>
-    void comments.push({ kind: 'comment', text: comment, offset });
+    void comments.push({ kind: 'comment', text: comment, offset, isTrailing: /[^\s-]/.test(lineBefore(text, offset)) });
   const roots = Array.from(composeYaml(text, onComment), ({ root }) => root);
   const reader = new TreeReader(text, comments);
   return roots.map((root, index) => {
@@ -49,7 +49,7 @@ class TreeReader {
     const entries: Entry[] = [];
     items.forEach((item, index) => {
       const offset = offsets[index] as number;
-      this.#takeComments(entries, { end: offset, keyOffset: null });
+      this.#takeComments(entries, { end: isMap(item) ? this.#dashBefore(offset) : offset, keyOffset: null });
       const key = isPair(item) ? this.#key(item.key, offset) : index;
       const node = (isPair(item) ? item.value : item) as ParsedNode | null;
       if (isMap(node) || isSeq(node)) {
@@ -63,6 +63,13 @@ class TreeReader {
     return entries;
   }
 
+  /** A comment after the dash of a list item belongs to the first key of that item, and not to the whole item. */
+  #dashBefore(offset: number): number {
+    for (let at = this.#next, comment; (comment = this.#comments[at]) !== undefined && comment.offset < offset; at++)
+      if (!comment.isTrailing && lineBefore(this.#text, comment.offset).includes('-')) return comment.offset;
+    return offset;
+  }
+
   #takeComments(entries: Entry[], { end, keyOffset }: Extent): void {
     let keyColumn: number | undefined;
     for (let comment; (comment = this.#comments[this.#next]) !== undefined && comment.offset < end; this.#next++) {
@@ -73,13 +80,17 @@ class TreeReader {
   }
 
   #column(offset: number): number {
-    return offset === 0 ? 0 : offset - this.#text.lastIndexOf('\n', offset - 1) - 1;
+    return lineBefore(this.#text, offset).length;
   }
 
   #key(key: unknown, offset: number): string {
     if (isScalar(key)) return key.source ?? '';
     throw new ParseError('has a key that is not a string', { line: lineAt(this.#text, offset) });
   }
+}
+
+function lineBefore(text: string, offset: number): string {
+  return offset === 0 ? '' : text.slice(text.lastIndexOf('\n', offset - 1) + 1, offset);
 }
 
 function offsetOf(node: unknown): number | undefined {
