@@ -10,16 +10,18 @@ export {
   type NameChanges,
   type ValueChange,
 } from './encrypted/change.ts';
+export { encryptionWarnings, plaintextIn, plaintextText, recognize } from './encrypted/findings.ts';
 export { markEncrypted } from './encrypted/mark-plan.ts';
 export { encryptionNames, encryptionOfValues, plainTwinsOf } from './encrypted/names.ts';
 export { encryptedLines, encryptedValueText, type EncryptedLine } from './encrypted/wording.ts';
 export { DeliveryError, type DeliveryErrorCode } from './errors.ts';
 export { excluding } from './exclude.ts';
 export { findApplied, type Applied } from './find-applied.ts';
+export { planDirectory, readDirectory, type InspectOptions } from './inspect-directory.ts';
 export { readRepository } from './manifest/read-repository.ts';
 export { plan, type PlanOptions } from './plan.ts';
 export type * from './plan-types.ts';
-export { readDirectory, type DirectoryOptions } from './read-directory.ts';
+export type { DirectoryOptions } from './read-directory.ts';
 export type { ApplyRecord, Attribution, Commit } from './record.ts';
 export { applyRepository } from './repository/apply-repository.ts';
 export { checkRepository } from './repository/check.ts';

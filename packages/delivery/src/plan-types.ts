@@ -41,6 +41,8 @@ export interface PlanEntry {
   readonly file: Uint8Array | null;
   /** True if a schema marks the values of the key as secret. The plan still contains them. */
   readonly secret: boolean;
+  /** Present if git ignores the file. The entry is then secret, and no option prints its values. */
+  readonly generated?: true;
   /** Present if the node has a schema for the key. */
   readonly hasSchema?: true;
   /** The format in which the values should be encrypted. Only `markEncrypted` sets it. */
@@ -51,6 +53,26 @@ export interface PlanEntry {
   readonly changedBy: Attribution | null;
 }
 
+/**
+ * Why a file is refused although it can be read. Later releases may add reasons.
+ * - `submodule`: a submodule is absent, unreadable, or at another commit than its repository records.
+ * - `sparse-checkout`, `not-checked-out`: git has left out the path, or all files of the repository.
+ * - `unmerged`: the path has a conflict, or an unfinished merge or rebase has changed it.
+ * - `placeholder`: the file stands in for its content, as an LFS pointer does.
+ * - `hidden-edit`: the file differs from the commit, but git was told not to look at it.
+ * - `ignored-secret`: git ignores the file, and it looks like a secret.
+ * - `plaintext`: a file that should be encrypted is not, wholly or in part.
+ */
+export type ProblemReason =
+  | 'submodule'
+  | 'sparse-checkout'
+  | 'not-checked-out'
+  | 'unmerged'
+  | 'placeholder'
+  | 'hidden-edit'
+  | 'ignored-secret'
+  | 'plaintext';
+
 /** A reason why a plan cannot be applied. */
 export interface Problem {
   readonly key: string;
@@ -58,6 +80,7 @@ export interface Problem {
   readonly message: string;
   /** Set if the file violates a schema. */
   readonly violation?: Violation;
+  readonly reason?: ProblemReason;
 }
 
 /** The replacement of the schemas of a prefix. */
@@ -87,6 +110,8 @@ export interface Plan {
   /** Present if an apply replaces the schemas of the prefix, together with its keys. */
   readonly schemas?: SchemaChange;
   readonly problems: readonly Problem[];
+  /** Sentences about files that can be applied, but are not what they seem. */
+  readonly warnings?: readonly string[];
   /** The last apply, or null if there was none. */
   readonly record: ApplyRecord | null;
   readonly recordVersion: string | null;

@@ -2,6 +2,7 @@ import { utf8Length } from '@skerry/base';
 import { SkerryError, type CallOptions, type Violation } from '@skerry/client';
 import { isRecipeKey, validateEntriesMax, violationText, type PrefixSchema } from '@skerry/protocol';
 import { compare } from './compare.ts';
+import { encryptionWarnings, plaintextIn, plaintextText, storedPlaintextText } from './encrypted/findings.ts';
 import { tooManyFiles } from './errors.ts';
 import type { Files, Plan, PlanEntry, Problem } from './plan-types.ts';
 import { recordEntryBytes, type Attribution } from './record.ts';
@@ -18,6 +19,8 @@ export interface PlanOptions extends CallOptions {
   readonly prune?: boolean;
   /** True of the paths that were left out of `files`. Their keys are never pruned. */
   readonly isExcluded?: (path: string) => boolean;
+  /** True of the paths whose files git ignores. Their entries are marked, and no message quotes them. */
+  readonly isGenerated?: (path: string) => boolean;
   /**
    * The schemas that the prefix should have. If this is set, the caller must check the files against these schemas, and
    * the node checks them only against the operators' schemas. By default, the stored schemas stay in force.
@@ -52,10 +55,25 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
   const entries = compared.entries.map((entry) => ({
     ...entry,
     secret: secrets.has(entry.key),
+    ...(isGenerated(entry.key, options) && { secret: true, generated: true as const }),
     ...(withSchema.has(entry.key) && { hasSchema: true as const }),
     changedBy: authors.get(entry.key) ?? null,
   }));
-  return { ...compared, entries, problems, ...(schemas && { schemas }) };
+  const warnings = warningsAbout(files, compared);
+  return { ...compared, entries, problems, ...(warnings.length > 0 && { warnings }), ...(schemas && { schemas }) };
+}
+
+function isGenerated(key: string, options: PlanOptions): boolean {
+  return options.isGenerated?.(key.slice(options.prefix.length)) === true;
+}
+
+/** A plain value in a SOPS file that is already stored must not block other changes, so it is only a warning. */
+function warningsAbout(files: Files, { prefix, unchanged }: Plan): string[] {
+  return [...files].flatMap(([path, value]) => {
+    if (!unchanged.has(path)) return encryptionWarnings(prefix + path, path, value);
+    const exposed = plaintextIn(path, value);
+    return exposed === null ? [] : storedPlaintextText(prefix + path, exposed);
+  });
 }
 
 interface Validated {
@@ -81,20 +99,44 @@ async function validate(db: Store, entries: readonly PlanEntry[], options: PlanO
     }
   }
   const { regions: _, ...call } = callOptionsOf(options);
-  const isKept = ({ schema }: Violation): boolean =>
-    options.schemas === undefined || !schema.startsWith(options.prefix);
   for (let at = 0; at < storable.length; at += validateEntriesMax) {
     const values = storable.slice(at, at + validateEntriesMax).map(({ key, file }) => ({ key, value: file }));
     const results = await validateWithoutPlaintext(db, values, call);
-    for (const [i, { key }] of values.entries()) {
+    for (const [i, { key, value }] of values.entries()) {
       if (results[i]?.secret !== false) secrets.add(key);
       if (results[i]?.schemas.length) withSchema.add(key);
-      for (const violation of results[i]?.violations.filter(isKept) ?? [])
-        problems.push({ key, message: violationText(key, violation), violation });
+      problems.push(...problemsOf({ key, file: value }, results[i]?.violations ?? [], options));
     }
     options.onProgress?.('validate', at + values.length);
   }
   return { problems, secrets, withSchema };
+}
+
+function problemsOf(
+  { key, file }: Pick<PlanEntry, 'key' | 'file'>,
+  violations: readonly Violation[],
+  options: PlanOptions,
+): Problem[] {
+  const { prefix, schemas } = options;
+  const exposed = plaintextIn(key, file);
+  // This problem has no violation, so `skipSchema` cannot override it.
+  if (exposed !== null && (schemas !== undefined || violations.length === 0))
+    return [{ key, message: plaintextText(key, exposed), reason: 'plaintext' }];
+  return violations
+    .filter(({ schema }) => schemas === undefined || !schema.startsWith(prefix))
+    .map((found) => {
+      // The node does not know that the file is generated, and may have quoted it.
+      const isQuoted = found.rule !== 'encryption' && isGenerated(key, options);
+      const violation = isQuoted
+        ? { ...found, path: '', message: `the value violates the rule "${found.rule}"` }
+        : found;
+      return {
+        key,
+        message: violationText(key, violation),
+        violation,
+        ...(exposed && { reason: 'plaintext' as const }),
+      };
+    });
 }
 
 function whyNotStorable({ key, file }: PlanEntry, { keyBytesMax, valueBytesMax }: Limits): string | null {

@@ -2,13 +2,14 @@ import { readProblem, utf8Decode } from '@skerry/base';
 import { encryptionOf } from '@skerry/protocol';
 import { DeliveryError, tooManyFiles } from './errors.ts';
 import { nodeFs } from './node-modules.ts';
-import type { Files } from './plan-types.ts';
 import { recordEntryBytes } from './record.ts';
-import { walkFolder } from './walk.ts';
+import { walkFolder, type LinkedDirectory } from './walk.ts';
+import type { ReadFile } from './worktree/inspection.ts';
+import { relativePath } from './worktree/work-tree.ts';
 
 export const valueBytesMaxDefault = 524_288;
 
-/** Options for {@link readDirectory}. */
+/** How a directory is read. */
 export interface DirectoryOptions {
   /** Returns true for a path to leave out. The path of a directory ends with a slash. */
   readonly isExcluded?: (path: string) => boolean;
@@ -22,11 +23,16 @@ export interface DirectoryOptions {
   readonly onExecutable?: (path: string) => void;
 }
 
-/**
- * Reads the files that `skerry kv import` would import. It needs Node.js. A skipped file would look like a deleted one, so the call
- * throws `INVALID` instead of skipping any.
- */
-export function readDirectory(directory: string, options: DirectoryOptions = {}): Files {
+export interface WalkedDirectory {
+  /** By path below the directory. It includes the files that are not UTF-8. */
+  readonly files: ReadonlyMap<string, ReadFile>;
+  readonly links: readonly LinkedDirectory[];
+  /** The message for each path that cannot be used. */
+  readonly problems: ReadonlyMap<string, string>;
+}
+
+/** Reads a directory as it is on the disk. */
+export function walkDirectory(directory: string, options: DirectoryOptions): WalkedDirectory {
   const {
     isExcluded = () => false,
     bytes = false,
@@ -34,33 +40,42 @@ export function readDirectory(directory: string, options: DirectoryOptions = {})
     onProgress,
     onExecutable,
   } = options;
-  const files = new Map<string, Uint8Array>();
-  const problems: string[] = [];
+  const files = new Map<string, ReadFile>();
+  const links: LinkedDirectory[] = [];
+  const problems = new Map<string, string>();
   let recordBytes = 0;
-  for (const found of walkFolder(directory, { prefix: '', isExcluded, withHistory: false })) {
-    if ('skipped' in found) problems.push(`${found.skipped.name}: ${found.skipped.reason}`);
+  const onLink = (link: LinkedDirectory): void => void links.push(link);
+  for (const found of walkFolder(directory, { prefix: '', isExcluded, withHistory: false, onLink })) {
+    if ('skipped' in found)
+      problems.set(relativePath(directory, found.skipped.name), `${found.skipped.name}: ${found.skipped.reason}`);
     if (!('file' in found)) continue;
     const { name, path, key } = found.file;
     recordBytes += recordEntryBytes(key);
     if (recordBytes > valueBytesMax) throw tooManyFiles(valueBytesMax);
     const content = readContent(path, valueBytesMax);
-    if (typeof content !== 'string' && content.isExecutable) onExecutable?.(key);
-    if (typeof content === 'string') problems.push(`${name}: ${content}`);
-    else if (!bytes && !isUsableWithoutBytes(key, content))
-      problems.push(`${name}: ${encodingProblem(content.bytes, 'use --bytes')}`);
-    else files.set(key, content.bytes);
+    if (typeof content === 'string') problems.set(key, `${name}: ${content}`);
+    else {
+      if (content.isExecutable) onExecutable?.(key);
+      if (!bytes && !isUsableWithoutBytes(key, content))
+        problems.set(key, `${name}: ${encodingProblem(content.bytes, 'use --bytes')}`);
+      files.set(key, { name, path, bytes: content.bytes });
+    }
     onProgress?.(files.size);
   }
-  if (problems.length > 0)
-    throw new DeliveryError(
-      'INVALID',
-      'these files cannot be used; fix them, or leave them out with --exclude',
-      problems,
-    );
-  return files;
+  return { files, links, problems };
+}
+
+export function unusableFiles(details: readonly string[]): DeliveryError {
+  return new DeliveryError(
+    'INVALID',
+    'these files cannot be used; fix them, or leave them out with --exclude',
+    details,
+  );
 }
 
 export interface Content {
+  /** The real path. */
+  readonly path: string;
   readonly bytes: Uint8Array;
   /** True if the bytes are UTF-8. */
   readonly isText: boolean;
@@ -78,7 +93,7 @@ export function readContent(path: string, bytesMax: number): Content | string {
     const { size, mode } = nodeFs().statSync(path);
     if (size > bytesMax) return `too large (${size} bytes, limit ${bytesMax})`;
     const bytes = nodeFs().readFileSync(path);
-    return { bytes, isText: utf8Decode(bytes) !== null, isExecutable: (mode & 0o100) !== 0 };
+    return { path, bytes, isText: utf8Decode(bytes) !== null, isExecutable: (mode & 0o100) !== 0 };
   } catch (error) {
     return readProblem(error);
   }

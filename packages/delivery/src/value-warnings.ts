@@ -41,15 +41,15 @@ function formatOf({ key, value, hasSchema, format }: WarnedValue): PlainFormat |
 
 /** The warnings about the files that a plan would write. The plan must have passed through `markEncrypted`. */
 export function planWarnings(
-  { prefix, entries, problems }: Plan,
+  { prefix, entries, problems, warnings = [] }: Plan,
   { target, showSecrets }: { readonly target?: Target; readonly showSecrets?: boolean | undefined },
 ): string[] {
-  const files = entries.flatMap(({ key, file, secret, hasSchema, encryption }) =>
+  const files = entries.flatMap(({ key, file, secret, hasSchema, encryption, generated }) =>
     file === null || encryption !== undefined
       ? []
-      : { key, value: file, hasSchema, secret: secret && showSecrets !== true },
+      : { key, value: file, hasSchema, secret: secret && (showSecrets !== true || generated === true) },
   );
-  return sentencesOf(files, { prefix, problems, target });
+  return [...warnings, ...sentencesOf(files, { prefix, problems, target })];
 }
 
 /** The warnings about all files of a target. `secretSources` are the files that any target marks as secret. */

@@ -33,6 +33,13 @@ export interface FoundFile {
 /** One result of a walk: a file, an entry that cannot be used (`skipped`), or an excluded entry (`leftOut`). */
 export type Found = { readonly file: FoundFile } | { readonly skipped: Skipped } | { readonly leftOut: Skipped };
 
+export interface LinkedDirectory {
+  /** The link's path below the walked directory, with a final slash. */
+  readonly base: string;
+  /** The real path of its target. */
+  readonly path: string;
+}
+
 export interface WalkOptions {
   /** The text that precedes the path of each file in its key. */
   readonly prefix: string;
@@ -44,6 +51,8 @@ export interface WalkOptions {
   readonly withHistory: boolean;
   /** The real path of a repository around the directory. Links may then lead anywhere inside it. */
   readonly repository?: string;
+  /** Called for each symbolic link that the walk follows into a directory. */
+  readonly onLink?: (link: LinkedDirectory) => void;
 }
 
 const keyBytesMax = 1_024;
@@ -129,6 +138,7 @@ function* visitEntry(
   else if (kind.isDirectory()) {
     const linked = entry.isSymbolicLink();
     const reason = linked ? whyNotInto(place, path) : null;
+    if (linked && reason === null) options.onLink?.({ base: `${below}/`, path });
     // This is harmless, because the walk finds the directory's files under their real path.
     if (reason !== null) yield { skipped: { name: shown, reason, harmless: true } };
     else yield* visit(walk, { name: `${below}/`, path, above: [...place.above, path], linked: place.linked || linked });

@@ -40,6 +40,9 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+          # Skerry refuses an absent submodule and an LFS pointer.
+          submodules: recursive
+          lfs: true
       - uses: ./.github/actions/install-skerry
       - id: plan
         run: .github/scripts/with-token.sh skerry plan -o markdown --timeout 1m > "$RUNNER_TEMP/plan.md"
@@ -66,6 +69,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          submodules: recursive
+          lfs: true
       - uses: ./.github/actions/install-skerry
       - run: skerry plan --offline -o markdown | tee -a "$GITHUB_STEP_SUMMARY"
 
@@ -85,6 +90,8 @@ jobs:
           # With the whole history, Skerry orders commits by ancestry instead of by time.
           fetch-depth: 0
           persist-credentials: false
+          submodules: recursive
+          lfs: true
       - uses: ./.github/actions/install-skerry
       # With exec, the signal of a manual cancellation reaches skerry, and the next run can resume without waiting.
       - run: exec .github/scripts/with-token.sh skerry apply --timeout 1m
@@ -102,5 +109,7 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+          submodules: recursive
+          lfs: true
       - uses: ./.github/actions/install-skerry
       - run: .github/scripts/with-token.sh skerry plan --check --timeout 1m

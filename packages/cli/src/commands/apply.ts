@@ -54,7 +54,7 @@ Examples:
   skerry apply --forget --prefix shop/`,
     );
   groupOptions(command, {
-    'Select the files:': ['--file', '--only', '--prefix', '--exclude', '--bytes'],
+    'Select the files:': ['--file', '--only', '--prefix', '--exclude', '--bytes', '--generated'],
     'Write the changes:': ['--message', '--yes', '--show-secrets', '--drift', '--prune', '--no-prune', '--parallel'],
     'Roll out in stages:': [
       '--stages',

@@ -33,7 +33,7 @@ Examples:
   skerry plan config/ --prefix shop/ --prune`,
     );
   groupOptions(command, {
-    'Select the files:': ['--file', '--only', '--prefix', '--exclude', '--bytes'],
+    'Select the files:': ['--file', '--only', '--prefix', '--exclude', '--bytes', '--generated'],
     'Compare and check:': ['--offline', '--check', '--prune', '--no-prune', '--show-secrets'],
   });
   return onRun<RepositoryPlanFlags>(context, command, (given, [named]) => {

@@ -65,7 +65,7 @@ function identityOf({ path, entry }: Change, options: OutputOptions): string {
   const encrypted = encryptedChangeOf(entry);
   if (encrypted !== null && hasPlaintext(encrypted)) return JSON.stringify([action, path, encrypted]);
   const values = isHidden(entry, options) ? [] : [stored === null, digestOf(stored?.value ?? null), digestOf(file)];
-  return JSON.stringify([action, path, encrypted?.format, values]);
+  return JSON.stringify([action, path, encrypted?.format, entry.generated, values]);
 }
 
 export function digestOf(value: Uint8Array | string | null): string | null {
@@ -85,7 +85,7 @@ function changeSection(group: readonly [Change, ...Change[]], options: ChapterOp
     ...originParts(markup, group),
     ...(action === 'drift' ? [paragraphsPart(markup, group.map(driftOf), { noun: 'author', bytesMin: 1_000 })] : []),
     isHidden(entry, options)
-      ? fixedPart(markup.paragraph(hiddenText))
+      ? fixedPart(markup.paragraph(hiddenText(entry)))
       : diffPart(markup, diffOf(isShared ? { ...entry, key: path } : entry)),
   ];
   const noun = action === 'drift' ? 'drifted key' : action;

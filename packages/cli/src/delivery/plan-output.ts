@@ -14,6 +14,7 @@ import {
   encryptedChangeOf,
   hasChanges,
   hiddenText,
+  hidesValues,
   isHidden,
   orphanText,
   phrasesOf,
@@ -74,7 +75,7 @@ function entryText(entry: PlanEntry, markup: Markup, options: OutputOptions): st
   const heading = markup.heading(`${action} ${markup.quote(key)}`);
   if (action === 'orphan') return heading + markup.paragraph(orphanText);
   const head = heading + (action === 'drift' ? markup.paragraph(driftText(entry, markup)) : '');
-  return head + (isHidden(entry, options) ? markup.paragraph(hiddenText) : markup.block(diffOf(entry), 'diff'));
+  return head + (isHidden(entry, options) ? markup.paragraph(hiddenText(entry)) : markup.block(diffOf(entry), 'diff'));
 }
 
 function lastApplyText({ record }: Plan, markup: Markup): string {
@@ -111,7 +112,8 @@ function entryJson(entry: PlanEntry, options: OutputOptions): object {
     key,
     action,
     secret,
-    ...reviewJson(values, encryptedChangeOf(entry), secret && options.showSecrets !== true),
+    ...(entry.generated && { generated: true }),
+    ...reviewJson(values, encryptedChangeOf(entry), hidesValues(entry, options)),
     ...(stored?.value === null && { otherType: true }),
     ...(action === 'drift' && { changedBy: changedBy && attributionJson(changedBy) }),
   };

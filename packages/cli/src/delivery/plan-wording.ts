@@ -16,11 +16,21 @@ export interface OutputOptions {
 }
 
 export const orphanText = 'The file is gone or excluded. --prune deletes the key if the file is gone.';
-export const hiddenText = 'The values are hidden. Use --show-secrets to print them.';
+
+export function hiddenText({ generated }: PlanEntry): string {
+  return generated === true
+    ? 'The values are not shown, because git ignores the file.'
+    : 'The values are hidden. Use --show-secrets to print them.';
+}
+
+/** True if no output may contain the values of the entry. */
+export function hidesValues({ secret, generated }: PlanEntry, { showSecrets }: OutputOptions): boolean {
+  return generated === true || (secret && showSecrets !== true);
+}
 
 /** True if a text has no diff of the entry. The diff of an encrypted file contains no value, so it is never hidden. */
-export function isHidden({ secret, encryption }: PlanEntry, { showSecrets }: OutputOptions): boolean {
-  return secret && encryption === undefined && showSecrets !== true;
+export function isHidden(entry: PlanEntry, options: OutputOptions): boolean {
+  return hidesValues(entry, options) && entry.encryption === undefined;
 }
 
 export function encryptedChangeOf({ key, stored, file, encryption }: PlanEntry): EncryptedChange | null {

@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { DeliveryError, excluding, findClashes, plan, readDirectory, type Plan } from '@skerry/delivery';
+import { DeliveryError, excluding, findClashes, planDirectory as readAndPlan, type Plan } from '@skerry/delivery';
 import { prefixProblem } from '@skerry/protocol';
 import { InvalidArgumentError, type Command } from 'commander';
 import { CliError, exitCode } from '../base/exit-code.ts';
@@ -10,6 +10,7 @@ import { keyFromArgument } from '../output/key-text.ts';
 import { Spinner } from '../output/spinner.ts';
 import {
   callOptions,
+  collect,
   withConnection,
   withDeadline,
   withWaitRegions,
@@ -23,6 +24,7 @@ export interface PlanFlags extends ConnectionFlags, DeadlineFlags {
   readonly prune?: boolean;
   readonly exclude?: readonly string[];
   readonly bytes?: boolean;
+  readonly generated?: readonly string[];
   readonly showSecrets?: boolean;
 }
 
@@ -39,6 +41,11 @@ export function withPlanFlags(command: Command): Command {
     .option('--no-prune', 'keep those keys, whatever the manifest says')
     .addOption(excludeOption())
     .option('--bytes', 'allow files that are not UTF-8 text')
+    .option(
+      '--generated <pattern>',
+      'store the matching files although git ignores them and they look like secrets; repeatable',
+      collect,
+    )
     .option('--show-secrets', 'print the values that a schema marks as secret');
 }
 
@@ -62,19 +69,19 @@ export async function planDirectory(session: Session, directory: string, flags: 
   const executables: string[] = [];
   let result: Plan;
   try {
-    const isExcluded = await excluding(flags.exclude ?? []);
-    const files = readDirectory(directory, {
-      isExcluded,
+    const read = {
+      isExcluded: await excluding(flags.exclude ?? []),
       bytes: flags.bytes === true,
+      generated: flags.generated,
       valueBytesMax: client.limits?.valueBytesMax,
-      onProgress: (count) => spinner.show(`Reading: ${countOf(count, 'file')}`),
-      onExecutable: (path) => executables.push(path),
-    });
-    result = await plan(client, files, {
+      onProgress: (count: number) => spinner.show(`Reading: ${countOf(count, 'file')}`),
+      onExecutable: (path: string) => executables.push(path),
+    };
+    result = await readAndPlan(client, directory, {
       ...callOptions(flags, terminal),
       prefix: flags.prefix,
       prune: flags.prune === true,
-      isExcluded,
+      read,
       onProgress: (step, count) => spinner.show(`${stepNames[step]}: ${countOf(count, 'key')}`),
     });
   } catch (error) {

@@ -19,12 +19,12 @@ const fileBytesMax = 16 * 1_024 * 1_024;
 /** Reads the manifest and the files of its selected targets, with progress on a terminal. */
 export async function loadRepository(
   terminal: Terminal,
-  { file = 'skerry.yaml', only, prune, exclude, bytes }: SourceFlags,
+  { file = 'skerry.yaml', only, prune, exclude, bytes, generated }: SourceFlags,
   overrides: Pick<RepositoryOptions, 'rollout' | 'valueBytesMax'> = {},
 ): Promise<Repository> {
   const spinner = new Spinner(terminal);
   const onProgress = (count: number): void => spinner.show(`Reading: ${countOf(count, 'file')}`);
-  const options = { only, prune, exclude, bytes, valueBytesMax: fileBytesMax, ...overrides, onProgress };
+  const options = { only, prune, exclude, bytes, generated, valueBytesMax: fileBytesMax, ...overrides, onProgress };
   const repository = await readRepository(file, options).finally(() => spinner.end());
   const executables = new Set(
     repository.targets.flatMap(({ executables: paths, sources }) => paths.map((path) => sources.get(path) ?? path)),

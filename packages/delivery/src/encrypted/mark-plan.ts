@@ -2,6 +2,7 @@ import { isEncryptionFormat, type EncryptionFormat, type PrefixSchema } from '@s
 import { KeyPatterns } from '@skerry/schemas';
 import { requiredEncryptionOf } from '@skerry/schemas/encrypted';
 import type { Plan } from '../plan-types.ts';
+import { plaintextIn } from './findings.ts';
 import { encryptionOfValues, plainTwinsOf } from './names.ts';
 
 /**
@@ -22,7 +23,8 @@ export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = [])
   const refused = refusedFormats(plan);
   const entries = plan.entries.map((entry) => {
     const { key, stored, file } = entry;
-    const own = encryptionOfValues(key, [stored?.value, file]);
+    const isExposed = [stored?.value, file].some((value) => plaintextIn(key, value) !== null);
+    const own = encryptionOfValues(key, [stored?.value, file]) ?? (isExposed ? 'sops' : null);
     const encryption = entry.encryption ?? refused.get(key) ?? own ?? formatOf(key.slice(prefix.length));
     if (encryption !== undefined) return { ...entry, encryption, secret: true, isRefused: refused.has(key) };
     const isTwin = twins.has(key) || (file === null && twinNames.has(baseNameOf(key)));

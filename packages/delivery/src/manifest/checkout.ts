@@ -1,13 +1,19 @@
 import { readProblem, utf8Decode } from '@skerry/base';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import { isHistoryName } from '../walk.ts';
+import type { Gap } from '../worktree/gaps.ts';
+import { gapRefusal } from '../worktree/inspection.ts';
+import { checkoutAround, WorkTree } from '../worktree/work-tree.ts';
 
 /**
  * The result of resolving a path of the manifest. `path` is the real path. `reason` continues a sentence that starts
  * with the path as it was written.
+ *
+ * A path that git has left out resolves as it would in the commit, so that its target exists and is refused, instead of vanishing.
+ * It is then `unreadable`. Any path inside an absent or outdated submodule counts as a directory.
  */
 export type Resolved =
-  | { readonly kind: 'directory' | 'file'; readonly path: string }
+  | { readonly kind: 'directory' | 'file'; readonly path: string; readonly unreadable?: true }
   | { readonly kind: 'missing' }
   | { readonly kind: 'refused'; readonly reason: string };
 
@@ -15,6 +21,7 @@ export type Resolved =
 export class Checkout {
   /** The real path of the git checkout that contains the manifest, or else of the manifest's directory. */
   readonly root: string;
+  readonly tree: WorkTree;
   /** The manifest's directory, relative to the root. */
   readonly #base: string;
   readonly #outside: string;
@@ -25,6 +32,7 @@ export class Checkout {
   constructor(directory: string) {
     const checkout = checkoutAround(directory);
     this.root = checkout ?? directory;
+    this.tree = new WorkTree(directory);
     this.#base = nodePath().relative(this.root, directory).replaceAll(nodePath().sep, '/');
     this.#outside = `leaves the repository${checkout === null ? ", which is the manifest's directory outside of a git checkout" : ''}`;
   }
@@ -44,14 +52,25 @@ export class Checkout {
     return resolved;
   }
 
+  /** Why a resolved path cannot stand for the commit, as the rest of a sentence, or null. */
+  gapIn(found: Resolved): string | null {
+    const gap = 'path' in found ? this.tree.gapAt(found.path) : null;
+    return gap && 'path' in found ? gapRefusal(gap, found).text : null;
+  }
+
   /** The names in a directory that may be directories and are not hidden, or the reason why they cannot be listed. */
   subdirectories(realPath: string): readonly string[] | string {
+    const gap = this.gapIn({ kind: 'directory', path: realPath });
+    if (gap !== null) return gap;
     try {
+      const omitted = this.tree.omittedDirectories(realPath).filter((name) => !name.startsWith('.'));
+      if (!nodeFs().existsSync(realPath)) return omitted.toSorted();
       const names = nodeFs()
         .readdirSync(realPath, { withFileTypes: true, encoding: 'buffer' })
         .filter((entry) => (entry.isDirectory() || entry.isSymbolicLink()) && entry.name[0] !== 0x2e)
         .map((entry) => utf8Decode(entry.name));
-      return names.every((name) => name !== null) ? names.toSorted() : 'contains a directory whose name is not UTF-8';
+      if (!names.every((name) => name !== null)) return 'contains a directory whose name is not UTF-8';
+      return [...new Set([...names, ...omitted])].toSorted();
     } catch (error) {
       return `is ${readProblem(error)}`;
     }
@@ -59,9 +78,12 @@ export class Checkout {
 
   #step(directory: string, name: string): Resolved {
     let path = nodePath().join(directory, name);
+    const gap = this.tree.gapAt(path);
+    if (gap !== null) return inGap(path, gap);
     try {
       let stats = nodeFs().lstatSync(path, { throwIfNoEntry: false });
-      if (stats === undefined) return { kind: 'missing' };
+      if (stats === undefined)
+        return this.tree.omitsBelow(path) ? { kind: 'directory', path, unreadable: true } : { kind: 'missing' };
       if (stats.isSymbolicLink()) [path, stats] = [nodeFs().realpathSync(path), nodeFs().statSync(path)];
       const way = nodePath().relative(this.root, path);
       if (way.split(nodePath().sep)[0] === '..' || nodePath().isAbsolute(way))
@@ -82,11 +104,8 @@ export class Checkout {
   }
 }
 
-/** In a worktree or a submodule, `.git` is a file. */
-function checkoutAround(directory: string): string | null {
-  if (nodeFs().existsSync(nodePath().join(directory, '.git'))) return directory;
-  const parent = nodePath().dirname(directory);
-  return parent === directory ? null : checkoutAround(parent);
+function inGap(path: string, { isDirectory }: Gap): Resolved {
+  return { kind: isDirectory ? 'directory' : 'file', path, unreadable: true };
 }
 
 /** The form of a directory in messages and in `Target.directories`, such as `common/`, or `./` for the manifest's own. */

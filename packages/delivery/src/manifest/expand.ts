@@ -69,9 +69,10 @@ function lastPath({ from }: Entry): Template {
   return from.at(-1) as Template;
 }
 
-function templatesOf({ exclude = [], unchecked = [], unmanaged = [], schemas = [] }: SharedSection): Template[] {
+function templatesOf(section: SharedSection): Template[] {
+  const { exclude = [], unchecked = [], generated = [], unmanaged = [], schemas = [] } = section;
   const ofSchemas = schemas.flatMap(({ pattern, file }) => (file === undefined ? [pattern] : [pattern, file]));
-  return [...exclude, ...unchecked, ...unmanaged, ...ofSchemas];
+  return [...exclude, ...unchecked, ...generated, ...unmanaged, ...ofSchemas];
 }
 
 function generate(entry: Entry, checkout: Checkout): Outline[] {

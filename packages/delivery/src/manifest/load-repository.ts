@@ -1,18 +1,19 @@
 import { alternatives, printable, quoted } from '@skerry/schemas';
 import { DeliveryError } from '../errors.ts';
-import { nodePath } from '../node-modules.ts';
+import { nodeFs, nodePath } from '../node-modules.ts';
 import { valueBytesMaxDefault } from '../read-directory.ts';
 import type { Repository, RepositoryOptions, Target } from '../repository/repository-types.ts';
+import { findIgnoredIn } from '../worktree/generated.ts';
 import { expand, type Outline } from './expand.ts';
 import { readManifestFile } from './manifest-file.ts';
 import { Mistakes } from './mistakes.ts';
 import { nearest } from './nearest.ts';
 import { manifestType } from './options.ts';
-import { Exclusions, matchesAny, selectorOf } from './patterns.ts';
+import { Exclusions, matchesAny, matchesAnyPattern, selectorOf } from './patterns.ts';
 import { requireStages, rolloutOf } from './rollout-choices.ts';
+import { inspectTargets, type LoadedTarget } from './target-checkout.ts';
 import { FileReader } from './target-files.ts';
 import { SchemaReader } from './target-schemas.ts';
-import { withoutPlaintext } from './target-secrets.ts';
 import { matcherOf } from './templates.ts';
 import { parseDocument } from './yaml-document.ts';
 
@@ -32,7 +33,9 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
   const fileReader = new FileReader(source, { valueBytesMax, onProgress });
   const schemaReader = new SchemaReader(source.checkout, valueBytesMax);
   const known = new Set(generators.flatMap(({ names }) => names));
-  const targets: Target[] = [];
+  const isGeneratedByFlag = matchesAnyPattern(options.generated ?? []);
+  const manifestFile = { name: nodePath().basename(file), path: source.realPath, bytes: source.bytes };
+  const loaded: LoadedTarget[] = [];
   for (const outline of outlines) {
     const { prefix, entry, variables, position } = outline;
     const flags = isSelected(prefix) ? (options.rollout ?? {}) : {};
@@ -40,7 +43,7 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
     if (!isSelected(prefix)) continue;
     const { exclude = [], schemas = [], unchecked = [], unmanaged = [], bytes, prune } = { ...manifest, ...entry };
     const isExcluded = await exclusions.of(exclude, variables);
-    const files = fileReader.read(outline, { isExcluded, bytes: options.bytes ?? bytes ?? false });
+    const { reading, ...files } = fileReader.read(outline, { isExcluded, bytes: options.bytes ?? bytes ?? false });
     const paths = [...files.sources.keys()];
     const { requiresEncryption, ...checks } = schemaReader.read(outline, { schemas, unchecked, known, paths });
     const target: Target = {
@@ -53,15 +56,22 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
       ...files,
       ...checks,
     };
-    targets.push(withoutPlaintext(target, requiresEncryption));
+    const isGenerated = matchesAny(entry.generated ?? manifest.generated ?? [], variables);
+    const isDeclared = (path: string): boolean => isGenerated(path) || isGeneratedByFlag(path);
+    const others = [manifestFile, ...schemaReader.filesOf(target.schemas)];
+    loaded.push({ target, requiresEncryption, reading: { ...reading, others, isDeclared } });
   }
   if (!mistakes.isEmpty) throw mistakes.toError();
   requireSelection(only, outlines);
+  const { tree } = source.checkout;
+  const targets = inspectTargets(tree, loaded);
   const prefixes = new Set(outlines.map(({ prefix }) => prefix));
   const generated = generators.map(matcherOf);
   return {
     file: nodePath().resolve(file),
     targets,
+    ...(tree.problem !== null && { gitProblem: tree.problem }),
+    findIgnored: findIgnoredIn(tree, nodeFs().realpathSync(nodePath().dirname(file))),
     unusedPatterns: targets.length === outlines.length ? schemaReader.unusedPatterns : [],
     hasTarget: (prefix) => prefixes.has(prefix),
     isAbandoned: (prefix) => !prefixes.has(prefix) && isSelected(prefix) && generated.some((each) => each.test(prefix)),

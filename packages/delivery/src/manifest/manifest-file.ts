@@ -2,6 +2,7 @@ import { readProblem } from '@skerry/base';
 import { printable } from '@skerry/schemas';
 import { DeliveryError } from '../errors.ts';
 import { nodeFs, nodePath } from '../node-modules.ts';
+import { placeholderOf } from '../worktree/contents.ts';
 import { Checkout } from './checkout.ts';
 
 const manifestBytesMax = 1_024 * 1_024;
@@ -17,14 +18,21 @@ export function readManifestFile(file: string): ManifestFile {
   const absolute = nodePath().resolve(file);
   let problem: string;
   try {
-    if (nodeFs().statSync(absolute).isDirectory())
+    if (nodeFs().statSync(absolute, { throwIfNoEntry: false })?.isDirectory() === true)
       problem = `is a directory; name the manifest, as in --file ${nodePath().join(file, 'skerry.yaml')}`;
     else {
       const checkout = new Checkout(nodeFs().realpathSync(nodePath().dirname(absolute)));
       const found = checkout.resolve(nodePath().basename(absolute));
-      if (found.kind !== 'file') problem = found.kind === 'refused' ? found.reason : missing(file);
+      const gap = checkout.gapIn(found);
+      if (gap !== null) problem = gap;
+      else if (found.kind !== 'file') problem = found.kind === 'refused' ? found.reason : missing(file);
       else if (nodeFs().statSync(found.path).size > manifestBytesMax) problem = `exceeds ${manifestBytesMax} bytes`;
-      else return { bytes: nodeFs().readFileSync(found.path), realPath: found.path, checkout };
+      else {
+        const bytes = nodeFs().readFileSync(found.path);
+        const placeholder = placeholderOf(bytes);
+        if (placeholder === null) return { bytes, realPath: found.path, checkout };
+        problem = placeholder.text;
+      }
     }
   } catch (error) {
     problem = (error as NodeJS.ErrnoException).code === 'ENOENT' ? missing(file) : `is ${readProblem(error)}`;

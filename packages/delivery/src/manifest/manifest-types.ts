@@ -35,6 +35,7 @@ export interface SharedSection extends Section {
   readonly bytes?: boolean;
   readonly schemas?: readonly SchemaRule[];
   readonly unchecked?: readonly Template[];
+  readonly generated?: readonly Template[];
   readonly unmanaged?: readonly Template[];
   readonly rollout?: RolloutSection | false;
 }

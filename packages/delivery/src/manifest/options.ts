@@ -104,6 +104,11 @@ const sharedOptions: Options<SharedSection> = {
     about:
       'Patterns of the .json, .yaml, .yml and .toml files that need not parse. Schemas still apply to them, and encrypted files are still checked.',
   },
+  generated: {
+    type: types.listOf(types.keyPattern),
+    about:
+      'Patterns of the files that git ignores, and that are stored although they hold a private key or lie beside an encrypted file of the same name.',
+  },
   unmanaged: {
     type: types.listOf(types.keyPattern),
     about: 'Patterns of the keys that may exist without a file, and then do not fail skerry plan --check.',

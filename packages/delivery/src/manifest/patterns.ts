@@ -23,7 +23,11 @@ function hideStars(text: string): string {
 /** Tests paths against `unchecked` or `unmanaged`. A default with a variable that the target lacks matches nothing. */
 export function matchesAny(templates: readonly Template[], variables: Variables): (path: string) => boolean {
   const bound = templates.filter((template) => isBound(template, variables));
-  const match = pathMatcher(bound.map((template) => [substitute(template, variables, hideStars), true]));
+  return matchesAnyPattern(bound.map((template) => substitute(template, variables, hideStars)));
+}
+
+export function matchesAnyPattern(patterns: readonly string[]): (path: string) => boolean {
+  const match = pathMatcher(patterns.map((pattern) => [pattern, true]));
   return (path) => match(hideStars(path)).length > 0;
 }
 

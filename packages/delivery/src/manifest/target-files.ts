@@ -1,19 +1,28 @@
 import { decryptedName, prefixesAbove } from '@skerry/protocol';
 import { tooManyFiles } from '../errors.ts';
-import { nodePath } from '../node-modules.ts';
 import type { Problem } from '../plan-types.ts';
 import { encodingProblem, isUsableWithoutBytes, readContent, type Content } from '../read-directory.ts';
 import { recordEntryBytes } from '../record.ts';
 import type { Target } from '../repository/repository-types.ts';
-import { walkFolder } from '../walk.ts';
+import { walkFolder, type LinkedDirectory } from '../walk.ts';
+import type { ReadDirectory, ReadFile, Reading } from '../worktree/inspection.ts';
+import { relativePath } from '../worktree/work-tree.ts';
 import { directoryPath } from './checkout.ts';
 import type { Outline } from './expand.ts';
 import type { ManifestFile } from './manifest-file.ts';
 import type { IsExcluded } from './patterns.ts';
 import { substitute } from './templates.ts';
 
-/** The files of one directory by path. A string says why a file or a subdirectory cannot be used. */
-type Listing = ReadonlyMap<string, Content | string>;
+interface Listing {
+  /** The files of one directory by path. A string says why a file or a subdirectory cannot be used. */
+  readonly contents: ReadonlyMap<string, Content | string>;
+  readonly links: readonly LinkedDirectory[];
+}
+
+interface Merged {
+  readonly contents: ReadonlyMap<string, { readonly source: string; readonly content: Content | string }>;
+  readonly directories: readonly ReadDirectory[];
+}
 
 interface FileRules {
   readonly isExcluded: IsExcluded;
@@ -25,7 +34,12 @@ interface ReaderOptions {
   readonly onProgress: ((count: number) => void) | undefined;
 }
 
-type TargetFiles = Pick<Target, 'files' | 'sources' | 'directories' | 'problems' | 'executables' | 'isExcluded'>;
+interface TargetFiles extends Pick<
+  Target,
+  'files' | 'sources' | 'directories' | 'problems' | 'executables' | 'isExcluded'
+> {
+  readonly reading: Pick<Reading, 'directories' | 'files' | 'isExcluded'>;
+}
 
 /** Reads the files of targets. Targets that share a file share its content, which is read once. */
 export class FileReader {
@@ -48,8 +62,11 @@ export class FileReader {
     const executables: string[] = [];
     const problems: Problem[] = [];
     const unusable = new Set<string>();
-    for (const [path, { source, content }] of this.#merge(directories, isExcluded)) {
+    const merged = this.#merge(directories, isExcluded);
+    const read = new Map<string, ReadFile>();
+    for (const [path, { source, content }] of merged.contents) {
       sources.set(path, source);
+      if (typeof content !== 'string') read.set(path, { name: source, path: content.path, bytes: content.bytes });
       if (typeof content !== 'string' && (bytes || isUsableWithoutBytes(path, content))) {
         files.set(path, content.bytes);
         if (content.isExecutable) executables.push(path);
@@ -72,51 +89,51 @@ export class FileReader {
       problems,
       executables,
       isExcluded: (path) => isUnusable(path) || isExcluded(path),
+      reading: { directories: merged.directories, files: read, isExcluded: withoutKeepFiles(isExcluded) },
     };
   }
 
   /** A later directory replaces a file of the same name. */
-  #merge(
-    directories: readonly string[],
-    isExcluded: IsExcluded,
-  ): Map<string, { source: string; content: Content | string }> {
-    const merged = new Map<string, { source: string; content: Content | string }>();
+  #merge(names: readonly string[], isExcluded: IsExcluded): Merged {
+    const contents = new Map<string, { source: string; content: Content | string }>();
+    const directories: ReadDirectory[] = [];
     const listings = this.#listings.get(isExcluded) ?? new Map<string, Listing>();
     this.#listings.set(isExcluded, listings);
-    for (const directory of directories) {
+    for (const directory of names) {
       const found = this.#manifest.checkout.resolve(directory);
       if (found.kind !== 'directory') continue;
+      const name = directory === './' ? '' : directory;
+      directories.push({ name, path: found.path, base: '' });
+      if (found.unreadable) continue;
       const listing = listings.get(found.path) ?? this.#list(found.path, isExcluded);
       listings.set(found.path, listing);
-      const base = directory === './' ? '' : directory;
-      for (const [path, content] of listing) merged.set(path, { source: base + path || directory, content });
+      for (const link of listing.links) directories.push({ ...link, name: name + link.base });
+      for (const [path, content] of listing.contents) contents.set(path, { source: name + path || directory, content });
     }
-    return merged;
+    return { contents, directories };
   }
 
   #list(directory: string, isExcluded: IsExcluded): Listing {
-    const listing = new Map<string, Content | string>();
+    const contents = new Map<string, Content | string>();
+    const links: LinkedDirectory[] = [];
     const { checkout, realPath } = this.#manifest;
     const walk = walkFolder(directory, {
       prefix: '',
-      isExcluded: (path) => /(?:^|\/)\.gitkeep$/.test(path) || isExcluded(path),
+      isExcluded: withoutKeepFiles(isExcluded),
       withHistory: false,
       repository: checkout.root,
+      onLink: (link) => void links.push(link),
     });
     let recordBytes = 0;
     for (const found of walk) {
-      if ('skipped' in found)
-        listing.set(
-          nodePath().relative(directory, found.skipped.name).replaceAll(nodePath().sep, '/'),
-          found.skipped.reason,
-        );
+      if ('skipped' in found) contents.set(relativePath(directory, found.skipped.name), found.skipped.reason);
       if (!('file' in found) || found.file.path === realPath) continue;
-      listing.set(found.file.key, this.#content(found.file.path));
+      contents.set(found.file.key, this.#content(found.file.path));
       recordBytes += recordEntryBytes(found.file.key);
       // The target is refused in any case, and the directory may be huge.
       if (recordBytes > this.#options.valueBytesMax) break;
     }
-    return listing;
+    return { contents, links };
   }
 
   #content(path: string): Content | string {
@@ -127,6 +144,10 @@ export class FileReader {
     this.#options.onProgress?.(this.#contents.size);
     return content;
   }
+}
+
+function withoutKeepFiles(isExcluded: IsExcluded): IsExcluded {
+  return (path) => /(?:^|\/)\.gitkeep$/.test(path) || isExcluded(path);
 }
 
 /** No agent can write both a file `sites` and a file `sites/one`, even if the first is stored as `sites.age`. */

@@ -11,6 +11,8 @@ import {
 import { patternProblem, quoted } from '@skerry/schemas';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Target, TargetSchema } from '../repository/repository-types.ts';
+import { placeholderOf } from '../worktree/contents.ts';
+import type { ReadFile } from '../worktree/inspection.ts';
 import type { Checkout } from './checkout.ts';
 import type { Outline } from './expand.ts';
 import { LocalValidator, type CompiledText, type LocalCheck } from './local-validator.ts';
@@ -47,6 +49,8 @@ export class SchemaReader {
   readonly #validator = new LocalValidator();
   /** By real path. A string says why the file cannot be read. */
   readonly #files = new Map<string, CompiledText | string>();
+  /** The schema files that were read, by real path. */
+  readonly #bytes = new Map<string, Uint8Array>();
   /** The size of each distinct record. */
   readonly #recordBytes = new Map<string, number>();
   /** For each pattern as it was written, whether it has matched a file. */
@@ -95,6 +99,15 @@ export class SchemaReader {
     return { schemas: loaded.map(({ schema }) => schema), isSecret, formatOf, check, requiresEncryption };
   }
 
+  /** The files of schemas that `read` has returned. */
+  filesOf(schemas: readonly TargetSchema[]): ReadFile[] {
+    return [...new Set(schemas.flatMap(({ file }) => file ?? []))].flatMap((name) => {
+      const found = this.#checkout.resolve(name);
+      const bytes = found.kind === 'file' ? this.#bytes.get(found.path) : undefined;
+      return found.kind === 'file' && bytes !== undefined ? { name, path: found.path, bytes } : [];
+    });
+  }
+
   #loadAll(outline: Outline, rules: Rules): Loaded[] {
     const byPattern = new Map<string, Loaded>();
     for (const rule of rules.schemas) {
@@ -139,6 +152,8 @@ export class SchemaReader {
   /** Returns the schema, or the rest of a sentence that says why it cannot be used. */
   #compile(file: string): CompiledText | string {
     const found = this.#checkout.resolve(file);
+    const gap = this.#checkout.gapIn(found);
+    if (gap !== null) return gap;
     if (found.kind === 'refused') return found.reason;
     if (found.kind === 'directory') return 'is a directory';
     if (found.kind === 'missing') return 'does not exist; add it, or give its target an entry with other "schemas"';
@@ -151,7 +166,11 @@ export class SchemaReader {
     let text: string;
     try {
       if (nodeFs().statSync(path).size > this.#recordBytesMax) return `exceeds ${this.#recordBytesMax} bytes`;
-      text = readText(nodeFs().readFileSync(path));
+      const bytes = nodeFs().readFileSync(path);
+      const placeholder = placeholderOf(bytes);
+      if (placeholder !== null) return placeholder.text;
+      this.#bytes.set(path, bytes);
+      text = readText(bytes);
     } catch (error) {
       return `cannot be read: ${readProblem(error)}`;
     }

@@ -1,4 +1,5 @@
 import { violationText } from '@skerry/protocol';
+import { encryptionWarnings, plaintextIn, plaintextText } from '../encrypted/findings.ts';
 import type { Problem } from '../plan-types.ts';
 import { targetWarnings } from '../value-warnings.ts';
 import type { Repository, Target } from './repository-types.ts';
@@ -12,8 +13,23 @@ export function checkRepository({ targets }: Repository): TargetCheck[] {
     ),
   );
   return targets.map((target) => {
-    const problems = [...target.problems, ...checkFiles(target)];
-    return { target, problems, warnings: targetWarnings(target, problems, secretSources) };
+    const files = Array.from(target.files, ([path, value]) => ({
+      path,
+      value,
+      source: target.sources.get(path) ?? path,
+    }));
+    // Without a cluster, it is unknown whether such a file is already stored.
+    const exposed = files.flatMap(({ path, value, source }): Problem[] => {
+      const found = plaintextIn(path, value);
+      return found ? [{ key: target.prefix + path, message: plaintextText(source, found), reason: 'plaintext' }] : [];
+    });
+    const problems = [...target.problems, ...exposed, ...checkFiles(target)];
+    const warnings = [
+      ...(target.warnings ?? []),
+      ...files.flatMap(({ path, value, source }) => encryptionWarnings(source, path, value)),
+      ...targetWarnings(target, problems, secretSources),
+    ];
+    return { target, problems, warnings };
   });
 }
 

@@ -1,6 +1,7 @@
 import { DeliveryError } from '../errors.ts';
 import { nodeChildProcess, nodeEnvironment, nodeFs, nodePath } from '../node-modules.ts';
 import type { Commit } from '../record.ts';
+import { checkoutAround } from '../worktree/work-tree.ts';
 import type { Repository } from './repository-types.ts';
 import type { CommitOrder } from './run-types.ts';
 
@@ -29,25 +30,24 @@ const parentsMax = 8;
  */
 export async function readCheckout(repository: Repository): Promise<Checkout | null> {
   const directory = nodeFs().realpathSync(nodePath().dirname(repository.file));
-  const root = rootAbove(directory);
+  const root = checkoutAround(directory);
   if (root === null) return null;
   const head = await git(root, ['rev-parse', '--verify', '--quiet', 'HEAD']);
   if (head.status === 1) return null;
   const hash = outputOf(head).trim();
-  const [raw, subject, status, tracked] = await Promise.all([
+  const [raw, subject, status] = await Promise.all([
     git(root, ['cat-file', 'commit', hash]),
     git(root, ['log', '-1', '--no-show-signature', '--encoding=UTF-8', '--format=%s', hash]),
     git(root, ['status', '--porcelain', '-z', '--no-renames', '--untracked-files=all']),
-    git(root, ['ls-files', '-z']),
   ]);
   // The object itself names its parents even in a shallow clone, where `git log` shows none.
   const [header = ''] = outputOf(raw).split('\n\n', 1);
-  const pathsIn = (result: GitResult, start: number): string[] =>
-    outputOf(result)
-      .split('\0')
-      .flatMap((line) => (line === '' ? [] : nodePath().join(root, line.slice(start))));
-  const changed = pathsIn(status, 'XY '.length);
-  const ignored = unknownSources(repository, directory, new Set([...pathsIn(tracked, 0), ...changed]));
+  const changed = outputOf(status)
+    .split('\0')
+    .flatMap((line) => (line === '' ? [] : nodePath().join(root, line.slice('XY '.length))));
+  if (repository.gitProblem !== undefined)
+    throw new DeliveryError('NO_COMMIT', `git cannot compare the files with the commit (${repository.gitProblem})`);
+  const ignored = ignoredSources(repository);
   const commit: Commit = {
     hash,
     subject: Array.from(outputOf(subject).trim()).slice(0, subjectLengthMax).join(''),
@@ -90,19 +90,17 @@ function isModified({ file, targets }: Repository, directory: string, changed: r
     ...schemas.flatMap((one) => one.file ?? []),
   ]);
   const paths = new Set([nodePath().basename(file), ...used].map((path) => nodePath().resolve(directory, path)));
-  return changed.some((path) => [...selfAndParents(path)].some((one) => paths.has(one)));
+  // For an edit inside a submodule, git lists only the submodule.
+  const parents = new Set([...paths].flatMap((path) => [...selfAndParents(path)]));
+  return changed.some((path) => parents.has(path) || [...selfAndParents(path)].some((one) => paths.has(one)));
 }
 
-/** For a file in a submodule or behind a link, git lists only a parent. */
-function unknownSources({ targets }: Repository, directory: string, known: ReadonlySet<string>): string[] {
-  const sources = new Set(targets.flatMap((target) => [...target.sources.values()]));
-  return [...sources].filter(
-    (source) => ![...selfAndParents(nodePath().resolve(directory, source))].some((one) => known.has(one)),
+/** Leaves out the refused files, which do not become keys. */
+function ignoredSources({ targets }: Repository): string[] {
+  const sources = targets.flatMap(({ generated = [], files, sources: byPath }) =>
+    [...generated].flatMap((path) => (files.has(path) ? (byPath.get(path) ?? []) : [])),
   );
-}
-
-function rootAbove(directory: string): string | null {
-  return [...selfAndParents(directory)].find((one) => nodeFs().existsSync(nodePath().join(one, '.git'))) ?? null;
+  return [...new Set(sources)];
 }
 
 function* selfAndParents(start: string): Generator<string> {

@@ -5,6 +5,7 @@ import { DeliveryError } from '../errors.ts';
 import { sharedSignal } from '../node-modules.ts';
 import type { RolloutClient } from '../rollout/store.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
+import { markGoneGenerated } from '../worktree/generated.ts';
 import { readCheckout, type Checkout } from './checkout.ts';
 import { olderCommitText } from './decisions.ts';
 import { planTarget } from './plan-target.ts';
@@ -44,7 +45,10 @@ export async function planRepository(
     plans.set(target, predict ? await withPredictions(db, planned, call) : planned);
     onProgress?.(plans.size);
   });
-  const targets = repository.targets.flatMap((target) => plans.get(target) ?? []);
+  const targets = withGoneGenerated(
+    repository,
+    repository.targets.flatMap((target) => plans.get(target) ?? []),
+  );
   const abandoned = (await appliedPrefixes(db, call)).filter(repository.isAbandoned);
   const plan = {
     targets,
@@ -56,6 +60,13 @@ export async function planRepository(
   const refusal = predict ? (commitProblem ?? olderCommitText(plan)) : null;
   const refusals = refusal === null ? [] : [`apply would refuse this plan: ${refusal}`];
   return { ...plan, warnings: [...refusals, ...runWarnings(plan, checkout)] };
+}
+
+function withGoneGenerated({ findIgnored }: Repository, targets: readonly TargetPlan[]): readonly TargetPlan[] {
+  if (findIgnored === undefined) return targets;
+  const planned = targets.map(({ plan, target }) => ({ plan, directories: target.directories }));
+  const marked = markGoneGenerated(planned, findIgnored);
+  return targets.map((each, at) => ({ ...each, plan: marked[at] ?? each.plan }));
 }
 
 function bytesOf({ files }: Target): number {

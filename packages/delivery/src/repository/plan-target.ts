@@ -1,5 +1,5 @@
 import type { CallOptions, Page } from '@skerry/client';
-import { violationText } from '@skerry/protocol';
+import { prefixesAbove, violationText } from '@skerry/protocol';
 import { findClashes } from '../clashes.ts';
 import { DeliveryError } from '../errors.ts';
 import { plan } from '../plan.ts';
@@ -19,15 +19,18 @@ export interface TargetOptions extends CallOptions {
 export async function planTarget(db: Store, target: Target, options: TargetOptions): Promise<TargetPlan> {
   const { prefix, files, prune, isExcluded, schemas } = target;
   const call = callOptionsOf(options);
-  const planned = await plan(db, files, { ...call, prefix, prune, isExcluded, schemas }).catch((error: unknown) => {
-    if (!(error instanceof DeliveryError) || error.message.includes(prefix)) throw error;
-    throw new DeliveryError(error.code, `${prefix}: ${error.message}`, error.details);
-  });
+  const isGenerated = (path: string): boolean => target.generated?.has(path) === true;
+  const planned = await plan(db, files, { ...call, prefix, prune, isExcluded, isGenerated, schemas }).catch(
+    (error: unknown) => {
+      if (!(error instanceof DeliveryError) || error.message.includes(prefix)) throw error;
+      throw new DeliveryError(error.code, `${prefix}: ${error.message}`, error.details);
+    },
+  );
   const pathOf = (key: string): string => key.slice(prefix.length);
   const unusable = new Set(target.problems.map(({ key }) => key));
   // The key of a file that cannot be used is excluded, but its file is not gone.
   const entries = withSecrets(target, planned.entries).filter(
-    ({ key, action }) => action !== 'orphan' || !unusable.has(key),
+    ({ key, action }) => action !== 'orphan' || ![key, ...prefixesAbove(key)].some((each) => unusable.has(each)),
   );
   const own = await checkWithSecrets(db, target, call);
   const unparsable = new Set(own.filter(isSyntaxError).map(({ key }) => key));
@@ -42,6 +45,7 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     unknownKeys: (planned.unmanagedKeys ?? []).filter((key) => !target.isUnmanaged(pathOf(key))),
     order: applied === undefined ? 'unknown' : ((await options.checkout?.orderOf(applied)) ?? 'unknown'),
     warnings: [
+      ...(target.warnings ?? []),
       ...storedViolations(target, whole, 'orphan'),
       ...(await unmanagedViolations(db, target, { plan: whole, call })),
     ],

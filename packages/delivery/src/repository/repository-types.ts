@@ -44,6 +44,10 @@ export interface Target {
    * violations are not included.
    */
   readonly problems: readonly Problem[];
+  /** The paths whose files git ignores. No plan prints their content. */
+  readonly generated?: ReadonlySet<string>;
+  /** Sentences about files that git has converted. */
+  readonly warnings?: readonly string[];
   /** The paths of executable files. The store keeps no modes. */
   readonly executables: readonly string[];
   /** True of a path that `exclude` leaves out, or whose file cannot be used. Its key is never pruned. */
@@ -70,6 +74,10 @@ export interface Repository {
   readonly targets: readonly Target[];
   /** The patterns in `schemas` that match no file of any target, which is usually a typo. It is empty unless all targets are selected. */
   readonly unusedPatterns: readonly string[];
+  /** Why git could not compare the files with the commit, although they are in a checkout. */
+  readonly gitProblem?: string;
+  /** Returns those of the files that git ignores. They are relative to the manifest, and need not exist. Each call runs git. */
+  readonly findIgnored?: (files: readonly string[]) => ReadonlySet<string>;
   /** True if the manifest has a target with this prefix, selected or not. */
   readonly hasTarget: (prefix: string) => boolean;
   /** True if `only` selects the prefix, and an entry with variables would generate it if its directory existed, but no target has it. */
@@ -84,6 +92,8 @@ export interface RepositoryOptions {
   /** Patterns as in `.gitignore`. They add to those of the manifest. */
   readonly exclude?: readonly string[] | undefined;
   readonly bytes?: boolean | undefined;
+  /** Patterns that add to `generated` in the manifest. */
+  readonly generated?: readonly string[] | undefined;
   /** Each option that is present replaces that of every target. */
   readonly rollout?: RolloutChoices | undefined;
   /** The cluster's limit on a value. The default is 512 KiB. */
