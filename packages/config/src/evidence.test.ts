@@ -293,6 +293,46 @@ describe('stopping an instance', () => {
     expect(notices()).toMatchObject([{ rollout: 'r1' }]);
   });
 
+  test.each<[string, () => boolean | Promise<boolean>]>([
+    ['fails', () => false],
+    ['hangs', () => sleep(10_000).then(() => true)],
+  ])(
+    'stores no stop notice if a last health check of the candidate %s, and then leaves the candidate',
+    async (_, check) => {
+      await follow();
+      await start();
+      await pass(100);
+      health = () => (running === '2' ? check() : true);
+      await stop(1_100);
+      expect([notices(), cluster.report, running]).toEqual([[], null, '1']);
+    },
+  );
+
+  test.each([true, false])(
+    'during a reload that restarts the application is clean only if the application comes back (%s)',
+    async (comesBack) => {
+      await follow();
+      onStep = async (step, a) => {
+        if (step !== 'activate' || a !== '2') return;
+        health = () => false;
+        // The reload takes this long, in virtual time.
+        await sleep(2_000);
+        health = () => comesBack;
+      };
+      await start();
+      await stop(2_100);
+      expect([notices().length, cluster.report, running]).toEqual([comesBack ? 1 : 0, null, '1']);
+    },
+  );
+
+  test('on stored values is clean without a last health check', async () => {
+    await follow();
+    const check = vi.fn<() => boolean>(() => false);
+    health = check;
+    await stop();
+    expect([notices().length, check.mock.calls.length]).toEqual([1, 0]);
+  });
+
   test('keeps its status report until a slow region has stored the stop notice', async () => {
     await follow();
     cluster.latencyMs = 1_500;

@@ -41,6 +41,7 @@ class Follower implements PrefixFollower {
   #onSynced: (failure: string | null) => void = () => {};
   /** The client whose watch has delivered the prefix and has not failed since. */
   #client: InstanceClient | null = null;
+  #lastCheck: Promise<boolean> | null = null;
   #contactMs: number | null = null;
   /** True once the instance has the stored values, or knows how the values that it holds differ from them. */
   #mayRegister = false;
@@ -121,10 +122,13 @@ class Follower implements PrefixFollower {
     await this.#following;
   }
 
+  /** The instance stays registered during its last health check, because the result decides how the registration ends. */
   async #stop(): Promise<void> {
+    this.#lastCheck ??= this.#instance.checkBeforeStop();
+    const isHealthy = this.#lastCheck === null || (await this.#lastCheck);
     this.#ended.abort();
     this.#onSynced('stopped before the values were active');
-    await this.#instance.close();
+    await this.#instance.close(isHealthy);
   }
 
   async #follow(client: InstanceClient, succeeded: () => void): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Runtime } from '@skerry/client';
 import type { RolloutOptions } from './instance-types.ts';
 import { messageOf } from './source.ts';
+import { waitAtMost } from './timing.ts';
 
 interface HealthOwner {
   readonly runtime: Runtime;
@@ -74,6 +75,17 @@ export class Health {
     this.reason = null;
     this.passedMs = this.#check === undefined ? this.#owner.runtime.nowMs() : null;
     this.#schedule(0);
+  }
+
+  /** Ends the periodic checks, and runs one that begins now. Resolves with true if it passes in time. */
+  async checkOnce(): Promise<boolean> {
+    this.stop();
+    const over = new AbortController();
+    let hasPassed = false;
+    const check = this.#miss(over.signal).then((miss) => (hasPassed = miss === null));
+    await waitAtMost(this.#owner.runtime, this.#timeoutMs, check);
+    over.abort(checkEnded);
+    return hasPassed;
   }
 
   stop(): void {

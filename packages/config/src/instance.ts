@@ -162,11 +162,28 @@ export class Instance<T> {
     }
   }
 
-  /** Stops the instance. The application first returns to stored values, because nothing would supervise a candidate. */
-  async close(): Promise<void> {
-    const bake = this.#running;
-    const isSuspect = !!bake?.effect?.indexes.length && (bake.isRecovering || this.#health.hasMissed);
-    if (this.#steps.isStopAlwaysClean || !isSuspect) this.#reporter.leave();
+  /**
+   * Checks the health once more before a stop, or returns null if the stop needs no check. A supervisor may stop the instance because
+   * the candidate has just crashed the application, before the next periodic check has noticed that.
+   */
+  checkBeforeStop(): Promise<boolean> | null {
+    const isTesting = this.#isOnCandidate && !!this.#candidates.trial?.effect.indexes.length;
+    if (!isTesting || !this.#health.hasCheck || this.#isSuspect) return null;
+    const wasActivating = this.#isActivating;
+    return this.#health.checkOnce().then(async (hasPassed) => {
+      if (hasPassed || !wasActivating) return hasPassed;
+      // An application that a reload restarts is down for a moment.
+      await this.#working;
+      return this.#health.checkOnce();
+    });
+  }
+
+  /**
+   * Stops the instance. The application first returns to stored values, because nothing would supervise a candidate.
+   * `isHealthy` is the result of {@link checkBeforeStop}.
+   */
+  async close(isHealthy = true): Promise<void> {
+    if (this.#steps.isStopAlwaysClean || (isHealthy && !this.#isSuspect)) this.#reporter.leave();
     this.#closed.abort();
     this.#checking?.stop.abort();
     this.#health.stop();
@@ -174,6 +191,12 @@ export class Instance<T> {
     this.#candidates.unregister();
     this.#update();
     await this.#working;
+  }
+
+  /** The checks have not confirmed the candidate that runs, so it may be the reason for a stop. */
+  get #isSuspect(): boolean {
+    const bake = this.#running;
+    return !!bake?.effect?.indexes.length && (bake.isRecovering || this.#health.hasMissed);
   }
 
   /** The bake of the open trial, while its candidate is active. */

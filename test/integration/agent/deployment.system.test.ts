@@ -138,6 +138,10 @@ test("systemd restarts the manual's unit however often, and with whichever code,
   expect(service).toMatch(/^Restart=always$/m);
 });
 
+test("a restart of the application does not stop the manual's unit, so the agent sees a crash", () => {
+  expect(blockOfManual('ini')).not.toMatch(/^(?:PartOf|BindsTo|Requires|Requisite|StopPropagatedFrom)=/m);
+});
+
 test("the manual's unit and pod stop the agent before the application", () => {
   expect(blockOfManual('ini')).toMatch(/^After=.*nginx\.service/m);
   const { spec } = parse(blockOfManual('yaml')) as { spec: { containers: object[] } };

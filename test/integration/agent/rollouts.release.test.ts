@@ -48,23 +48,23 @@ test('a good change is promoted although its canary agent gets SIGTERM during th
   expect(hosts.map(({ loaded }) => loaded.join()).toSorted()).toEqual(['old,new', 'old,new,old']);
 });
 
-test('a good change is promoted although an application stops just before its agent', async () => {
+test('a candidate that crashes the application reaches no other instance, although a supervisor stops the agent before its next check', async () => {
   const fleet = await newFleet();
-  let isStopping = false;
-  const application = createServer((_, response) => {
-    response.writeHead(isStopping ? 503 : 200).end();
-    // The supervisor's signal reaches the agent a moment after the miss.
-    if (isStopping) setTimeout(() => canary.agent.signal('SIGTERM'), 30);
-  }).listen(0, '127.0.0.1');
+  let hasCrashed = false;
+  const application = createServer((_, response) => response.writeHead(hasCrashed ? 503 : 200).end()).listen(
+    0,
+    '127.0.0.1',
+  );
   onTestFinished(() => void application.close());
   await once(application, 'listening');
   const url = `http://127.0.0.1:${(application.address() as AddressInfo).port}/`;
-  const canary = fleet.add('canary', { flags: ['--health', url, '--health-misses', '1'] });
+  const canary = fleet.add('canary', { flags: ['--health', url, '--health-interval', '3s'] });
   await fleet.healthy(canary);
   await outputOf(fleet.apply({ main: 'new' }, '--stages', '1', '--bake', '100ms', '--hold'));
-  await fleet.healthy(fleet.add('web-1'));
-  isStopping = true;
-  await canary.agent.ended;
-  expect(await outputOf(fleet.run('rollout', 'promote', fleet.prefix))).toContain('waiting for web-1 to bake');
-  expect(await fleet.stored()).toBe('new');
+  const other = fleet.add('web-1');
+  await fleet.healthy(other);
+  hasCrashed = true;
+  await canary.stop();
+  const { code } = await fleet.run('rollout', 'promote', fleet.prefix).ended;
+  expect([code, await fleet.stored(), other.loaded.join()]).toEqual([2, 'old', 'old']);
 });

@@ -52,9 +52,8 @@ const pollMs = 50;
 const silenceMsMax = 3_000;
 const contactCheckMs = 500;
 /**
- * A supervisor signals the agent, its commands and the application at almost the same time, but in no fixed order. The
- * agent therefore waits this long before it reports a candidate's failed step or first failed health check. If the
- * agent's own signal arrives meanwhile, the rollout sees a clean stop instead of a failure.
+ * A supervisor signals the agent and its commands at almost the same time, but in no fixed order. The agent therefore waits this long
+ * before it reports a candidate's failed step. If the agent's own signal arrives meanwhile, the rollout sees a stop instead of a failure.
  */
 const signalSkewMs = 200;
 
@@ -82,7 +81,6 @@ class Agent {
   #client: Client | null = null;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
-  #hasProbeFailed = false;
   #hasExplainedSilence = false;
   #repairs = 0;
   /**
@@ -243,20 +241,9 @@ class Agent {
     });
   }
 
-  async #probe(probe: string, signal: AbortSignal): Promise<void> {
-    const { env, healthTimeoutMs = Number.POSITIVE_INFINITY } = this.#options;
-    const startMs = performance.now();
-    try {
-      await probeHealth(probe, { env: { ...env, SKERRY_DIR: this.#directory.path }, signal, output: this.#output });
-      this.#hasProbeFailed = false;
-    } catch (error) {
-      if (signal.aborted) throw error;
-      const isFirstMiss = !this.#hasProbeFailed && this.#follower?.status.rollout != null;
-      this.#hasProbeFailed = true;
-      const leftMs = startMs + healthTimeoutMs - performance.now();
-      if (isFirstMiss) await delay(Math.max(0, Math.min(signalSkewMs, leftMs / 2)));
-      throw error;
-    }
+  #probe(probe: string, signal: AbortSignal): Promise<void> {
+    const env = { ...this.#options.env, SKERRY_DIR: this.#directory.path };
+    return probeHealth(probe, { env, signal, output: this.#output });
   }
 
   async #step(step: Promise<void>, { rollout }: PrefixVersion): Promise<void> {
