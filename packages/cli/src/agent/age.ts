@@ -1,6 +1,5 @@
-import { readFile } from 'node:fs/promises';
-import { readText } from '@skerry/base';
 import { armor, Decrypter } from 'age-encryption';
+import { readIdentityLines } from './identity-file.ts';
 
 /* The library's errors quote the identity and the file, which may be unencrypted, so none of them leaves this module. */
 
@@ -30,12 +29,9 @@ function withoutArmor(file: Buffer): Uint8Array {
 
 /** Reads a file as `age-keygen` writes it. Other kinds of identities are skipped, because `sops` may use the same file. */
 async function loadIdentities(path: string): Promise<Decrypter> {
-  const content = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
-    throw new Error(`the identity file ${path} cannot be read (${code})`);
-  });
   const decrypter = new Decrypter();
   let count = 0;
-  for (const [index, line] of linesOf(content).entries()) {
+  for (const [index, line] of (await readIdentityLines(path)).entries()) {
     if (!line.startsWith('AGE-SECRET-KEY-')) continue;
     try {
       decrypter.addIdentity(line);
@@ -50,12 +46,15 @@ async function loadIdentities(path: string): Promise<Decrypter> {
   );
 }
 
-function linesOf(content: Uint8Array): string[] {
+/** Why `sops` can have found no key in the identity file, or null if the file is not to blame. */
+export async function identityProblem(path: string): Promise<string | null> {
   try {
-    return readText(content)
-      .split('\n')
-      .map((line) => line.trim());
-  } catch {
-    return [];
+    const lines = await readIdentityLines(path);
+    // Only `sops` can use a plugin, or a file with a passphrase.
+    if (!lines.some((line) => ['AGE-PLUGIN-', binaryStart, armorStart].some((start) => line.startsWith(start))))
+      await loadIdentities(path);
+    return null;
+  } catch (error) {
+    return (error as Error).message;
   }
 }

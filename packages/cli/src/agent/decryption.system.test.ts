@@ -91,6 +91,29 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     expect((await decrypt('a.age', file, identityOf(saved))).toString()).toBe('secret');
   });
 
+  test.each<[string, (text: string) => string | Buffer]>([
+    ['trailing spaces', (text) => text.replaceAll('\n', ' \t\n')],
+    [
+      'indentation, a byte-order mark and a stray line',
+      (text) => `\uFEFFPublic key: x\r\n${text.replaceAll(/^/gm, '  ')}`,
+    ],
+    ['UTF-16', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le')],
+  ])('an identity file with %s opens age files and SOPS files alike', async (_, save) => {
+    const identity = join(root, 'saved.key');
+    writeFileSync(identity, save(readFileSync(own.file, 'utf8')));
+    const files = { 'a.age': ageEncrypt('A=b\n', [own]), 'a.sops.env': sopsEncrypt('a.env', 'A=b\n', { to: [own] }) };
+    for (const [name, file] of Object.entries(files))
+      expect((await decrypt(name, file, { identity })).toString()).toBe('A=b\n');
+  });
+
+  test('a failure of sops blames an unusable identity file, and not the recipients', async () => {
+    const file = sopsEncrypt('a.env', 'A=b\n', { to: [own] });
+    const identity = join(root, 'damaged.key');
+    await expect(decrypt('a.sops.env', file, { identity })).rejects.toThrow(/128 \(the identity .* \(ENOENT\)\)$/);
+    writeFileSync(identity, readFileSync(own.file, 'utf8').trim().slice(0, -1));
+    await expect(decrypt('a.sops.env', file, { identity })).rejects.toThrow(/128 \(the key in line 3 .* is damaged\)$/);
+  });
+
   test('a failure of sops gives its exit status and what that means', async () => {
     const name = 'db.sops.yaml';
     const file = sopsEncrypt(name, 'user: shop\npassword: hunter2\n', { to: [own] });

@@ -15,9 +15,9 @@ export function formatsOf({ ageIdentity, sops }: DecryptionOptions): EncryptionF
 
 /** Returns the function that decrypts those formats. Its errors never quote a file or a key, so they can be reported. */
 export function decrypterOf({ ageIdentity, ...options }: DecryptionOptions & SopsOptions): Decrypt {
-  const env = { ...options.env, ...(ageIdentity !== null && { SOPS_AGE_KEY_FILE: ageIdentity }) };
   return async (ciphertext, value) => {
-    if (value.format === 'sops' || ageIdentity === null) return decryptSops(ciphertext, value, { ...options, env });
+    if (value.format === 'sops' || ageIdentity === null)
+      return decryptSops(ciphertext, value, { ...options, ageIdentity });
     // Most agents have no secrets, and need not load the ciphers.
     const { decryptAge } = await import('./age.ts');
     return decryptAge(ciphertext, ageIdentity);

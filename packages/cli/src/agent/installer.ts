@@ -1,5 +1,4 @@
 import { clusterOfMemory, type FollowPrefixOptions, type PrefixVersion } from '@skerry/config';
-import { decryptedName, encryptionOf } from '@skerry/protocol';
 import type { CommandOutput } from './command-output.ts';
 import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
@@ -7,6 +6,7 @@ import { needsHome, prefixesOf } from './layers.ts';
 import type { Log } from './log.ts';
 import { filesOf, isDecryptedAlike, type Content } from './recorded-secrets.ts';
 import type { Reloader } from './reloader.ts';
+import { secretWarnings } from './secret-warnings.ts';
 import type { Origin, VersionedDirectory } from './versioned-directory.ts';
 
 export interface InstallerOptions extends Pick<HookOptions, 'env'> {
@@ -44,8 +44,8 @@ export class Installer {
   readonly #options: InstallerOptions;
   /** The files whose absolute paths the last check warned of. */
   #naming = new Set<string>();
-  /** The encrypted file that the last warning named. */
-  #ciphertextPath: string | null = null;
+  /** The files of the last version that had a warning about their encryption. */
+  #warnedSecrets: ReadonlySet<string> = new Set();
   #returnProblem: string | null = null;
   #hasReloadFailed = false;
 
@@ -118,7 +118,7 @@ export class Installer {
     const { rollout, decrypted } = version;
     output.hasSecrets ||= decrypted !== undefined;
     const path = await this.#directory.stage(this.#valid(version));
-    this.#warnOfCiphertext(filesOf(version));
+    this.#warnOfSecrets(version);
     if (check === undefined) return;
     this.#warnOfAbsolutePaths(filesOf(version));
     try {
@@ -136,6 +136,8 @@ export class Installer {
     const { reloader, log, output } = this.#options;
     const { digest, rollout, decrypted } = version;
     output.hasSecrets ||= decrypted !== undefined;
+    // The version that an earlier process left is activated without a check.
+    this.#warnOfSecrets(version);
     const before = directory.current;
     const isFirst = before === null && directory.record === null;
     // The follower verifies only the active version, and no version is active while a failed reload is being retried.
@@ -277,18 +279,13 @@ export class Installer {
     return content;
   }
 
-  /**
-   * Warns if an encrypted file replaces its plain form, and the agent lacks the flag to decrypt it. The application
-   * then loses the plain file.
-   */
-  #warnOfCiphertext(files: FileSet): void {
-    const before = new Set(this.#directory.record?.paths);
-    const path = [...files.keys()].find((one) => before.has(decryptedName(one)) && !files.has(decryptedName(one)));
-    if (path === undefined || path === this.#ciphertextPath) return;
-    this.#ciphertextPath = path;
-    const flag = encryptionOf(path) === 'age' ? '--age-identity' : '--sops';
-    const message = `warning: ${JSON.stringify(path)} replaces ${JSON.stringify(decryptedName(path))}, but stays encrypted without ${flag}`;
-    this.#options.log('problem', message, { kind: 'ciphertext' });
+  /** Warns once of each file, for as long as the versions have it. */
+  #warnOfSecrets(content: Content): void {
+    const { decrypts, log } = this.#options;
+    const warnings = secretWarnings(content, { decrypts, before: new Set(this.#directory.record?.paths) });
+    for (const [path, text] of warnings)
+      if (!this.#warnedSecrets.has(path)) log('problem', `warning: ${text}`, { kind: 'ciphertext' });
+    this.#warnedSecrets = new Set(warnings.keys());
   }
 
   #warnOfAbsolutePaths(files: FileSet): void {

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
+import { armoredSample, sopsYamlSample } from '../../../../test/lib/encrypted-samples.ts';
 import {
   candidate,
   hostOf,
@@ -118,6 +119,26 @@ test('an agent without --sops warns when a SOPS file replaces an unencrypted fil
   expect(host.log.filter((line) => line.startsWith('warning'))).toEqual([
     'warning: "db.sops.yaml" replaces "db.yaml", but stays encrypted without --sops',
   ]);
+});
+
+test('an agent warns once of each file that stays encrypted or has a plain value', async () => {
+  const host = hostOf('volume', { decrypts: ['sops'] });
+  const files = {
+    'secrets.enc.yaml': sopsYamlSample(),
+    'tls.key.age': armoredSample(),
+    'typed.yaml': sopsYamlSample('data: hunter2\n', 'encrypted_regex: ^data$'),
+    'cache.max.age': '60',
+  };
+  const warnings = (): string[] => host.log.filter((line) => line.startsWith('warning')).toSorted();
+  await host.start();
+  await host.install(files);
+  await host.install({ ...files, main: 'B' });
+  expect(warnings()).toEqual([
+    expect.stringMatching(/^warning: "secrets.enc.yaml" is encrypted with SOPS, .* rename it to secrets.sops.yaml$/),
+    'warning: "tls.key.age" stays encrypted without --age-identity',
+    expect.stringMatching(/^warning: "typed.yaml", line 1: .* plain value that its encrypted_regex/),
+  ]);
+  expect(warnings().join()).not.toContain('hunter2');
 });
 
 describe('the output of a check or reload command', () => {

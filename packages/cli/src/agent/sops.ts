@@ -2,11 +2,14 @@ import type { EncryptedValue } from '@skerry/config';
 import { sopsTypeOf } from '@skerry/protocol';
 import { CliError } from '../base/exit-code.ts';
 import { runFilter, runHook, type HookOptions, type OutputPolicy } from './hooks.ts';
+import { keysThatSopsMisses } from './identity-file.ts';
 
 export interface SopsOptions extends Pick<HookOptions, 'env'>, Pick<OutputPolicy, 'onOutput'> {
   /** The time limit of each run. */
   readonly timeoutMs: number;
 }
+
+const noKeyCode = '128';
 
 /** What the exit codes of `sops` mean, because its output is usually discarded. */
 const meanings: Readonly<Record<string, string>> = {
@@ -15,7 +18,7 @@ const meanings: Readonly<Record<string, string>> = {
   24: 'its metadata is damaged',
   25: 'one of its values is damaged or not encrypted',
   51: 'it was changed after it was encrypted',
-  128: 'this instance has no usable key for any of the recipients',
+  [noKeyCode]: 'this instance has no usable key for any of the recipients',
 };
 
 /** Throws unless the program is installed. It is not run, because `sops --version` contacts the internet. */
@@ -26,16 +29,30 @@ export async function requireSops({ env }: Pick<HookOptions, 'env'>): Promise<vo
 }
 
 /** The file reaches `sops` through a pipe, so neither its name nor its plaintext is exposed to a shell or a temporary file. */
-export function decryptSops(
+export async function decryptSops(
   ciphertext: Uint8Array,
   { name, signal }: EncryptedValue,
-  { env, timeoutMs, onOutput }: SopsOptions,
+  { ageIdentity, timeoutMs, onOutput, ...options }: SopsOptions & { readonly ageIdentity: string | null },
 ): Promise<Uint8Array> {
   const type = sopsTypeOf(name);
   const command = `sops --decrypt --input-type ${type} --output-type ${type} /dev/stdin`;
+  const env = ageIdentity === null ? options.env : await withIdentity(options.env, ageIdentity);
   const output = { isQuoted: false, onOutput };
-  return runFilter(command, ciphertext, { name: 'sops', env, timeoutMs, signal, output }).catch((error: Error) => {
-    const meaning = meanings[/exited with (\d+)$/.exec(error.message)?.[1] ?? ''];
-    throw meaning === undefined ? error : new Error(`${error.message} (${meaning})`);
-  });
+  try {
+    return await runFilter(command, ciphertext, { name: 'sops', env, timeoutMs, signal, output });
+  } catch (error) {
+    const { message } = error as Error;
+    const code = /exited with (\d+)$/.exec(message)?.[1] ?? '';
+    const mayBeIdentity = code === noKeyCode && ageIdentity !== null;
+    const meaning =
+      (mayBeIdentity ? await (await import('./age.ts')).identityProblem(ageIdentity) : null) ?? meanings[code];
+    throw meaning === undefined ? error : new Error(`${message} (${meaning})`);
+  }
+}
+
+/** Keys that `sops` would miss in the file reach it through its environment, so that no copy of them is written to a disk. */
+async function withIdentity(env: SopsOptions['env'], path: string): Promise<SopsOptions['env']> {
+  const keys = await keysThatSopsMisses(path);
+  const missed = keys.length > 0 && { SOPS_AGE_KEY: [...keys, env['SOPS_AGE_KEY'] ?? ''].join('\n') };
+  return { ...env, SOPS_AGE_KEY_FILE: path, ...missed };
 }
