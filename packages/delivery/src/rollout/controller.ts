@@ -176,7 +176,7 @@ class Controller {
     this.#report('namesakes', verdict.tally);
     for (const process of unproven) this.#proven.add(process);
     for (const dueMs = observer.nowMs + expiryMs; observer.nowMs < dueMs;) {
-      await feed.changed(Math.min(dueMs - observer.nowMs, this.#store.confirmMs / 10));
+      await feed.changed(Math.min(dueMs - observer.nowMs, this.#store.waits.deadlineCheckMs));
       if (!feed.isLoaded) continue;
       const hasEnded = feed.records.hasEnded(this.#start.id) || feed.records.failures(this.#start.id).length > 0;
       if (hasEnded || presentIn(feed.records).length === 0) break;

@@ -22,30 +22,30 @@ export class Heartbeat {
 
   /** Revokes the lease, so that an interrupted rollout shows as unattended immediately. If that takes long, the lease expires. */
   async stop(): Promise<void> {
-    const { db, confirmMs } = this.#store;
+    const { db, waits } = this.#store;
     this.#stop.abort();
     await this.#running;
     const over = new AbortController();
-    await Promise.race([this.#lease?.revoke(), sleep(db, confirmMs / 5, over.signal)]).catch(ignoreRefusal);
+    await Promise.race([this.#lease?.revoke(), sleep(db, waits.heartbeatRevokeMs, over.signal)]).catch(ignoreRefusal);
     over.abort();
   }
 
   async #run(): Promise<void> {
-    const { db, confirmMs } = this.#store;
+    const { db, waits } = this.#store;
     const { signal } = this.#stop;
     while (!signal.aborted) {
       if (this.#lease?.held !== true) await this.#begin().catch(ignoreRefusal);
-      await sleep(db, confirmMs / 5, signal).catch(ignoreRefusal);
+      await sleep(db, waits.heartbeatCheckMs, signal).catch(ignoreRefusal);
     }
   }
 
   /** A lease stays in its region, so after a failover the controller takes a new one in the region that serves it. */
   async #begin(): Promise<void> {
-    const { db, keys, confirmMs } = this.#store;
+    const { db, keys, waits } = this.#store;
     const serving = db.connection?.region ?? db.home;
     const client = serving === db.home ? db : (db.inRegion?.(serving) ?? db);
     const attempt = new AbortController();
-    const cancel = db.runtime.setTimer(2 * confirmMs, () => attempt.abort());
+    const cancel = db.runtime.setTimer(waits.heartbeatWriteMs, () => attempt.abort());
     this.#stop.signal.addEventListener('abort', () => attempt.abort(), { signal: attempt.signal });
     const call = { signal: attempt.signal, regions: 1 };
     try {

@@ -55,7 +55,7 @@ export class StageObserver {
     this.#store = store;
     this.#start = start;
     this.#options = options;
-    this.#patience = { bakeMs, deadlineMs, callMs: options.callMs, noticeMs: (2 * store.confirmMs) / 5 };
+    this.#patience = { bakeMs, deadlineMs, callMs: options.callMs, noticeMs: store.waits.stopNoticeMs };
     this.#caller = randomHex(store.db.runtime.random, 4);
     this.#deadlines = new Deadlines(this.#patience);
     this.#effects = new Effects(start, [], new Map());
@@ -120,19 +120,19 @@ export class StageObserver {
     let [count, progressMs, hasStalled] = [0, this.nowMs, false];
     for (;;) {
       const seen = await this.look(nonce);
-      hasStalled ||= this.nowMs - progressMs >= this.#store.confirmMs;
+      hasStalled ||= this.nowMs - progressMs >= this.#store.waits.rollCallStallMs;
       if (seen === null) continue;
       if (seen.verdict.kind !== 'unconfirmed') return { seen, hasStalled };
       const { length } = seen.members.filter(({ report }) => report?.confirms?.includes(nonce) === true);
       if (length > count) [count, progressMs] = [length, this.nowMs];
       // The silent instances may be in a region that was lost.
-      if (this.nowMs - progressMs >= this.#store.confirmMs) await this.#probeAgain();
+      if (this.nowMs - progressMs >= this.#store.waits.rollCallStallMs) await this.#probeAgain();
     }
   }
 
   /** Waits briefly for a change of the records, and acts on it. Returns null if the feed is not up to date. */
   async look(nonce?: string): Promise<Evidence | null> {
-    await this.feed.changed(this.#store.confirmMs / 10);
+    await this.feed.changed(this.#store.waits.deadlineCheckMs);
     if (!this.feed.isLoaded || this.#isFeedCatchingUp) return null;
     const evidence = this.#glance(nonce);
     if (evidence === null || evidence.verdict.kind === 'missing') {
@@ -172,7 +172,7 @@ export class StageObserver {
 
   /** Keeps a feed that lags, or a region that is lost, from causing a busy loop of reads. */
   pause(): Promise<void> {
-    return sleep(this.#store.db, this.#store.confirmMs / 10, this.#store.options.signal);
+    return sleep(this.#store.db, this.#store.waits.pollMs, this.#store.options.signal);
   }
 
   get nowMs(): number {
@@ -198,7 +198,7 @@ export class StageObserver {
     const isUrgent = records.hasEnded(id) || records.failures(id).length > 0;
     const lacksOne = processes.some((process) => records.selections.get(process)?.id !== id);
     if (!lacksOne) this.#selected = null;
-    return lacksOne && !isUrgent && this.nowMs - atMs < this.#store.confirmMs;
+    return lacksOne && !isUrgent && this.nowMs - atMs < this.#store.waits.feedLagMs;
   }
 
   #weigh(situation: Situation, nonce: string | undefined, atMs: number): Evidence {
@@ -240,7 +240,7 @@ export class StageObserver {
 
   /** How long a stage waits for an instance to start. */
   get #startMsMax(): number {
-    return Math.min(this.#start.deadlineMs, 3 * this.#store.confirmMs);
+    return Math.min(this.#start.deadlineMs, this.#store.waits.instanceStartMs);
   }
 
   /** A member lacks its selection if the stage has just begun, or if a concurrent rollout that lost has replaced it. */
@@ -274,7 +274,7 @@ export class StageObserver {
   }
 
   async #probeAgain(): Promise<void> {
-    if (this.nowMs - this.#probedMs >= this.#store.confirmMs) await this.#probe();
+    if (this.nowMs - this.#probedMs >= this.#store.waits.probeIntervalMs) await this.#probe();
   }
 
   async #probe(): Promise<ReadonlySet<string>> {

@@ -101,7 +101,7 @@ async function settle(
   };
   let { records } = first;
   for (let check = 1; check <= checksMax && !isSettled(records); check++) {
-    await sleep(store.db, store.confirmMs / 25, store.options.signal);
+    await sleep(store.db, store.waits.settleCheckMs, store.options.signal);
     const isWorthReading = followed === undefined ? check <= 5 || check % 5 === 0 : isSettled(followed);
     if (isWorthReading || (check === checksMax && !isPromoted)) records = withRoster(await store.read(), records);
   }

@@ -40,7 +40,7 @@ export async function findOwnRollout(store: RolloutStore, planned: PlannedChange
 
 /** Waits for as long as the heartbeat of a killed controller can last. Resolves to the state at the end of the wait. */
 export async function awaitUnattended(store: RolloutStore, planned: PlannedChange): Promise<OwnRollout | null> {
-  const pollMs = store.confirmMs / 10;
+  const { pollMs } = store.waits;
   for (let waitedMs = pollMs; ; waitedMs += pollMs) {
     await sleep(store.db, pollMs, store.options.signal);
     const own = await findOwnRollout(store, planned);

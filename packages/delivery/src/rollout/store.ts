@@ -14,6 +14,7 @@ import { DeliveryError } from '../errors.ts';
 import { limitsOf } from '../store.ts';
 import { controllerKeys, type ControllerKeys } from './formats.ts';
 import { RolloutRecords, type Stored, type StoredKeys } from './records.ts';
+import { waitsOf, type Waits } from './waits.ts';
 
 export type RolloutClient = Pick<
   Client,
@@ -41,7 +42,7 @@ export interface RolloutOptions extends RolloutCallOptions {
   readonly author?: string | null;
   /** The time for the records, in milliseconds since the Unix epoch. No write depends on it. The default is `Date.now`. */
   readonly wallClock?: () => number;
-  /** How long a region may take to confirm a write before it counts as unreachable. The default is 5000. */
+  /** How long a region may take to confirm a write before it counts as unreachable. The other waits scale with it. The default is 5000. */
   readonly confirmMs?: number;
   /** Promotes or restores values although they may violate a schema. This needs the right to operate. */
   readonly skipSchema?: boolean | undefined;
@@ -57,18 +58,18 @@ export class RolloutStore {
   readonly prefix: string;
   readonly keys: ControllerKeys;
   readonly options: RolloutOptions;
-  readonly confirmMs: number;
+  readonly waits: Waits;
   readonly #call: CallOptions;
 
   constructor(db: RolloutClient, prefix: string, options: RolloutOptions) {
     const problem = prefixProblem(prefix);
     if (problem !== null) throw new DeliveryError('BAD_PREFIX', `the prefix ${problem}`);
-    const { blocking = true, timeoutMs, signal, confirmMs = 5_000 } = options;
+    const { blocking = true, timeoutMs, signal, confirmMs } = options;
     this.db = db;
     this.prefix = prefix;
     this.keys = controllerKeys(prefix);
     this.options = options;
-    this.confirmMs = confirmMs;
+    this.waits = waitsOf(confirmMs);
     // A client's default of waiting for other regions would keep an abort from working in a region that is cut off.
     this.#call = { blocking, regions: 1, ...(timeoutMs !== undefined && { timeoutMs }), ...(signal && { signal }) };
   }
@@ -216,7 +217,7 @@ export class RolloutStore {
   }
 
   #bounded(regions: RegionCount): CallOptions & { readonly timeoutMs: number } {
-    return { ...this.#call, blocking: false, timeoutMs: this.confirmMs, regions };
+    return { ...this.#call, blocking: false, timeoutMs: this.waits.regionMs, regions };
   }
 
   #timeout(ticket?: string): SkerryError {
