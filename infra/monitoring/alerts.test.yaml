@@ -253,6 +253,26 @@ tests:
       - eval_time: 10m
         alertname: SkerryInstancesUnhealthy
         exp_alerts: []
+  - name: missing instances fire one alert for their prefix, but a restart fires none
+    interval: 1m
+    input_series:
+      - series: 'skerry_instances_missing{region="north",node="a",prefix="shop/"}'
+        values: '2x8 0x3'
+      - series: 'skerry_instances_missing{region="south",node="c",prefix="shop/"}'
+        values: '2x8 0x3'
+      - series: 'skerry_instances_missing{region="north",node="a",prefix="restarted/"}'
+        values: '0 0 0 1 1 1 1 0x4'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: SkerryInstancesMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, prefix: shop/ }
+            exp_annotations:
+              summary: 'shop/: missing instances: 2'
+              runbook_url: docs/operations.md#skerryinstancesmissing
+      - eval_time: 10m
+        alertname: SkerryInstancesMissing
+        exp_alerts: []
   - name: an unattended or failed rollout fires one alert, but a running, held, resumed or promptly aborted one fires none
     interval: 1m
     input_series:

@@ -184,6 +184,13 @@ groups:
         annotations:
           summary: '{{ or $labels.prefix "unnamed prefixes" }}: unhealthy instances: {{ $value }}'
           runbook_url: docs/operations.md#skerryinstancesunhealthy
+      - alert: SkerryInstancesMissing
+        expr: max by (prefix) (skerry_instances_missing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.prefix "unnamed prefixes" }}: missing instances: {{ $value }}'
+          runbook_url: docs/operations.md#skerryinstancesmissing
       - alert: SkerryRolloutUnattended
         expr: max by (prefix) (skerry_rollouts_open{state="unattended"}) > 0
         for: 2m

@@ -16,10 +16,15 @@ export function servingRegion({ via, region }: Pick<InstanceReport, 'via' | 'reg
   return via ?? region;
 }
 
-/** The processes whose reports are ignored, because their instances have registered again. */
+/**
+ * The processes whose reports are ignored, because their instances have registered again. The reports must be those of one prefix.
+ * A report replaces only another process of the same instance name, so that it cannot hide the rest of the fleet.
+ */
 export function supersededProcesses(reports: Iterable<InstanceReport>): Set<string> {
+  const byProcess = new Map(Array.from(reports, (report) => [report.process, report]));
   const processes = new Set<string>();
-  for (const { earlier = [] } of reports) for (const id of earlier) processes.add(id);
+  for (const { name, process, earlier = [] } of byProcess.values())
+    for (const id of earlier) if (id !== process && byProcess.get(id)?.name === name) processes.add(id);
   return processes;
 }
 

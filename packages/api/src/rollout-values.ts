@@ -123,3 +123,7 @@ export const readInstanceFailure: RecordReader<InstanceFailure> = readerOf<Insta
   reason: text,
   afterMs: amount,
 });
+/** Reads the one field of an apply record that nodes need. It returns null if the record states no number. */
+export const readStatedInstances: RecordReader<{ readonly minInstances: number }> = readerOf<{
+  readonly minInstances: number;
+}>({ minInstances: amount });

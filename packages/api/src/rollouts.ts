@@ -50,6 +50,8 @@ export interface RolloutKeys {
   failure(id: string, instance: string): string;
   /** A {@link StopNotice}. */
   stopped(processId: string): string;
+  /** Exists once an instance has registered. It has no lease, and its name has one segment, so that the cleanup of 0.5 keeps it. */
+  readonly seen: string;
 }
 
 export function rolloutKeys(prefix: string): RolloutKeys {
@@ -73,6 +75,7 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     report: (processId) => recordKey('report', prefix, `instance/${processId}`),
     failure: (id, instance) => recordKey('report', prefix, `failure/${id}/${instance}`),
     stopped: (processId) => recordKey('report', prefix, `stopped/${processId}`),
+    seen: recordKey('report', prefix, 'seen'),
   };
 }
 

@@ -115,3 +115,15 @@ test.each(['shop/', 'shop/a/b/'])('a plan of %s is refused while shop/a/ is appl
   await expect(plan(db, numbered(1), { prefix: nested })).rejects.toMatchObject({ code: 'BAD_PREFIX' });
   await expect(plan(db, numbered(1), { prefix: 'shop/ab/' })).resolves.toMatchObject({ record: null });
 });
+
+test('the apply record forgets its oldest pruned names before it exceeds its size limit', async () => {
+  const store = new MemoryStore({ valueBytesMax: 300 });
+  const planOf = (name: string) => plan(store.db, filesOf([[name, 'v']]), { prefix: 'p/', prune: true });
+  const names = Array.from({ length: 30 }, (_, index) => `generated-${index}`);
+  for (const name of names) await apply(store.db, await planOf(name));
+  for (const name of ['generated-0', 'generated-28']) store.write(`p/${name}`, 'v');
+  expect(await planOf('generated-29')).toMatchObject({
+    entries: [{ key: 'p/generated-28', action: 'drift' }],
+    unmanagedKeys: ['p/generated-0'],
+  });
+});

@@ -10,8 +10,9 @@ import {
 import { DeliveryError } from './errors.ts';
 import type { Plan } from './plan-types.ts';
 import { applyRecordKey } from './record.ts';
-import { makeWay, tidyUp, type TakeoverOptions } from './rollout/abandoned.ts';
+import { makeWay, restoredKeys, tidyUp, type TakeoverOptions } from './rollout/abandoned.ts';
 import { requireNoRollout } from './rollout/guard.ts';
+import { forgetInstances } from './rollout/seen.ts';
 import { readRecord } from './snapshot.ts';
 import { callOptionsOf, explainForbidden, limitsOf, type Store } from './store.ts';
 
@@ -25,6 +26,8 @@ export interface ApplyOptions extends Decisions, CallOptions, TakeoverOptions {
   readonly wallClock?: () => number;
   /** If false, a change that exceeds one transaction runs as several. The default is true, which refuses such a change. */
   readonly atomic?: boolean;
+  /** True of the paths that were left out of the plan. Their absence does not count as the revert of an open rollout. */
+  readonly isExcluded?: (path: string) => boolean;
   /** Called after each transaction with the number of keys written so far. */
   readonly onProgress?: (written: number, total: number) => void;
 }
@@ -60,11 +63,12 @@ export function prepare(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOpt
 
 /**
  * Writes the changes of a plan and the apply record in one transaction. It needs `write` on the whole prefix. It first aborts an open
- * rollout that has failed, or is unattended and past its deadline, and refuses if another one is open.
+ * rollout that has failed, is unattended and past its deadline, or was reverted by `head`. It refuses if another one is open.
  */
 export async function apply(db: Store, plan: Plan, options: ApplyOptions = {}): Promise<ApplyResult> {
   const parts = prepare(db, plan, options);
-  const { unchanged, aborted } = await makeWay(db, plan.prefix, options);
+  const restores = restoredKeys(plan, options);
+  const { unchanged, aborted } = await makeWay(db, plan.prefix, { ...options, restores });
   const result = await writeParts(db, { plan, parts, noRollout: unchanged }, options);
   if (aborted !== null && result.valid) await tidyUp(db, plan.prefix, options);
   return result;
@@ -125,10 +129,16 @@ async function confirmUnchanged(db: Store, call: CallOptions): Promise<ApplyResu
   return { ...unchanged, valid, timeout, replicatedTo };
 }
 
-/** Drops the apply record of a prefix, and leaves its keys. Resolves to null if there is no record. */
+/** Drops the apply record of a prefix, and the fact that it had instances. The keys stay. Resolves to null if there is no record. */
 export async function forget(db: Store, prefix: string, options: CallOptions = {}): Promise<Response | null> {
   const call = callOptionsOf(options);
   await requireNoRollout(db, prefix, call);
   if ((await readRecord(db, prefix, call)).value === null) return null;
-  return db.delete(applyRecordKey(prefix), call).catch((error: unknown) => explainForbidden(error, 'write', prefix));
+  try {
+    // The record goes last, so that running the command again completes it.
+    await forgetInstances(db, prefix, call);
+    return await db.delete(applyRecordKey(prefix), call);
+  } catch (error) {
+    return explainForbidden(error, 'write', prefix);
+  }
 }

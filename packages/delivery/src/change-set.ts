@@ -2,7 +2,15 @@ import type { Txn, TxnAction } from '@skerry/client';
 import { messageBytesMax } from '@skerry/protocol';
 import { DeliveryError, tooManyFiles } from './errors.ts';
 import type { KeyChange, Plan, PlanEntry } from './plan-types.ts';
-import { applyRecordKey, encodeRecord, hashOf, type ApplyRecord, type Attribution, type Commit } from './record.ts';
+import {
+  applyRecordKey,
+  encodeRecord,
+  fitRecord,
+  hashOf,
+  type ApplyRecord,
+  type Attribution,
+  type Commit,
+} from './record.ts';
 import { schemaWrite } from './schema-change.ts';
 import type { Limits } from './store.ts';
 
@@ -16,6 +24,17 @@ export interface Decisions {
   readonly skipSchema?: boolean | undefined;
   /** The git commit of the files. It is recorded even if they are unchanged. */
   readonly commit?: Commit | undefined;
+  /** The manifest that describes the files. It is recorded like the commit. */
+  readonly origin?: Origin | undefined;
+  /** The number of instances that `status` and the alerts expect. Null removes the recorded number, which stays by default. */
+  readonly statedInstances?: number | null | undefined;
+}
+
+export interface Origin {
+  /** The path of the manifest in its git checkout. */
+  readonly manifest: string;
+  /** True if the last apply came from another manifest, or from a commit that this history lacks. */
+  readonly followsOther: boolean;
 }
 
 /** The writes of one transaction. It is independent of the plan, so it can be stored and run later. */
@@ -40,7 +59,8 @@ export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): 
   const isWritten = ({ action }: PlanEntry): boolean =>
     action === 'drift' ? decisions.drift === 'overwrite' : action !== 'orphan';
   const written = entries.filter(isWritten);
-  requireValid(plan, written, decisions);
+  requireValidFiles(plan, decisions);
+  requireRegisters(written);
   requireDecisions(plan, written, decisions);
   const recorded = plan.record?.hashes ?? new Map<string, string>();
   const hashes = new Map(plan.unchanged);
@@ -51,11 +71,13 @@ export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): 
     if (typeof hash === 'string') hashes.set(path, hash);
   }
   const isRecorded = hashes.size === recorded.size && [...hashes].every(([path, hash]) => recorded.get(path) === hash);
+  const notes = notesOf(plan, { decisions, isWritten });
   if (written.length === 0 && isRecorded && plan.schemas === undefined) {
-    const { commit } = decisions;
-    if (commit === undefined || !isNews(commit, plan.record?.commit)) return null;
+    const { commit: last, manifest, minInstances } = plan.record ?? {};
+    const commit = decisions.commit !== undefined && isNews(decisions.commit, last) ? decisions.commit : last;
+    if (commit === last && notes.manifest === manifest && notes.minInstances === minInstances) return null;
     // The record keeps the author, message and time of the last change. An undo compares them to detect a later apply.
-    return { prefix, changes: [], record: { ...(plan.record ?? by), commit, hashes }, recordVersion };
+    return { prefix, changes: [], record: { ...(plan.record ?? by), commit, hashes, ...notes }, recordVersion };
   }
   const changes = written.map(({ key, file, stored }) => ({
     key,
@@ -66,7 +88,26 @@ export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): 
   // An apply without a commit keeps the recorded one, so that a pipeline with an older commit is still refused.
   const commit = decisions.commit ?? asModified(plan.record?.commit);
   const schemas = plan.schemas && { schemas: schemaWrite(prefix, plan.schemas) };
-  return { prefix, changes, ...schemas, record: { ...by, ...(commit && { commit }), hashes }, recordVersion };
+  return { prefix, changes, ...schemas, record: { ...by, ...(commit && { commit }), hashes, ...notes }, recordVersion };
+}
+
+/** The fields of the next record that later plans and the monitoring need. */
+function notesOf(
+  { prefix, entries, unchanged, record }: Plan,
+  { decisions, isWritten }: { readonly decisions: Decisions; readonly isWritten: (entry: PlanEntry) => boolean },
+): Pick<ApplyRecord, 'manifest' | 'inherited' | 'pruned' | 'minInstances'> {
+  const { origin, statedInstances = record?.minInstances } = decisions;
+  const pathsOf = (test: (entry: PlanEntry) => boolean): string[] =>
+    entries.filter(test).map(({ key }) => key.slice(prefix.length));
+  const written = new Set(pathsOf(isWritten));
+  const stillPruned = record?.pruned?.filter((path) => !written.has(path) && !unchanged.has(path)) ?? [];
+  const wasInherited = new Set(origin?.followsOther === true ? record?.hashes.keys() : record?.inherited);
+  return {
+    manifest: origin?.manifest ?? record?.manifest,
+    inherited: pathsOf((entry) => !isWritten(entry)).filter((path) => wasInherited.has(path)),
+    pruned: [...stillPruned, ...pathsOf((entry) => isWritten(entry) && entry.file === null)],
+    minInstances: statedInstances ?? undefined,
+  };
 }
 
 function isNews(commit: Commit, recorded: Commit | undefined): boolean {
@@ -77,14 +118,22 @@ function asModified(commit: Commit | undefined): Commit | undefined {
   return commit && { ...commit, modified: true };
 }
 
-function requireValid({ problems }: Plan, written: readonly PlanEntry[], { skipSchema }: Decisions): void {
-  const details = [
-    ...problems.filter(({ violation }) => violation === undefined || skipSchema !== true).map(({ message }) => message),
-    ...written
-      .filter(({ file, stored }) => file !== null && stored?.value === null)
-      .map(({ key }) => `${key}: the key holds another type than a register; delete it first`),
-  ];
-  if (details.length > 0) throw new DeliveryError('INVALID', 'these files cannot be applied', details);
+export function requireValidFiles({ problems }: Plan, { skipSchema }: Decisions): void {
+  requireNone(
+    problems.filter(({ violation }) => violation === undefined || skipSchema !== true).map(({ message }) => message),
+  );
+}
+
+function requireRegisters(written: readonly PlanEntry[]): void {
+  requireNone(written.filter(({ file, stored }) => file !== null && stored?.value === null).map(otherTypeText));
+}
+
+export function otherTypeText({ key }: PlanEntry): string {
+  return `${key}: the key holds another type than a register; delete it first`;
+}
+
+function requireNone(problems: readonly string[]): void {
+  if (problems.length > 0) throw new DeliveryError('INVALID', 'these files cannot be applied', problems);
 }
 
 function requireDecisions(plan: Plan, written: readonly PlanEntry[], { drift, allowMassDelete }: Decisions): void {
@@ -138,19 +187,29 @@ export function splitChangeSet(whole: ChangeSet, previous: ApplyRecord | null, l
     else hashes.set(path, hash);
   };
   for (const { key } of changes) copyHash(key, previous);
-  const recordBytes = Math.max(encodeRecord(record).length, encodeRecord({ ...record, hashes }).length);
+  const bytesOf = (one: ApplyRecord): number => encodeRecord(fitRecord(one, limits.valueBytesMax)).length;
+  const recordBytes = Math.max(bytesOf(record), bytesOf({ ...record, hashes }));
   const reservedBytes = 1_024 + messageBytesMax + requestBytes(applyRecordKey(prefix), recordBytes) + 3 * prefix.length;
   const schemaBytes = schemas === undefined ? 0 : requestBytes(schemas.key, schemas.value?.length ?? 0);
   const txnOperationsMax = limits.txnOperationsMax - (schemas === undefined ? 0 : 2);
   const batches = batchesOf(changes, { ...limits, txnOperationsMax }, reservedBytes + schemaBytes);
+  const pending = new Set(changes.map(({ key }) => key));
+  const isPending = (path: string): boolean => pending.has(prefix + path);
   return batches.map((batch, at) => {
-    for (const { key } of batch) copyHash(key, record);
+    for (const { key } of batch) {
+      copyHash(key, record);
+      pending.delete(key);
+    }
+    const pruned = [
+      ...(previous?.pruned ?? []).filter(isPending),
+      ...(record.pruned ?? []).filter((path) => !isPending(path)),
+    ];
     const commit = at < batches.length - 1 && record.commit && { commit: asModified(record.commit) };
     const part = {
       ...whole,
       changes: batch,
       ...(at > 0 && schemas && { schemas: undefined }),
-      record: { ...record, ...commit, hashes: new Map(hashes) },
+      record: fitRecord({ ...record, ...commit, pruned, hashes: new Map(hashes) }, limits.valueBytesMax),
     };
     if (encodeRecord(part.record).length > limits.valueBytesMax) throw tooManyFiles(limits.valueBytesMax);
     return part;

@@ -7,7 +7,7 @@ export interface Snapshot extends Pick<
   Plan,
   'prefix' | 'region' | 'behind' | 'unmanaged' | 'unmanagedKeys' | 'record' | 'recordVersion'
 > {
-  /** The keys that have a file or are recorded, by their path below the prefix. */
+  /** The keys that have a file, are recorded or were pruned, by their path below the prefix. */
   readonly stored: ReadonlyMap<string, StoredValue>;
 }
 
@@ -17,11 +17,13 @@ export interface Snapshot extends Pick<
  */
 export function compare(files: Files, { stored, ...state }: Snapshot, mayPrune: (path: string) => boolean): Plan {
   const recorded = state.record?.hashes ?? new Map<string, string>();
+  const pruned = new Set(state.record?.pruned?.filter((path) => stored.has(path) && !recorded.has(path)));
   const entries: PlanEntry[] = [];
   const unchanged = new Map<string, string>();
-  for (const path of [...new Set([...files.keys(), ...recorded.keys()])].toSorted(compareText)) {
+  for (const path of [...new Set([...files.keys(), ...recorded.keys(), ...pruned])].toSorted(compareText)) {
     const sides = { file: files.get(path) ?? null, stored: stored.get(path) ?? null };
-    const action = actionOf(sides, recorded.get(path), sides.file === null && mayPrune(path));
+    // A pruned key that has returned has no recorded hash, so it is drift.
+    const action = actionOf(sides, recorded.get(path), sides.file === null && (pruned.has(path) || mayPrune(path)));
     if (action !== null) entries.push({ key: state.prefix + path, action, ...sides, secret: false, changedBy: null });
     else if (sides.file !== null) unchanged.set(path, hashOf(sides.file));
   }

@@ -7,6 +7,8 @@
  * - `TOO_MANY_FILES`: the apply record would exceed the size limit of a value.
  * - `DRIFT`, `MASS_DELETE`, `NOT_ATOMIC`: the apply needs the option `drift`, `allowMassDelete` or `atomic: false`.
  * - `OLDER_COMMIT`, `NO_COMMIT`: a newer commit was applied, or git cannot tell. The apply needs the option `allowOlder`.
+ * - `DIVERGED`, `OTHER_MANIFEST`: the apply would replace values from another history or manifest, and needs the option `allowOlder`.
+ * - `STORED_STATE`: a stored key or record prevents the apply of its target.
  * - `ROLLOUT`: a rollout is open, or its state does not allow the command.
  */
 export type DeliveryErrorCode =
@@ -22,6 +24,9 @@ export type DeliveryErrorCode =
   | 'NOT_ATOMIC'
   | 'OLDER_COMMIT'
   | 'NO_COMMIT'
+  | 'DIVERGED'
+  | 'OTHER_MANIFEST'
+  | 'STORED_STATE'
   | 'ROLLOUT';
 
 /** A refusal by this package, before anything was written. Errors of the cluster are a `SkerryError`. */

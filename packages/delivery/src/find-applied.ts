@@ -1,9 +1,9 @@
 import { SkerryError, type Client, type ConsistencyOptions } from '@skerry/client';
 import { prefixesAbove, recordKey } from '@skerry/protocol';
-import { decodeRecord, type ApplyRecord } from './record.ts';
+import { decodeRecord, lastApplyOf, type LastApply } from './record.ts';
 
 /** The last apply of a prefix. */
-export interface Applied extends Omit<ApplyRecord, 'hashes'> {
+export interface Applied extends LastApply {
   readonly prefix: string;
 }
 
@@ -24,8 +24,7 @@ export async function findApplied(
       const { value } = await db.get(recordKey('apply', prefix), { consistent: false, ...options, as: 'bytes' });
       const record = value && decodeRecord(value);
       if (record?.hashes.has(key.slice(prefix.length)) !== true) return null;
-      const { hashes: _, ...applied } = record;
-      return { prefix, ...applied };
+      return { prefix, ...lastApplyOf(record) };
     } catch (error) {
       if (error instanceof SkerryError && unavailable.has(error.code)) return null;
       throw error;

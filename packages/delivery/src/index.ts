@@ -1,5 +1,5 @@
 export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './apply.ts';
-export { changeSetOf, transactionOf, type ChangeSet, type Decisions } from './change-set.ts';
+export { changeSetOf, transactionOf, type ChangeSet, type Decisions, type Origin } from './change-set.ts';
 export { findClashes } from './clashes.ts';
 export { compare, type Snapshot } from './compare.ts';
 export {
@@ -25,10 +25,19 @@ export type { DirectoryOptions } from './read-directory.ts';
 export type { ApplyRecord, Attribution, Commit } from './record.ts';
 export { applyRepository } from './repository/apply-repository.ts';
 export { checkRepository } from './repository/check.ts';
+export type { Checkout } from './repository/checkout.ts';
+export { readHead } from './repository/git.ts';
 export { rolloutSettingsOf } from './repository/decisions.ts';
 export { planRepository, type RepositoryClient, type RepositoryPlanOptions } from './repository/plan-repository.ts';
 export { prepareRepository, type PreparedTargets } from './repository/preflight.ts';
-export { planRemoval, removePrefix, type Removal, type RemovalOptions } from './repository/remove.ts';
+export {
+  planRemoval,
+  removePrefix,
+  requireUnused,
+  type Removal,
+  type RemovalOptions,
+  type RemoveOptions,
+} from './repository/remove.ts';
 export type * from './repository/repository-types.ts';
 export type * from './repository/run-types.ts';
 export * from './rollout/index.ts';

@@ -32,13 +32,16 @@ class Model {
   readonly files: Texts = new Map();
   readonly stored: Texts = new Map();
   readonly recorded: Texts = new Map();
+  readonly pruned: Set<string> = new Set();
 
   actions(prune: boolean): Map<string, Action> {
     const actions = new Map<string, Action>();
     for (const path of paths) {
       const [file, stored, recorded] = [this.files.get(path), this.stored.get(path), this.recorded.get(path)];
-      if (file === stored || (file === undefined && recorded === undefined)) continue;
-      if (file === undefined && !prune) actions.set(path, 'orphan');
+      const isUnknown = file === undefined && recorded === undefined;
+      if (file === stored || (isUnknown && !this.pruned.has(path))) continue;
+      if (isUnknown) actions.set(path, 'drift');
+      else if (file === undefined && !prune) actions.set(path, 'orphan');
       else if (stored !== recorded) actions.set(path, 'drift');
       else actions.set(path, file === undefined ? 'delete' : stored === undefined ? 'create' : 'update');
     }
@@ -50,6 +53,8 @@ class Model {
     for (const path of written) put(this.stored, path, this.files.get(path));
     for (const path of paths)
       if (this.files.get(path) === this.stored.get(path)) put(this.recorded, path, this.files.get(path));
+    for (const path of written) this.pruned.add(path);
+    for (const path of this.recorded.keys()) this.pruned.delete(path);
   }
 }
 

@@ -21,6 +21,8 @@ export interface PlanOptions extends CallOptions {
   readonly isExcluded?: (path: string) => boolean;
   /** True of the paths whose files git ignores. Their entries are marked, and no message quotes them. */
   readonly isGenerated?: (path: string) => boolean;
+  /** True of the paths that other programs write. Such a key is not drift if it returns after it was pruned. */
+  readonly isUnmanaged?: (path: string) => boolean;
   /**
    * The schemas that the prefix should have. If this is set, the caller must check the files against these schemas, and
    * the node checks them only against the operators' schemas. By default, the stored schemas stay in force.
@@ -42,6 +44,7 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
   const snapshot = await readSnapshot(db, files, {
     prefix,
     call: callOptionsOf(options),
+    mayReturn: (path) => options.isUnmanaged?.(path) === true || isExcluded?.(path) === true,
     onProgress: (count) => onProgress?.('read', count),
   });
   const compared = compare(files, snapshot, (path) => prune && isExcluded?.(path) !== true);

@@ -31,6 +31,26 @@ export interface ApplyRecord extends Attribution {
   readonly commit?: Commit | undefined;
   /** The hash of each managed value, by its key without the prefix. */
   readonly hashes: ReadonlyMap<string, string>;
+  /** The path of the manifest in its git checkout. Release 0.5 drops this field and the following ones when it writes the record. */
+  readonly manifest?: string | undefined;
+  /** The paths in `hashes` whose values another manifest or another git history has applied. */
+  readonly inherited?: readonly string[] | undefined;
+  /** The paths that applies have pruned, the oldest first. A key that returns under such a path is drift. */
+  readonly pruned?: readonly string[] | undefined;
+  /** The number of instances that the manifest expects, if it states one. */
+  readonly minInstances?: number | undefined;
+}
+
+/** An apply record without its lists of paths. The attribution is that of the last apply that changed something. The commit can be later. */
+export type LastApply = Omit<ApplyRecord, 'hashes' | 'inherited' | 'pruned'>;
+
+export function lastApplyOf({
+  hashes: _hashes,
+  inherited: _inherited,
+  pruned: _pruned,
+  ...rest
+}: ApplyRecord): LastApply {
+  return rest;
 }
 
 const formatVersion = 1;
@@ -53,9 +73,21 @@ export function hashOf(value: Uint8Array): string {
   return btoa(String.fromCharCode(...sha256(value).subarray(0, 16))).slice(0, hashLength);
 }
 
-export function encodeRecord({ author, message, timeMs, commit, hashes }: ApplyRecord): Uint8Array {
-  const record = { version: formatVersion, author, message, timeMs, commit, hashes: Object.fromEntries(hashes) };
-  return utf8Encode(JSON.stringify(record));
+export function encodeRecord(record: ApplyRecord): Uint8Array {
+  const { author, message, timeMs, commit, manifest, minInstances, hashes, inherited, pruned } = record;
+  const fields = { version: formatVersion, author, message, timeMs, commit, manifest, minInstances };
+  const lists = { ...(inherited?.length && { inherited }), ...(pruned?.length && { pruned }) };
+  return utf8Encode(JSON.stringify({ ...fields, hashes: Object.fromEntries(hashes), ...lists }));
+}
+
+/** Drops the oldest pruned paths until the record fits, so that they never take the room of files. */
+export function fitRecord(record: ApplyRecord, bytesMax: number): ApplyRecord {
+  const { pruned = [] } = record;
+  let excessBytes = pruned.length === 0 ? 0 : encodeRecord(record).length - bytesMax;
+  let dropped = 0;
+  for (; excessBytes > 0 && dropped < pruned.length; dropped++)
+    excessBytes -= utf8Length(JSON.stringify(pruned[dropped])) + ','.length;
+  return dropped === 0 ? record : { ...record, pruned: pruned.slice(dropped) };
 }
 
 /** Returns null if the value is not a record that this release can read. */
@@ -73,7 +105,16 @@ export function decodeRecord(value: Uint8Array): ApplyRecord | null {
   if (!entries.every((entry): entry is [string, string] => typeof entry[1] === 'string')) return null;
   const commit = commitIn(parsed['commit']);
   const by = { author: textOrNull(author), message: textOrNull(message), timeMs };
-  return { ...by, ...(commit && { commit }), hashes: new Map(entries) };
+  const { manifest, inherited, pruned, minInstances } = parsed;
+  return {
+    ...by,
+    ...(commit && { commit }),
+    hashes: new Map(entries),
+    ...(typeof manifest === 'string' && { manifest }),
+    ...(isTextList(inherited) && { inherited }),
+    ...(isTextList(pruned) && { pruned }),
+    ...(typeof minInstances === 'number' && minInstances >= 0 && { minInstances }),
+  };
 }
 
 /**
@@ -88,12 +129,16 @@ function commitIn(value: unknown): Commit | null {
   return { hash, subject, timeMs, parents, modified: modified === true };
 }
 
-function isCommitHash(value: unknown): value is string {
+export function isCommitHash(value: unknown): value is string {
   return typeof value === 'string' && /^[0-9a-f]{40,64}$/.test(value);
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function isTextList(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
 function textOrNull(value: unknown): string | null {

@@ -9,6 +9,8 @@ import { explainForbidden, inTime, type Store } from './store.ts';
 interface SnapshotOptions {
   readonly prefix: string;
   readonly call: CallOptions;
+  /** True of a path whose key may return after it was pruned. */
+  readonly mayReturn: (path: string) => boolean;
   readonly onProgress: (count: number) => void;
 }
 
@@ -23,7 +25,9 @@ export async function readSnapshot(db: Store, files: Files, options: SnapshotOpt
   if (before.value === null) await requireNotNested(db, options);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const record = recordIn(before, prefix);
-    const isManaged = (path: string): boolean => files.has(path) || record?.hashes.has(path) === true;
+    const pruned = new Set(record?.pruned);
+    const isManaged = (path: string): boolean =>
+      files.has(path) || record?.hashes.has(path) === true || (pruned.has(path) && !options.mayReturn(path));
     const { regions, ...listed } = await readKeys(db, isManaged, options);
     const after = await readRecord(db, prefix, call);
     const region = before.region ?? null;

@@ -1,6 +1,5 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import { applyRepository, planRepository, readRepository, rolloutStatus } from '@skerry/delivery';
@@ -11,10 +10,9 @@ import { bootstrapToken } from '../../../packages/server/src/testing/secure-regi
 import type { CommandResult } from '../../harness/cli.ts';
 import { skerry } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { endsOf, GitRepository, type Texts } from './git-repository.ts';
 
 /* The corners of planning and applying a manifest. `repository.system.test.ts` takes the example through its pipeline. */
-
-type Texts = Readonly<Record<string, string | null>>;
 
 const root = createTestDirectory('manifest-runs');
 let region: HttpRegion;
@@ -31,43 +29,9 @@ afterAll(async () => {
   removeTestDirectory(root);
 });
 
-/** A git repository whose services have the prefixes NAME/staging/SERVICE/ and NAME/prod/SERVICE/. */
-class Repository {
-  readonly directory: string;
-  readonly file: string;
-
+class Repository extends GitRepository {
   constructor(name: string, options = '') {
-    this.directory = join(root, name);
-    this.file = join(this.directory, 'skerry.yaml');
-    const entries = ['staging', 'prod'].map(
-      (one) => `  - { prefix: '${name}/${one}/{service}/', from: ['s/{service}/'] }`,
-    );
-    this.write({ 'skerry.yaml': [options, 'targets:', ...entries].join('\n') });
-    this.git(['init', '-q']);
-  }
-
-  write(texts: Texts): void {
-    for (const [name, text] of Object.entries(texts)) {
-      const path = join(this.directory, name);
-      if (text === null) rmSync(path);
-      else {
-        mkdirSync(dirname(path), { recursive: true });
-        writeFileSync(path, text);
-      }
-    }
-  }
-
-  git(words: readonly string[], env: Texts = {}): string {
-    const identity = ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
-    const options = { cwd: this.directory, encoding: 'utf8', env: { ...process.env, ...(env as object) } } as const;
-    return execFileSync('git', [...identity, ...words], options).trim();
-  }
-
-  commit(texts: Texts, year = 2026): string {
-    this.write(texts);
-    this.git(['add', '-A']);
-    this.git(['commit', '-q', '--allow-empty', '-m', 'change'], { GIT_COMMITTER_DATE: `${year}-01-01T00:00:00Z` });
-    return this.git(['rev-parse', 'HEAD']);
+    super(join(root, name), name, options);
   }
 
   run(line: string, token = bootstrapToken): Promise<CommandResult> {
@@ -89,11 +53,6 @@ function ended(code: number, stream: 'out' | 'err', text: string): object {
 
 async function valuesUnder(prefix: string): Promise<Texts> {
   return Object.fromEntries((await db.list(prefix)).entries.map(({ key, value }) => [key.slice(prefix.length), value]));
-}
-
-function endsOf({ out }: CommandResult): string[] {
-  const { results } = JSON.parse(out) as { results: { state: string; reason: string | null }[] };
-  return results.map(({ state, reason }) => (reason === null ? state : `${state}: ${reason}`));
 }
 
 async function startInstance(prefix: string): Promise<void> {
@@ -130,7 +89,7 @@ test('a stricter schema is checked against unchanged files, and against directly
   await db.set('strict/prod/web/extra.json', '8');
   expect(await repository.run('plan')).toMatchObject(ended(0, 'out', 'new schema: strict/prod/web/extra.json'));
   await db.set('strict/prod/web/a.json', '9');
-  expect(await repository.run('apply --drift keep')).toMatchObject(ended(2, 'err', 'does not pass the new schema'));
+  expect(await repository.run('apply --drift keep')).toMatchObject(ended(2, 'out', 'does not pass the new schema'));
   expect(await repository.run('apply --drift overwrite')).toMatchObject(ended(2, 'err', 'needs --only'));
   expect((await repository.run('apply --drift overwrite --only strict/prod/web/')).code).toBe(0);
   await expect(db.set('strict/prod/web/a.json', '9')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
@@ -303,7 +262,7 @@ test('while the staging rollout of a service waits for manual promotion, apply d
   expect([blocked.code, ...endsOf(blocked)]).toEqual([2, 'skipped: open', 'skipped: earlier-skipped']);
   repository.write({ 's/web/a': '2' });
   await cli(['rollout', 'promote', 'held/staging/web/']);
-  expect(endsOf(await repository.run('apply -o json'))).toEqual(['unchanged', 'applied: no-instances']);
+  expect(endsOf(await repository.run('apply -o json'))).toEqual(['unchanged', 'held: held']);
 });
 
 test('a file that several prefixes share gets one warning, for the format that its schema names, and is not quoted if it is secret', async () => {

@@ -168,7 +168,8 @@ export class Site {
   /** Returns to an empty store and a new checkout, which is much cheaper than starting another node. */
   async reset(): Promise<void> {
     await this.#stopInstances();
-    const actions = Object.keys(await this.versions()).map((key) => ({ delete: key }));
+    const reports = (await this.db.list(recordsUnder('report', ''))).entries.map(({ key }) => key);
+    const actions = [...Object.keys(await this.versions()), ...reports].map((key) => ({ delete: key }));
     // oxlint-disable-next-line unicorn/no-thenable -- `then` is the branch of a transaction
     if (actions.length > 0) await this.db.txn({ then: actions });
     this.checkout = await Checkout.ofExample(join(createTestDirectory('checkout', this.root), 'config'));

@@ -41,8 +41,8 @@ export function applyCommand(context: CliContext): Command {
       `
 Without a directory and --prefix, the command applies the repository that skerry.yaml describes, and flags override that file.
 It plans all targets first, and then changes each one completely or not at all. It exits with code 2 if a file is invalid,
-a target is skipped for its drift, or a rollout fails. An incomplete --no-atomic run exits with code 4. In every case, running
-it again continues. See docs/git.md, and docs/rollouts.md for stages.
+a rollout fails, or a target is skipped, as for drift or missing instances. An incomplete --no-atomic run exits with code 4.
+Running it again continues. See docs/git.md, and docs/rollouts.md for stages.
 
 Examples:
   skerry apply
@@ -66,20 +66,23 @@ Examples:
       '--tolerate',
       '--untested',
       '--include-unhealthy',
+      '--min-instances',
     ],
     'Override a safety check:': [
       '--abort-open',
+      '--retry',
       '--allow-older',
       '--allow-mass-delete',
       '--no-atomic',
       '--skip-schema',
     ],
-    'Stop managing a prefix:': ['--remove', '--forget'],
+    'Stop managing a prefix:': ['--remove', '--force', '--forget'],
   });
   return onRun<ApplyFlags>(context, command, (given, [directory]) => {
     const flags = singlePrefix(given, directory);
     if (given.forget === true && (flags === null || directory !== undefined || Array.isArray(given.stages)))
       throw new CliError('--forget takes only --prefix, and no directory or stages');
+    if (given.force === true && given.remove === undefined) throw new CliError('--force needs --remove');
     if (flags === null)
       return given.remove === undefined ? applyManifest(context, given) : removeTarget(context, given.remove, given);
     // A mistake in the flags needs no connection.

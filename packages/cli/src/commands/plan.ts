@@ -1,9 +1,10 @@
-import { DeliveryError, prepare, checkWay, type Plan } from '@skerry/delivery';
+import { DeliveryError, prepare, checkWay, restoredKeys } from '@skerry/delivery';
 import { Command } from 'commander';
 import { exitCode } from '../base/exit-code.ts';
-import { hasChanges, planJson, planText } from '../delivery/plan-output.ts';
-import { clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
+import { hasChanges, planText } from '../delivery/plan-output.ts';
+import { clientOf, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
 import { formatJson, visible } from '../output/format.ts';
+import { planWithContext, type DirectoryPlan } from '../repository/directory-plan.ts';
 import { requireDirectory, singlePrefix, withManifest } from '../repository/flags.ts';
 import { planManifest, type RepositoryPlanFlags } from '../repository/plan.ts';
 import { callOptions, onRun, runSession, type CliContext, type Session } from '../session/command.ts';
@@ -42,10 +43,11 @@ Examples:
     const directory = requireDirectory(named, 'plan');
     return runSession(context, flags, async (session) => {
       const { terminal, output } = session;
-      const plan = await planDirectory(session, directory, flags);
-      terminal.out(output === 'json' ? formatJson(planJson(plan, flags)) : planText(plan, output, flags));
+      const planned = await planWithContext(session, directory, flags);
+      const { plan, json } = planned;
+      terminal.out(output === 'json' ? formatJson(json()) : planText(plan, output, flags));
       if (plan.problems.length > 0) return exitCode.refused;
-      await warnIfRefused(session, plan, flags);
+      await warnIfRefused(session, planned, flags);
       return flags.check === true && hasChanges(plan) ? exitCode.refused : exitCode.valid;
     });
   });
@@ -55,9 +57,17 @@ Examples:
  * Warns if `apply` would refuse the plan. The plan itself shows drift, but not that the change is too large, deletes
  * too much or conflicts with a rollout.
  */
-async function warnIfRefused(session: Session, plan: Plan, flags: PlanFlags): Promise<void> {
+async function warnIfRefused(
+  session: Session,
+  { plan, head, isExcluded }: DirectoryPlan,
+  flags: PlanFlags,
+): Promise<void> {
   try {
-    await checkWay(clientOf(session), plan.prefix, callOptions(flags, session.terminal));
+    await checkWay(clientOf(session), plan.prefix, {
+      ...callOptions(flags, session.terminal),
+      head,
+      restores: restoredKeys(plan, { isExcluded }),
+    });
     prepare(clientOf(session), plan, { drift: 'keep' });
   } catch (error) {
     if (!(error instanceof DeliveryError)) throw error;

@@ -14,7 +14,7 @@ import { formatJson } from '../output/format.ts';
 import { gateOption, untestedOption } from '../rollout/flags.ts';
 import { namesText } from '../rollout/outcome-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
-import { statusJson, statusText, summariesText } from '../rollout/status-text.ts';
+import { missingLine, statusJson, statusText, summariesText } from '../rollout/status-text.ts';
 import { undo } from '../rollout/undo.ts';
 import {
   callOptions,
@@ -101,10 +101,11 @@ async function list(session: Session, { options }: Call): Promise<ExitCode> {
   const db = clientOf(session);
   const rows = [];
   for (const prefix of await rolloutPrefixes(db, options)) {
-    const { summaries, open } = await rolloutStatus(db, prefix, options);
-    rows.push({ prefix, summary: summaries[0] ?? null, unattended: open?.unattended === true });
+    const { summaries, open, headcount } = await rolloutStatus(db, prefix, options);
+    rows.push({ prefix, summary: summaries[0] ?? null, unattended: open?.unattended === true, headcount });
   }
-  session.terminal.out(session.output === 'json' ? formatJson({ rollouts: rows }) : summariesText(rows));
+  const missing = rows.map(({ prefix, headcount }) => missingLine(prefix, headcount)).join('');
+  session.terminal.out(session.output === 'json' ? formatJson({ rollouts: rows }) : summariesText(rows) + missing);
   return exitCode.valid;
 }
 

@@ -38,6 +38,7 @@ export function statusCommand(context: CliContext): Command {
         return { member, reply: 'problem' in located ? located : (located.status as DetailedNodeStatus) };
       }),
     );
+    const isAvailable = hasQuorum(replies.map(({ reply }) => reply));
     if (output === 'json') {
       const all = replies.map(({ member, reply }) => {
         return { ...member, region, ...('problem' in reply ? reply : { status: reply }) };
@@ -46,6 +47,11 @@ export function statusCommand(context: CliContext): Command {
     } else {
       terminal.out(statusTable(replies.flatMap(rowsOf)));
       terminal.err(otherRegionsText(replies.map(({ reply }) => reply)));
+      // Without a quorum, reports neither change nor expire.
+      if (db.client !== undefined && isAvailable) {
+        const { missingInstancesText } = await import('../rollout/missing-instances.ts');
+        terminal.out(await missingInstancesText(db.client, terminal.interrupted));
+      }
     }
     if (members.length === 0)
       terminal.err(
@@ -62,7 +68,7 @@ export function statusCommand(context: CliContext): Command {
     const warnings = replies.flatMap(({ reply }) => ('problem' in reply ? [] : (reply.warnings ?? [])));
     for (const warning of new Set(warnings.map(({ what, todo }) => `${what} ${todo}`)))
       terminal.err(`Warning: ${visible(warning)}\n`);
-    return hasQuorum(replies.map(({ reply }) => reply)) ? exitCode.valid : exitCode.refused;
+    return isAvailable ? exitCode.valid : exitCode.refused;
   });
 }
 

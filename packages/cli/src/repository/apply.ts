@@ -31,6 +31,7 @@ import type { WriteFlags } from './write-directory.ts';
 export interface RepositoryApplyFlags extends SourceFlags, WriteFlags, StageFlags {
   readonly parallel?: number;
   readonly allowOlder?: boolean;
+  readonly force?: boolean;
 }
 
 interface Planned {
@@ -102,6 +103,7 @@ function optionsOf({ terminal }: Session, { repository, flags, author }: Planned
     abortOpen,
     parallel,
     allowOlder,
+    retry: flags.retry,
     gateOf: (command, { prefix }) => shellGate(command, { prefix, terminal, directory }),
   };
 }

@@ -33,12 +33,13 @@ export function withManifest(command: Command): Command {
 export function withRepositoryApply(command: Command): Command {
   return command
     .option('--parallel <count>', 'change up to this many targets of one entry at a time (default: 8)', parseCount)
-    .option('--allow-older', 'apply this commit although a newer one was applied')
+    .option('--allow-older', 'apply this commit although a newer one, another branch or another manifest was applied')
     .addOption(
       new Option('--remove <prefix>', 'delete the recorded keys, schemas and record of a prefix that left the manifest')
         .argParser((text) => parsePrefix(text === '' || text.endsWith('/') ? text : `${text}/`))
         .conflicts(['forget', 'only']),
-    );
+    )
+    .option('--force', 'with --remove: delete the keys although instances are still registered');
 }
 
 /** Returns the flags if they name a single prefix, and null if they mean the manifest. It refuses a mixture. */

@@ -1,4 +1,4 @@
-import { checkRepository, DeliveryError, type RepositoryPlan } from '@skerry/delivery';
+import { checkRepository, DeliveryError, RolloutRefusal, type RepositoryPlan } from '@skerry/delivery';
 import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { asCliError } from '../delivery/planning.ts';
 import { formatJson } from '../output/format.ts';
@@ -31,8 +31,13 @@ export async function planManifest(context: CliContext, flags: RepositoryPlanFla
   }
 }
 
-export function refusalJson({ code, message, details }: DeliveryError): object {
-  return { reason: code.toLowerCase().replaceAll('_', '-'), message, details };
+export function refusalJson(error: DeliveryError): object {
+  const { code, message, details } = error;
+  return {
+    reason: error instanceof RolloutRefusal ? error.reason : code.toLowerCase().replaceAll('_', '-'),
+    message,
+    details,
+  };
 }
 
 async function checkOffline({ terminal }: CliContext, flags: RepositoryPlanFlags, output: string): Promise<ExitCode> {
@@ -58,6 +63,12 @@ async function planOnline(context: CliContext, flags: RepositoryPlanFlags): Prom
 function differs({ targets, abandoned }: RepositoryPlan): boolean {
   return (
     abandoned.length > 0 ||
-    targets.some((each) => isChanged(each) || each.unknownKeys.length > 0 || each.hasOpenRollout === true)
+    targets.some(
+      (each) =>
+        isChanged(each) ||
+        each.unknownKeys.length > 0 ||
+        each.hasOpenRollout === true ||
+        (each.storedProblems?.length ?? 0) > 0,
+    )
   );
 }

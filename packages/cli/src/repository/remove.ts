@@ -1,4 +1,12 @@
-import { planRemoval, prepare, removePrefix, type ApplyResult } from '@skerry/delivery';
+import {
+  DeliveryError,
+  planRemoval,
+  prepare,
+  removePrefix,
+  requireUnused,
+  unreachableWarning,
+  type ApplyResult,
+} from '@skerry/delivery';
 import { CliError, exitCode } from '../base/exit-code.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { planJson } from '../delivery/plan-output.ts';
@@ -10,6 +18,7 @@ import { printProgress, reasonOf } from '../rollout/run.ts';
 import { callOptions, runSession, type CliContext } from '../session/command.ts';
 import type { RepositoryApplyFlags } from './apply.ts';
 import { loadRepository } from './load.ts';
+import { refusalJson } from './plan.ts';
 import { printFailure, printPlan } from './write-directory.ts';
 
 /** Deletes what the repository once applied to a prefix. */
@@ -18,19 +27,33 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
   return runSession(context, flags, async (session) => {
     const { terminal, output } = session;
     const db = clientOf(session);
-    const { drift, atomic, abortOpen, allowOlder, message = `remove ${prefix}` } = flags;
-    const options = { ...callOptions(flags, terminal), drift, atomic, abortOpen, message, allowMassDelete: true };
+    const { drift, atomic, abortOpen, allowOlder, force, message = `remove ${prefix}` } = flags;
+    const options = {
+      ...callOptions(flags, terminal),
+      drift,
+      atomic,
+      abortOpen,
+      force,
+      message,
+      allowMassDelete: true,
+    };
+    const refuse = (error: unknown): never => {
+      if (error instanceof DeliveryError && output === 'json') terminal.out(formatJson(refusalJson(error)));
+      throw asCliError(error);
+    };
     const [removal, author] = await Promise.all([
-      planRemoval(db, repository, { ...options, prefix, allowOlder }).catch(throwAsCliError),
+      planRemoval(db, repository, { ...options, prefix, allowOlder }).catch(refuse),
       tokenName(session, context),
     ]);
-    const { plan, instances } = removal;
+    const { plan, instances, unreachable } = removal;
     printPlan(session, plan, flags);
-    if (instances.length > 0)
+    if (unreachable.length > 0) terminal.err(`Warning: ${visible(unreachableWarning(unreachable))}\n`);
+    if (instances.length > 0 && force === true)
       terminal.err(`Warning: these instances still use ${visible(prefix)}: ${namesText(instances)}\n`);
     let [result, reason]: [ApplyResult | null, string | null] = [null, null];
     const schemas = plan.schemas === undefined ? '' : ', the schemas';
     try {
+      if (force !== true) requireUnused(removal);
       const keys = prepare(db, plan, options).reduce((sum, { changes }) => sum + changes.length, 0);
       if (flags.yes !== true)
         await confirm(terminal, `Delete ${countOf(keys, 'key')}${schemas} and the apply record of ${visible(prefix)}?`);

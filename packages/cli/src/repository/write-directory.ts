@@ -9,8 +9,8 @@ import {
 } from '@skerry/delivery';
 import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { confirm } from '../delivery/confirm.ts';
-import { planJson, planText, type OutputOptions } from '../delivery/plan-output.ts';
-import { asCliError, clientOf, planDirectory, throwAsCliError, type PlanFlags } from '../delivery/planning.ts';
+import { planText, type OutputOptions } from '../delivery/plan-output.ts';
+import { asCliError, clientOf, throwAsCliError, type PlanFlags } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { countOf, formatJson, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -20,6 +20,7 @@ import { takeoverText } from '../rollout/outcome-text.ts';
 import { printProgress, reasonOf } from '../rollout/run.ts';
 import { callOptions, type CliContext, type Session } from '../session/command.ts';
 import { describeFailure } from '../session/print-responses.ts';
+import { planWithContext, type DirectoryPlan } from './directory-plan.ts';
 
 /** The flags with which `apply` decides how to write. */
 export interface WriteFlags {
@@ -41,7 +42,10 @@ export async function applyDirectory(
   { directory, flags }: { readonly directory: string; readonly flags: DirectoryFlags },
 ): Promise<ExitCode> {
   const settings = settingsOf(flags);
-  const [plan, author] = await Promise.all([planDirectory(session, directory, flags), tokenName(session, context)]);
+  const [{ plan, head, isExcluded, json }, author] = await Promise.all([
+    planWithContext(session, directory, flags),
+    tokenName(session, context),
+  ]);
   const { drift, atomic, allowMassDelete, skipSchema, message, abortOpen } = flags;
   const options = {
     ...callOptions(flags, session.terminal),
@@ -52,12 +56,16 @@ export async function applyDirectory(
     message,
     author,
     abortOpen,
+    head,
+    isExcluded,
+    retry: flags.retry,
+    statedInstances: flags.minInstances,
     onAborted: (summary: RolloutSummary) => printProgress(session, takeoverText(summary)),
   };
   printPlan(session, plan, flags);
   const isStaged = settings !== null && changesKeys(plan, drift);
-  if (isStaged) return applyInStages(session, plan, { flags, options: { ...options, settings } });
-  return applyPlan(session, plan, { flags, options });
+  if (isStaged) return applyInStages(session, plan, { flags, json, options: { ...options, settings } });
+  return applyPlan(session, plan, { flags, json, options });
 }
 
 export function printPlan({ terminal, output }: Session, plan: Plan, flags: WriteFlags & OutputOptions): void {
@@ -68,7 +76,11 @@ export function printPlan({ terminal, output }: Session, plan: Plan, flags: Writ
 async function applyPlan(
   session: Session,
   plan: Plan,
-  { flags, options }: { readonly flags: DirectoryFlags; readonly options: ApplyOptions },
+  {
+    flags,
+    json,
+    options,
+  }: Pick<DirectoryPlan, 'json'> & { readonly flags: DirectoryFlags; readonly options: ApplyOptions },
 ): Promise<ExitCode> {
   const { terminal, output } = session;
   let result: ApplyResult | null = null;
@@ -93,8 +105,7 @@ async function applyPlan(
     throw new CliError(`${visible((error as Error).message)}\n${incompleteText(written)}`, exitCode.incomplete);
   } finally {
     spinner.end();
-    if (output === 'json')
-      terminal.out(formatJson({ ...planJson(plan, flags), result, ...(reason !== null && { reason }) }));
+    if (output === 'json') terminal.out(formatJson({ ...json(), result, ...(reason !== null && { reason }) }));
   }
   return printResult(session, result);
 }

@@ -1,6 +1,7 @@
 import {
   changeSetOf,
   type Gaps,
+  type Headcount,
   startRollout,
   type Decisions,
   type Plan,
@@ -9,17 +10,19 @@ import {
 } from '@skerry/delivery';
 import { isTypedError, type ExitCode } from '../base/exit-code.ts';
 import { confirm } from '../delivery/confirm.ts';
-import { planJson } from '../delivery/plan-output.ts';
 import { asCliError, clientOf, type PlanFlags } from '../delivery/planning.ts';
 import { countOf, formatJson, visible } from '../output/format.ts';
 import type { Session } from '../session/command.ts';
 import type { StageFlags } from './flags.ts';
 import { gapLines, shellWord } from './outcome-text.ts';
+import { awaitingText } from './progress-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from './run.ts';
 
 interface StagedApply {
   readonly flags: PlanFlags & StageFlags & { readonly yes?: boolean };
   readonly options: StartOptions;
+  /** The fields of the JSON output that describe the plan. */
+  readonly json: () => object;
 }
 
 /** A plan that changes no key needs no rollout, so a pipeline can repeat its command. */
@@ -37,21 +40,21 @@ export async function applyInStages(session: Session, plan: Plan, staged: Staged
     // With `--untested refuse`, the error message already lists the untested keys and instances.
     if (flags.untested !== 'refuse') for (const line of gapLines(found)) printProgress(session, line);
   };
+  const onWaiting = (headcount: Headcount): void => printProgress(session, awaitingText(headcount));
   try {
-    const id = await start(session, plan, { flags, options: { ...options, onGaps } });
+    const id = await start(session, plan, { flags, options: { ...options, onGaps, onWaiting } });
     rollout = await control(session, { prefix: plan.prefix, gate: flags.gate, options: { ...options, id } });
     ({ reason, gaps } = rollout);
   } catch (error) {
     reason = reasonOf(error, session);
     throw asCliError(error);
   } finally {
-    if (session.output === 'json')
-      session.terminal.out(formatJson({ ...planJson(plan, flags), rollout, reason, gaps }));
+    if (session.output === 'json') session.terminal.out(formatJson({ ...staged.json(), rollout, reason, gaps }));
   }
   return reportOutcome(session, rollout);
 }
 
-async function start(session: Session, plan: Plan, { flags, options }: StagedApply): Promise<string> {
+async function start(session: Session, plan: Plan, { flags, options }: Omit<StagedApply, 'json'>): Promise<string> {
   const { terminal } = session;
   try {
     // This refuses an invalid plan before the user is asked.

@@ -10,7 +10,7 @@ import {
 } from '@skerry/delivery';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CliError } from '../base/exit-code.ts';
-import { parseDuration, type DeadlineFlags } from '../session/command.ts';
+import { parseDuration, parseIndex, type DeadlineFlags } from '../session/command.ts';
 
 export interface StageFlags extends Pick<DeadlineFlags, 'waitRegions'> {
   /** False for `--no-stages`. */
@@ -22,6 +22,8 @@ export interface StageFlags extends Pick<DeadlineFlags, 'waitRegions'> {
   readonly tolerate?: Amount;
   readonly untested?: 'warn' | 'refuse';
   readonly includeUnhealthy?: boolean;
+  readonly minInstances?: number;
+  readonly retry?: boolean;
 }
 
 /** The flags that mean nothing without `--stages`. */
@@ -33,6 +35,7 @@ const stageOnlyFlags = {
   tolerate: '--tolerate',
   untested: '--untested',
   includeUnhealthy: '--include-unhealthy',
+  minInstances: '--min-instances',
 } as const;
 
 export function untestedOption(defaultText: string): Option {
@@ -72,7 +75,13 @@ export function withStages(command: Command): Command {
       parseTolerance,
     )
     .addOption(untestedOption('refuse with a manifest, and otherwise warn'))
-    .option('--include-unhealthy', 'test a fix on unhealthy instances first; they must recover within the deadline');
+    .option('--include-unhealthy', 'test a fix on unhealthy instances first; they must recover within the deadline')
+    .option(
+      '--min-instances <count>',
+      'how many instances must be registered for a change to start (default: 1 once the prefix has had an instance)',
+      parseIndex,
+    )
+    .option('--retry', 'roll out a change that an operator has aborted, or that has failed under another commit');
 }
 
 /** A bare number would be milliseconds, and a bake time of 30 ms proves nothing. */
@@ -110,6 +119,7 @@ export function choicesOf(flags: StageFlags): RolloutChoices {
     hold,
     untested,
     includeUnhealthy,
+    minInstances: flags.minInstances,
   };
 }
 

@@ -93,7 +93,7 @@ function endingText(outcome: RolloutOutcome): string {
     return `aborted: ${selected === 0 ? 'no instance received the change' : returnedText(outcome) + others}${hintText(outcome)}`;
   }
   if (state === 'held' || state === 'running')
-    return `held: the change is on ${countOf(healthy, 'instance')}. Finish with: skerry rollout promote ${prefix}`;
+    return `held: ${selected === 0 ? 'no instance has run the change' : `the change is on ${countOf(healthy, 'instance')}`}. Finish with: skerry rollout promote ${prefix}`;
   const raced = abort === null ? '' : `. An abort came too late; revert with: skerry rollout undo ${prefix}`;
   const changed = `${state}: changed ${countOf(keyCount, 'key')}`;
   if (reason === 'forced')

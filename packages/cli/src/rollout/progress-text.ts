@@ -1,6 +1,10 @@
-import type { RolloutProgress } from '@skerry/delivery';
+import type { Headcount, RolloutProgress } from '@skerry/delivery';
 import { countOf } from '../output/format.ts';
 import { listLine, namesText, tallyText } from './outcome-text.ts';
+
+export function awaitingText({ expected }: Headcount): string {
+  return `an instance has just stopped: waiting up to the deadline for ${countOf(expected, 'instance')} to be ready`;
+}
 
 export function stagePosition({ stage, stageCount }: RolloutProgress): string {
   return `stage ${stage} of ${stageCount}`;

@@ -1,4 +1,12 @@
-import type { InstanceGroup, OpenRollout, RolloutStatus, RolloutSummary } from '@skerry/delivery';
+import {
+  headcountText,
+  missingCount,
+  type Headcount,
+  type InstanceGroup,
+  type OpenRollout,
+  type RolloutStatus,
+  type RolloutSummary,
+} from '@skerry/delivery';
 import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { formatTable, shorten, visible } from '../output/format.ts';
 import { changesJson, changesText } from './changes-text.ts';
@@ -15,7 +23,7 @@ export function statusText(status: RolloutStatus, options: OutputOptions): strin
           stagesText(open) + adviceText(status),
           changesText(open.changes, { from: 'stored', to: 'candidate' }, options),
         ]),
-    instancesText(status),
+    instancesText(status) + missingLine(prefix, status.headcount),
     ...(summaries.length > 1
       ? [
           summariesText(
@@ -29,6 +37,11 @@ export function statusText(status: RolloutStatus, options: OutputOptions): strin
       : []),
   ];
   return sections.join('\n');
+}
+
+/** A complete line, or nothing if no instance is missing. */
+export function missingLine(prefix: string, headcount: Headcount): string {
+  return missingCount(headcount) === 0 ? '' : `Missing instances: ${visible(prefix)} ${headcountText(headcount)}\n`;
 }
 
 function timeText(timeMs: number): string {

@@ -45,6 +45,11 @@ const concernKinds: readonly ConcernKind[] = [
   { tone: 'wrong', names: ['unhealthy instance'], countIn: ({ unhealthy }) => unhealthy },
   {
     tone: 'wrong',
+    names: ['missing instance'],
+    countIn: ({ instances, expected }) => Math.max(0, expected - instances),
+  },
+  {
+    tone: 'wrong',
     names: ['failed rollout that is still open', 'failed rollouts that are still open'],
     countIn: ({ rollout }) => Number(rollout.state === 'open' && rollout.failure !== null),
   },

@@ -31,6 +31,7 @@ type Test = (overview: PrefixOverview) => boolean;
 const problems: readonly Test[] = [
   ({ rollout }) => rollout.state === 'open' && (rollout.failure !== null || rollout.unattended),
   ({ unhealthy }) => unhealthy > 0,
+  ({ instances, expected }) => instances < expected,
   ({ rollout }) => rollout.state === 'aborted' && rollout.isUnresolved,
   ({ unknown, applied }) => unknown > 0 || applied === 'unreadable',
 ];

@@ -42,6 +42,8 @@ const reasonTexts: Readonly<Record<EndReason, string | null>> = {
   operator: 'an operator aborted it',
   unattended: 'it was unattended, and the next apply aborted it',
   'abort-open': 'an apply with --abort-open aborted it',
+  reverted: 'a later commit reverted its change',
+  restarted: 'a later apply started it again with stricter settings',
   purged: 'a value of its candidate was purged',
   unknown: null,
 };

@@ -4,6 +4,7 @@ export const calm: PrefixOverview = {
   prefix: 'a/',
   applied: null,
   instances: 9,
+  expected: 1,
   baking: 0,
   unhealthy: 0,
   unknown: 0,

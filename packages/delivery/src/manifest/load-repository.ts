@@ -10,7 +10,7 @@ import { Mistakes } from './mistakes.ts';
 import { nearest } from './nearest.ts';
 import { manifestType } from './options.ts';
 import { Exclusions, matchesAny, matchesAnyPattern, selectorOf } from './patterns.ts';
-import { requireStages, rolloutOf } from './rollout-choices.ts';
+import { requireStages, rolloutOf, statedInstancesOf } from './rollout-choices.ts';
 import { inspectTargets, type LoadedTarget } from './target-checkout.ts';
 import { FileReader } from './target-files.ts';
 import { SchemaReader } from './target-schemas.ts';
@@ -52,6 +52,7 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
       variables,
       prune: options.prune ?? prune ?? false,
       rollout,
+      statedInstances: statedInstancesOf(entry, manifest),
       isUnmanaged: matchesAny(unmanaged, variables),
       ...files,
       ...checks,

@@ -15,6 +15,7 @@ export interface RolloutSection extends Section {
   readonly hold?: boolean;
   readonly untested?: 'warn' | 'refuse';
   readonly includeUnhealthy?: boolean;
+  readonly minInstances?: number;
 }
 
 export interface SchemaSection extends Section {

@@ -154,6 +154,14 @@ export const duration: OptionType<number> = {
   },
 };
 
+export const count: OptionType<number> = {
+  schema: { type: ['integer', 'string'], minimum: 0, maximum: 999_999_999, pattern: '^\\d{1,9}$' },
+  read: (place) =>
+    typeof place.value === 'string' && /^\d{1,9}$/.test(place.value)
+      ? Number(place.value)
+      : refuseType(place, 'an integer of at least 0'),
+};
+
 const amountPattern = '\\d+|\\d+(\\.\\d+)? ?%';
 const stagePattern = `\\s*(${amountPattern}|region: *[^\\s,]+)\\s*`;
 

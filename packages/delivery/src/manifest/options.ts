@@ -45,6 +45,11 @@ const rolloutOptions: Options<RolloutSection> = {
     type: types.boolean,
     about: 'Tests a change on unhealthy instances first. They must recover within the deadline.',
   },
+  minInstances: {
+    type: types.count,
+    about:
+      'How many instances must be registered for a change to start. The default is 1 once the prefix has had an instance. Use 0 for a service that scales to zero.',
+  },
 };
 
 const rolloutSection = section<RolloutSection>(rolloutOptions, {

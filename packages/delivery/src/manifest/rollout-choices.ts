@@ -40,6 +40,12 @@ export function rolloutOf(entry: SharedSection, { manifest, flags, mistakes }: S
   return choices;
 }
 
+/** The number of instances that the manifest expects. It concerns the monitoring too, so it holds without stages, and no flag replaces it. */
+export function statedInstancesOf(entry: SharedSection, manifest: Manifest): number | undefined {
+  const sections = entry.rollout === false ? [] : [entry.rollout, manifest.rollout].filter(isSection);
+  return sections.find(({ minInstances }) => minInstances !== undefined)?.minInstances;
+}
+
 /** Options such as `bake` promise a staged rollout, so a manifest that has them must have stages somewhere. */
 export function requireStages(manifest: Manifest): void {
   const places = [manifest, ...(manifest.targets ?? [])].flatMap((each) => (each?.rollout ? [each.rollout] : []));
@@ -47,7 +53,7 @@ export function requireStages(manifest: Manifest): void {
   const isIntact = (each: RolloutSection): boolean =>
     isRecord(each.place.value) && Object.keys(each.place.value).every((name) => name in each);
   if (places.some((each) => each.stages !== undefined || !isIntact(each))) return;
-  for (const { place, ...options } of places) {
+  for (const { place, minInstances: _, ...options } of places) {
     const [name] = Object.keys(options);
     if (name !== undefined)
       place.child(name).refuse(`"${name}" has no effect without "stages"; add them, as in stages: [1, 25%, 100%]`);

@@ -31,8 +31,8 @@ interface SectionRules {
 
 /** The flags of `plan` and `apply` that describe one run, and so have no option in the manifest. */
 const flags =
-  `abort-open allow-mass-delete allow-older check drift endpoint message no-atomic no-stages offline only output
-  parallel region remove show-secrets skip-schema timeout token token-file wait-regions yes`.split(/\s+/);
+  `abort-open allow-mass-delete allow-older check drift endpoint force message no-atomic no-stages offline only output
+  parallel region remove retry show-secrets skip-schema timeout token token-file wait-regions yes`.split(/\s+/);
 
 /** A mapping with a fixed set of options. */
 export function section<Values extends Section>(table: Options<Values>, rules: SectionRules): OptionType<Values> {

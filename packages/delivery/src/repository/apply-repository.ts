@@ -2,7 +2,7 @@ import { forEachLimited } from '@skerry/base';
 import { sharedSignal } from '../node-modules.ts';
 import { resultOf, TargetApplier, type Run } from './apply-target.ts';
 import { commitText } from './checkout.ts';
-import { haveSameVariables } from './decisions.ts';
+import { haveSameVariables, headOfPlan } from './decisions.ts';
 import { concurrentReads, type RepositoryClient } from './plan-repository.ts';
 import { preflight, prepareRepository, type PreparedTargets } from './preflight.ts';
 import type { Target } from './repository-types.ts';
@@ -25,7 +25,13 @@ export async function applyRepository(
   const run: Run = {
     db,
     plan,
-    options: { ...options, commit, message, ...(options.signal && { signal: sharedSignal(options.signal) }) },
+    options: {
+      ...options,
+      commit,
+      head: headOfPlan(plan),
+      message,
+      ...(options.signal && { signal: sharedSignal(options.signal) }),
+    },
   };
   const prepared = prepareRepository(db, plan, run.options);
   await preflight(db, prepared, run.options);

@@ -2,14 +2,20 @@ import { SkerryError } from '@skerry/client';
 import { apply, type ApplyOptions, type ApplyResult } from '../apply.ts';
 import type { ChangeSet } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
+import { takeOver } from '../rollout/abandoned.ts';
+import { admit, awaitInstances, needsRollout, type Admission, type AdmissionOptions } from '../rollout/admission.ts';
 import { runRollout } from '../rollout/controller.ts';
-import { affectsInstances } from '../rollout/reach.ts';
-import { RolloutRefusal, shellWord } from '../rollout/reasons.ts';
+import { conclude } from '../rollout/outcome.ts';
+import type { StagedChange } from '../rollout/reach.ts';
+import { shellWord } from '../rollout/reasons.ts';
 import { awaitUnattended, findOwnRollout, type OwnRollout } from '../rollout/resume.ts';
+import { addedSafeguards, combineSettings } from '../rollout/safeguards.ts';
+import { rememberInstances } from '../rollout/seen.ts';
 import type { RolloutSettings } from '../rollout/settings.ts';
-import { startRollout } from '../rollout/start.ts';
+import { startAdmitted } from '../rollout/start.ts';
 import { RolloutStore } from '../rollout/store.ts';
-import { olderCommitText, optionsFor, prepareTarget, settingsOf } from './decisions.ts';
+import { unreachableText } from '../rollout/unreachable.ts';
+import { olderCommitText, optionsFor, prepareTarget, reasonOf, settingsOf, skipOf } from './decisions.ts';
 import type { RepositoryClient } from './plan-repository.ts';
 import { planTarget } from './plan-target.ts';
 import type {
@@ -25,7 +31,7 @@ import type {
 export interface Run {
   readonly db: RepositoryClient;
   readonly plan: RepositoryPlan;
-  readonly options: RepositoryApplyOptions & ApplyOptions;
+  readonly options: RepositoryApplyOptions & ApplyOptions & AdmissionOptions;
 }
 
 type Event = TargetEvent extends infer One ? (One extends TargetEvent ? Omit<One, 'prefix'> : never) : never;
@@ -47,6 +53,8 @@ export class TargetApplier {
   #options: Run['options'];
   #hasStarted = false;
   #hasRollout = false;
+  /** The message of the result if the run has aborted an open rollout that its commit reverts. */
+  #reverted: string | null = null;
   /** The keys that are known to be written, if a later transaction fails. */
   #written = 0;
 
@@ -55,7 +63,15 @@ export class TargetApplier {
     this.#run = run;
     this.#prefix = planned.target.prefix;
     this.#planned = planned;
-    this.#options = { ...run.options, onAborted: (summary) => this.#report({ kind: 'aborted-open', summary }) };
+    this.#options = {
+      ...run.options,
+      onAborted: (summary) => {
+        if (summary.reason === 'reverted')
+          this.#reverted = `aborted the open rollout ${summary.id}, which this commit reverts`;
+        this.#report({ kind: 'aborted-open', summary });
+      },
+      onWaiting: (headcount) => this.#report({ kind: 'awaiting-instances', headcount }),
+    };
     this.#store = new RolloutStore(run.db, this.#prefix, run.options);
   }
 
@@ -75,12 +91,24 @@ export class TargetApplier {
     const changes = parts.flatMap((part) => part.changes);
     if (changes.length > 0 || plan.schemas !== undefined) this.#start();
     const [settings, [first]] = [settingsOf(target), parts];
-    if (settings === null || first === undefined || changes.length === 0) return this.#applyDirectly();
+    if (settings === null) return this.#applyDirectly();
+    if (first === undefined || changes.length === 0) {
+      await rememberInstances(this.#store);
+      return this.#applyDirectly();
+    }
     const own = this.#options.abortOpen === true ? null : await this.#ownRollout({ ...first, changes });
-    if (own !== null) return this.#continue(own);
-    if (await affectsInstances(this.#store, plan, changes)) return this.#rollOut(settings);
+    const staged = { plan, changes, settings };
+    return own === null ? this.#applyInStages(staged) : this.#continue(own, staged);
+  }
+
+  async #applyInStages(staged: StagedChange): Promise<TargetResult> {
+    const admission = await admit(this.#store, staged, this.#options);
+    const { reach } = admission;
+    if (needsRollout(reach, staged)) return this.#rollOut(staged.settings, admission);
     const result = await this.#applyDirectly();
-    const message = 'the change affects no registered instance, so it needed no stages';
+    const outage =
+      reach.unreachable.length === 0 ? '' : `; ${unreachableText(reach.unreachable)}, and may have instances`;
+    const message = `the change affects no registered instance, so it needed no stages${outage}`;
     return result.state === 'applied' ? { ...result, reason: 'no-instances', message } : result;
   }
 
@@ -112,22 +140,42 @@ export class TargetApplier {
     return awaitUnattended(this.#store, planned);
   }
 
-  async #continue({ id, state, hasGate }: OwnRollout): Promise<TargetResult> {
+  /** Continues the open rollout of the same change, with the stricter of its settings and those of this run. */
+  async #continue({ records, start, state }: OwnRollout, own: StagedChange): Promise<TargetResult> {
     const word = shellWord(this.#prefix);
-    if (state === 'held') {
+    const skip = (message: string): TargetResult => resultOf(this.#prefix, 'skipped', { reason: 'open', message });
+    if (state === 'attended')
+      return skip(`another process is rolling out this change; see skerry rollout status ${word}`);
+    const settings = combineSettings(start, own.settings);
+    if (typeof settings === 'string')
+      return skip(
+        `the open rollout of this change was started with another value of ${settings}; pass that value again, or --abort-open to start over`,
+      );
+    const added = addedSafeguards(start, settings);
+    if (state === 'held' && added.length === 0) {
       const message = `a rollout of this change is held; finish it with skerry rollout promote ${word}`;
       return resultOf(this.#prefix, 'held', { reason: 'held', message });
     }
-    if (state === 'attended') {
-      const message = `another process is rolling out this change; see skerry rollout status ${word}`;
-      return resultOf(this.#prefix, 'skipped', { reason: 'open', message });
+    if (settings.hasGate && !own.settings.hasGate)
+      return skip(
+        `the open rollout of this change has a gate, whose command is not stored; pass --gate again, or --abort-open to start over`,
+      );
+    const staged = { ...own, settings };
+    await awaitInstances(this.#store, staged, this.#options);
+    if (added.length > 0) {
+      const cause = {
+        code: 'restarted',
+        reason: `a later run starts it again, to obey its own ${added.join(', ')}`,
+      } as const;
+      if (await takeOver(this.#store, { records, start, cause }, this.#options)) {
+        await conclude(this.#store, start);
+        // The open rollout has already overruled any earlier verdict on this change.
+        this.#options = { ...this.#options, retry: true };
+      }
+      return this.#applyInStages(staged);
     }
-    if (hasGate && this.#planned.target.rollout.gate === undefined) {
-      const message = `the open rollout of this change has a gate, whose command is not stored; pass --gate again, or run skerry rollout abort ${word}`;
-      return resultOf(this.#prefix, 'skipped', { reason: 'open', message });
-    }
-    this.#report({ kind: 'resumed', id });
-    const result = await this.#control(id);
+    this.#report({ kind: 'resumed', id: start.id });
+    const result = await this.#control(start.id, settings);
     if (result.state === 'promoted') await this.#recordCommit();
     return result;
   }
@@ -144,17 +192,21 @@ export class TargetApplier {
     }
   }
 
-  async #rollOut(settings: RolloutSettings): Promise<TargetResult> {
-    const id = await startRollout(this.#run.db, this.#planned.plan, {
-      ...optionsFor(this.#planned, this.#options),
-      settings,
-      // With `untested: refuse`, the error message already lists the untested keys and instances.
-      onGaps: (gaps) => settings.untested === 'refuse' || this.#report({ kind: 'gaps', gaps }),
-    });
-    return this.#control(id);
+  async #rollOut(settings: RolloutSettings, admission: Admission): Promise<TargetResult> {
+    const id = await startAdmitted(
+      this.#store,
+      { plan: this.#planned.plan, ...admission },
+      {
+        ...optionsFor(this.#planned, this.#options),
+        settings,
+        // With `untested: refuse`, the error message already lists the untested keys and instances.
+        onGaps: (gaps) => settings.untested === 'refuse' || this.#report({ kind: 'gaps', gaps }),
+      },
+    );
+    return this.#control(id, settings);
   }
 
-  async #control(id: string): Promise<TargetResult> {
+  async #control(id: string, { deadlineMs }: RolloutSettings): Promise<TargetResult> {
     const { target, plan } = this.#planned;
     const { gate: command } = target.rollout;
     const gate = command === undefined ? undefined : this.#options.gateOf?.(command, target);
@@ -162,6 +214,7 @@ export class TargetApplier {
     const rollout = await runRollout(this.#run.db, this.#prefix, {
       ...this.#options,
       id,
+      deadlineMs,
       ...(gate && { gate }),
       onAbort: this.#onAbort,
       onProgress: (progress) => this.#report({ kind: 'progress', progress }),
@@ -186,6 +239,7 @@ export class TargetApplier {
       return resultOf(this.#prefix, written > 0 || schemasChanged ? 'applied' : 'unchanged', {
         written,
         schemasChanged,
+        ...(this.#reverted !== null && { reason: 'reverted', message: this.#reverted }),
       });
     const isRefused = outcome === 'refused' && written === 0;
     return resultOf(this.#prefix, isRefused ? 'skipped' : 'failed', { ...failureOf(result), written, schemasChanged });
@@ -194,8 +248,7 @@ export class TargetApplier {
   #resultOfError(error: unknown): TargetResult {
     if (!(error instanceof DeliveryError || error instanceof SkerryError)) throw error;
     const isInterrupted = error.code === 'ABORTED';
-    const code = isInterrupted ? 'interrupted' : error.code.toLowerCase().replaceAll('_', '-');
-    const reason = error instanceof RolloutRefusal ? error.reason : code;
+    const reason = isInterrupted ? 'interrupted' : reasonOf(error);
     const details = error instanceof DeliveryError ? error.details : [];
     const cause = [isInterrupted ? 'the command was interrupted' : error.message, ...details.slice(0, 3)].join('; ');
     if (this.#written > 0) return resultOf(this.#prefix, 'failed', { ...incomplete(cause), written: this.#written });
@@ -208,7 +261,7 @@ export class TargetApplier {
       const message = `${cause}, with --only ${shellWord(this.#prefix)}`;
       return resultOf(this.#prefix, 'skipped', { reason, message });
     }
-    const state = reason === 'open' || reason === 'changed' ? 'skipped' : 'failed';
+    const state = error instanceof DeliveryError && skipOf(error) !== null ? 'skipped' : 'failed';
     return resultOf(this.#prefix, state, { reason, message: cause, isError });
   }
 

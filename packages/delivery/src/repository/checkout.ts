@@ -1,9 +1,16 @@
 import { DeliveryError } from '../errors.ts';
-import { nodeChildProcess, nodeEnvironment, nodeFs, nodePath } from '../node-modules.ts';
+import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Commit } from '../record.ts';
 import { checkoutAround } from '../worktree/work-tree.ts';
+import { git, headOf, isAncestor, isShallow, outputOf, parentsIn, selfAndParents } from './git.ts';
+import { searchAllFiles, searchHistory, type SearchResult, type SoughtValue } from './history-search.ts';
 import type { Repository } from './repository-types.ts';
-import type { CommitOrder } from './run-types.ts';
+
+/**
+ * How the checkout's commit relates to the commit in an apply record. `diverged`: the checkout's commit is not older by
+ * its time, but its complete history lacks the applied commit. `unknown`: one of the two commits is missing.
+ */
+export type CommitOrder = 'same' | 'newer' | 'diverged' | 'older' | 'unknown';
 
 /** The git commit that a repository's files come from. */
 export interface Checkout {
@@ -12,13 +19,21 @@ export interface Checkout {
   readonly ignored: readonly string[];
   /** Relates the commit to the one in an apply record. */
   readonly orderOf: (applied: Commit) => Promise<CommitOrder>;
+  /** True only if git proves that the commit with this hash is an ancestor, and not the commit itself. */
+  readonly descendsFrom: (hash: string) => Promise<boolean>;
+  /** Without it, no apply checks whether it replaces the values of another manifest or history. */
+  readonly history?: ManifestHistory;
 }
 
-interface GitResult {
-  /** Null if git could not be run. */
-  readonly status: number | null;
-  readonly out: string;
-  readonly problem: string;
+/** The past of a manifest and its files. */
+export interface ManifestHistory {
+  /** The path of the manifest in its checkout. */
+  readonly manifest: string;
+  /** True if the manifest has been renamed from this path since that commit. */
+  readonly wasAt: (path: string, commit: Commit) => Promise<boolean>;
+  readonly search: (sought: readonly SoughtValue[]) => Promise<SearchResult>;
+  /** Returns the keys whose values no file at all has held. */
+  readonly searchAnywhere: (sought: readonly Omit<SoughtValue, 'sources'>[]) => Promise<string[]>;
 }
 
 const subjectLengthMax = 200;
@@ -40,7 +55,6 @@ export async function readCheckout(repository: Repository): Promise<Checkout | n
     git(root, ['log', '-1', '--no-show-signature', '--encoding=UTF-8', '--format=%s', hash]),
     git(root, ['status', '--porcelain', '-z', '--no-renames', '--untracked-files=all']),
   ]);
-  // The object itself names its parents even in a shallow clone, where `git log` shows none.
   const [header = ''] = outputOf(raw).split('\n\n', 1);
   const changed = outputOf(status)
     .split('\0')
@@ -52,19 +66,48 @@ export async function readCheckout(repository: Repository): Promise<Checkout | n
     hash,
     subject: Array.from(outputOf(subject).trim()).slice(0, subjectLengthMax).join(''),
     timeMs: 1_000 * Number(/^committer .* (\d+) [+-]\d+$/m.exec(header)?.[1] ?? 0),
-    parents: (header.match(/(?<=^parent )[0-9a-f]+$/gm) ?? []).slice(0, parentsMax),
+    parents: parentsIn(header).slice(0, parentsMax),
     modified: ignored.length > 0 || isModified(repository, directory, changed),
   };
-  const orders = new Map<string, Promise<CommitOrder>>();
+  const manifest = nodePath()
+    .relative(root, nodePath().join(directory, nodePath().basename(repository.file)))
+    .replaceAll(nodePath().sep, '/');
+  return { commit, ignored, ...questionsAbout({ root, directory, manifest, commit }) };
+}
+
+/** Each target can ask about another commit, so git runs for one question at a time, and once for each. */
+function questionsAbout({
+  root,
+  directory,
+  manifest,
+  commit,
+}: Record<'root' | 'directory' | 'manifest', string> & { readonly commit: Commit }): Omit<
+  Checkout,
+  'commit' | 'ignored'
+> {
   let last: Promise<unknown> = Promise.resolve();
-  const orderOf = (applied: Commit): Promise<CommitOrder> => {
-    let order = orders.get(applied.hash);
-    // Each target can have another commit, so git runs for one at a time.
-    if (order === undefined) last = order = last.then(() => relate(root, commit, applied));
-    orders.set(applied.hash, order);
-    return order;
+  const inTurn = <T>(ask: () => Promise<T>): Promise<T> => (last = last.then(ask, ask)) as Promise<T>;
+  const responses = new Map<string, Promise<unknown>>();
+  const once = <T>(question: string, ask: () => Promise<T>): Promise<T> => {
+    if (!responses.has(question)) responses.set(question, inTurn(ask));
+    return responses.get(question) as Promise<T>;
   };
-  return { commit, ignored, orderOf };
+  const head = headOf(root, commit.hash, commit.parents);
+  const isRenamed = async (path: string, { hash }: Commit): Promise<boolean> => {
+    const words = ['--literal-pathspecs', 'diff-tree', '-r', '-M', '--name-status', hash, commit.hash];
+    return (await git(root, [...words, '--', path, manifest])).out.startsWith('R');
+  };
+  return {
+    orderOf: (applied) => once(`order ${applied.hash}`, () => relate(root, commit, applied)),
+    descendsFrom: (hash) => once(`ancestor ${hash}`, () => head.descendsFrom(hash)),
+    history: {
+      manifest,
+      // Any token that may write the prefix can store a path, and no argument of a process can contain U+0000.
+      wasAt: async (path, at) => !path.includes('\0') && once(`rename ${at.hash} ${path}`, () => isRenamed(path, at)),
+      search: (sought) => inTurn(() => searchHistory(directory, sought)),
+      searchAnywhere: (sought) => inTurn(() => searchAllFiles(root, sought)),
+    },
+  };
 }
 
 /** For example `1a2b3c4 raise the timeout`. */
@@ -76,11 +119,9 @@ async function relate(root: string, own: Commit, applied: Commit): Promise<Commi
   if (own.hash === applied.hash) return 'same';
   if (own.parents.includes(applied.hash)) return 'newer';
   if (applied.parents.includes(own.hash)) return 'older';
-  const isAncestor = async (a: Commit, b: Commit): Promise<boolean> =>
-    (await git(root, ['merge-base', '--is-ancestor', a.hash, b.hash])).status === 0;
-  if (await isAncestor(applied, own)) return 'newer';
-  if (own.timeMs < applied.timeMs || (await isAncestor(own, applied))) return 'older';
-  return (await git(root, ['rev-parse', '--is-shallow-repository'])).out.trim() === 'false' ? 'diverged' : 'newer';
+  if (await isAncestor(root, applied.hash, own.hash)) return 'newer';
+  if (own.timeMs < applied.timeMs || (await isAncestor(root, own.hash, applied.hash))) return 'older';
+  return (await isShallow(root)) ? 'newer' : 'diverged';
 }
 
 /** Only the manifest and the files of its targets count, because a pipeline leaves other files in its checkout. */
@@ -101,25 +142,4 @@ function ignoredSources({ targets }: Repository): string[] {
     [...generated].flatMap((path) => (files.has(path) ? (byPath.get(path) ?? []) : [])),
   );
   return [...new Set(sources)];
-}
-
-function* selfAndParents(start: string): Generator<string> {
-  for (let [path, last] = [start, '']; path !== last; [path, last] = [nodePath().dirname(path), path]) yield path;
-}
-
-function git(root: string, words: readonly string[]): Promise<GitResult> {
-  // A partial clone would fetch a commit that it lacks, and `git status` would write to the index.
-  const env = { ...nodeEnvironment(), GIT_NO_LAZY_FETCH: '1', GIT_OPTIONAL_LOCKS: '0' };
-  return new Promise((resolve) => {
-    nodeChildProcess().execFile('git', words, { cwd: root, env, maxBuffer: 2 ** 28 }, (error, out, err) => {
-      const status = error === null ? 0 : typeof error.code === 'number' ? error.code : null;
-      const failure = error?.code === 'ENOENT' ? 'git is not installed' : (error?.message ?? '');
-      resolve({ status, out, problem: err.trim().split('\n', 1)[0] || failure });
-    });
-  });
-}
-
-function outputOf({ status, out, problem }: GitResult): string {
-  if (status === 0) return out;
-  throw new DeliveryError('NO_COMMIT', `the commit of this checkout cannot be read (${problem})`);
 }

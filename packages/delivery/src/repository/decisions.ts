@@ -1,15 +1,17 @@
 import { prepare, type ApplyOptions } from '../apply.ts';
-import type { ChangeSet } from '../change-set.ts';
+import { otherTypeText, requireValidFiles, type ChangeSet } from '../change-set.ts';
 import { findClashes } from '../clashes.ts';
 import { DeliveryError } from '../errors.ts';
 import type { Commit } from '../record.ts';
-import { listText } from '../rollout/reasons.ts';
+import type { Head } from '../rollout/abandoned.ts';
+import { listText, RolloutRefusal } from '../rollout/reasons.ts';
 import { bakeMsDefault, deadlineMarginMs, type RolloutSettings } from '../rollout/settings.ts';
 import type { Store } from '../store.ts';
 import { commitText } from './checkout.ts';
+import { foreignRefusal } from './foreign-values.ts';
 import { storedViolations } from './plan-target.ts';
 import type { RolloutChoices, Target } from './repository-types.ts';
-import type { RepositoryPlan, TargetPlan } from './run-types.ts';
+import type { RepositoryApplyOptions, RepositoryPlan, Skip, TargetPlan } from './run-types.ts';
 
 /* The decisions of a run that need no cluster. */
 
@@ -26,6 +28,7 @@ export function rolloutSettingsOf(choices: RolloutChoices): RolloutSettings | nu
     hold,
     ...(untested !== undefined && { untested }),
     ...(choices.includeUnhealthy === true && { includeUnhealthy: true }),
+    ...(choices.minInstances !== undefined && { minInstances: choices.minInstances }),
   };
 }
 
@@ -34,23 +37,69 @@ export function settingsOf({ rollout }: Target): RolloutSettings | null {
   return rolloutSettingsOf({ ...rollout, untested: rollout.untested ?? 'refuse' });
 }
 
-/** The options with which a target is applied. A target may have no files, as long as that deletes nothing. */
-export function optionsFor<Options extends ApplyOptions>({ plan }: TargetPlan, options: Options): Options {
-  const deletes = plan.entries.some(({ file, action }) => file === null && action !== 'orphan');
-  return deletes ? options : { ...options, allowMassDelete: true };
+export function headOfPlan({ commit, checkout }: Pick<RepositoryPlan, 'commit' | 'checkout'>): Head | undefined {
+  return commit === null
+    ? undefined
+    : { hash: commit.hash, descendsFrom: checkout?.descendsFrom ?? (async () => false) };
 }
 
+/** The options with which a target is applied. A target may have no files, as long as that deletes nothing. */
+export function optionsFor<Options extends ApplyOptions>(
+  { target, plan, origin }: TargetPlan,
+  options: Options,
+): Options {
+  const deletes = plan.entries.some(({ file, action }) => file === null && action !== 'orphan');
+  const { isExcluded, statedInstances = null } = target;
+  return { ...options, origin, isExcluded, statedInstances, ...(!deletes && { allowMassDelete: true }) };
+}
+
+type TargetDecisions = ApplyOptions & Pick<RepositoryApplyOptions, 'allowOlder'>;
+
 /** Returns the transactions that would apply a target directly, and throws the {@link DeliveryError} with which it would be refused. */
-export function prepareTarget(db: Pick<Store, 'limits'>, planned: TargetPlan, options: ApplyOptions): ChangeSet[] {
-  const { target, plan } = planned;
-  const parts = prepare(db, plan, optionsFor(planned, options));
-  if (options.drift !== 'keep') return parts;
-  const details = [
-    ...findClashes(plan, 'keep').map(({ message }) => message),
-    ...(options.skipSchema === true ? [] : storedViolations(target, plan, 'drift')),
-  ];
-  if (details.length > 0) throw new DeliveryError('INVALID', 'the drift cannot be kept', details);
-  return parts;
+export function prepareTarget(db: Pick<Store, 'limits'>, planned: TargetPlan, options: TargetDecisions): ChangeSet[] {
+  // An invalid file stops the whole run, so it takes precedence over the reasons to skip one target.
+  requireValidFiles(planned.plan, options);
+  const problems = storedProblemsOf(planned, options);
+  if (problems.length > 0) throw new DeliveryError('STORED_STATE', 'the stored state prevents this apply', problems);
+  const foreign = options.allowOlder === true ? null : foreignRefusal(planned);
+  if (foreign !== null) throw foreign;
+  return prepare(db, planned.plan, optionsFor(planned, options));
+}
+
+function storedProblemsOf({ target, plan, storedProblems = [] }: TargetPlan, options: TargetDecisions): string[] {
+  const problems = [...storedProblems];
+  if (options.drift === 'keep') {
+    problems.push(...findClashes(plan, 'keep').map(({ message }) => message));
+    if (options.skipSchema !== true) problems.push(...storedViolations(target, plan, 'drift'));
+  } else if (options.drift === 'overwrite') {
+    // A direct apply can delete a key of another type, but a rollout could not restore it.
+    const isStaged = settingsOf(target) !== null;
+    const others = plan.entries.filter(({ action, stored }) => action === 'drift' && stored?.value === null);
+    problems.push(...others.filter(({ file }) => file !== null || isStaged).map(otherTypeText));
+  }
+  return [...new Set(problems)];
+}
+
+/** The refusals that concern one target, and leave the other services to proceed. */
+const skipReasons: ReadonlySet<string> = new Set([
+  'drift',
+  'open',
+  'changed',
+  'missing-instances',
+  'rejected',
+  'diverged',
+  'other-manifest',
+  'stored-state',
+]);
+
+export function reasonOf(error: { readonly code: string }): string {
+  return error instanceof RolloutRefusal ? error.reason : error.code.toLowerCase().replaceAll('_', '-');
+}
+
+/** Returns null if the error does more than skip its target. */
+export function skipOf(error: DeliveryError): Skip | null {
+  const reason = reasonOf(error);
+  return skipReasons.has(reason) ? { reason, message: [error.message, ...error.details.slice(0, 3)].join('; ') } : null;
 }
 
 /** Explains that the checkout is behind what was applied, or returns null if it is not. */

@@ -3,21 +3,25 @@ import type { CallOptions, Page } from '@skerry/client';
 import { parseRecordKey, recordsUnder } from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
 import { sharedSignal } from '../node-modules.ts';
-import type { RolloutClient } from '../rollout/store.ts';
+import type { RolloutClient, RolloutOptions } from '../rollout/store.ts';
+import { unreachableRegions } from '../rollout/unreachable.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { markGoneGenerated } from '../worktree/generated.ts';
 import { readCheckout, type Checkout } from './checkout.ts';
-import { olderCommitText } from './decisions.ts';
+import { headOfPlan, olderCommitText } from './decisions.ts';
 import { planTarget } from './plan-target.ts';
 import type { Repository, Target } from './repository-types.ts';
 import type { RepositoryPlan, TargetPlan } from './run-types.ts';
-import { runWarnings, withPredictions } from './warnings.ts';
+import { withPredictions } from './predictions.ts';
+import { runWarnings } from './warnings.ts';
 
 /** The calls of a client that a repository uses. */
 export type RepositoryClient = Store & RolloutClient;
 
 /** Options for {@link planRepository}. A deadline applies to each request. */
-export interface RepositoryPlanOptions extends CallOptions {
+export interface RepositoryPlanOptions extends CallOptions, Pick<RolloutOptions, 'wallClock' | 'confirmMs'> {
+  /** The commit of the files, or null if they have none. By default, git is asked. */
+  readonly checkout?: Checkout | null;
   /**
    * Adds warnings about conditions that would make an apply refuse or skip a target. An apply checks these conditions
    * itself, and so does not need the warnings. The default is true.
@@ -38,21 +42,32 @@ export async function planRepository(
 ): Promise<RepositoryPlan> {
   const { predict = true, onProgress, signal } = options;
   const call = { ...callOptionsOf(options), ...(signal && { signal: sharedSignal(signal) }) };
-  const { checkout, commitProblem } = await checkoutOf(repository);
+  const [first] = repository.targets;
+  const [{ checkout, commitProblem }, unreachable] = await Promise.all([
+    options.checkout === undefined ? checkoutOf(repository) : { checkout: options.checkout, commitProblem: null },
+    first === undefined ? [] : unreachableRegions(db, first.prefix, options),
+  ]);
+  const commit = checkout?.commit ?? null;
   const plans = new Map<Target, TargetPlan>();
   await forEachLimited(repository.targets, { ...concurrentReads, bytesOf, signal }, async (target) => {
-    const planned = await planTarget(db, target, { ...call, checkout });
-    plans.set(target, predict ? await withPredictions(db, planned, call) : planned);
+    plans.set(target, await planTarget(db, target, { ...call, checkout }));
     onProgress?.(plans.size);
   });
-  const targets = withGoneGenerated(
+  const planned = withGoneGenerated(
     repository,
     repository.targets.flatMap((target) => plans.get(target) ?? []),
   );
+  const targets = await withPredictions(db, planned, {
+    ...options,
+    ...call,
+    predict,
+    head: headOfPlan({ commit, checkout }),
+  });
   const abandoned = (await appliedPrefixes(db, call)).filter(repository.isAbandoned);
   const plan = {
     targets,
-    commit: checkout?.commit ?? null,
+    commit,
+    unreachable,
     abandoned,
     checkout,
     ...(commitProblem && { commitProblem }),

@@ -1,31 +1,44 @@
 import type { CallOptions, Page } from '@skerry/client';
 import { prefixesAbove, violationText } from '@skerry/protocol';
 import { findClashes } from '../clashes.ts';
-import { DeliveryError } from '../errors.ts';
+import { DeliveryError, type DeliveryErrorCode } from '../errors.ts';
 import { plan } from '../plan.ts';
 import type { Plan, PlanEntry, Problem } from '../plan-types.ts';
 import { hashOf } from '../record.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { checkFiles } from './check.ts';
 import type { Checkout } from './checkout.ts';
+import { findForeignValues } from './foreign-values.ts';
 import type { Target } from './repository-types.ts';
 import type { TargetPlan } from './run-types.ts';
 
 export interface TargetOptions extends CallOptions {
-  readonly checkout: Pick<Checkout, 'orderOf'> | null;
+  readonly checkout: Checkout | null;
 }
+
+/** The errors of a plan that a stored record causes: a damaged one, one that keeps changing, and that of a nested prefix. */
+const recordErrors: ReadonlySet<DeliveryErrorCode> = new Set(['BAD_RECORD', 'BUSY', 'BAD_PREFIX']);
 
 /** Plans one target as a single directory is planned, and adds the checks of a repository. */
 export async function planTarget(db: Store, target: Target, options: TargetOptions): Promise<TargetPlan> {
-  const { prefix, files, prune, isExcluded, schemas } = target;
+  const { prefix, files, prune, isExcluded, isUnmanaged, schemas } = target;
   const call = callOptionsOf(options);
   const isGenerated = (path: string): boolean => target.generated?.has(path) === true;
-  const planned = await plan(db, files, { ...call, prefix, prune, isExcluded, isGenerated, schemas }).catch(
-    (error: unknown) => {
-      if (!(error instanceof DeliveryError) || error.message.includes(prefix)) throw error;
-      throw new DeliveryError(error.code, `${prefix}: ${error.message}`, error.details);
-    },
-  );
+  const planned = await plan(db, files, {
+    ...call,
+    prefix,
+    prune,
+    isExcluded,
+    isGenerated,
+    isUnmanaged,
+    schemas,
+  }).catch((error: unknown) => {
+    if (!(error instanceof DeliveryError)) throw error;
+    if (recordErrors.has(error.code)) return error;
+    throw new DeliveryError(error.code, `${prefix}: ${error.message}`, error.details);
+  });
+  if (planned instanceof DeliveryError)
+    return unplanned(target, planned.message, await checkWithSecrets(db, target, call));
   const pathOf = (key: string): string => key.slice(prefix.length);
   const unusable = new Set(target.problems.map(({ key }) => key));
   // The key of a file that cannot be used is excluded, but its file is not gone.
@@ -35,21 +48,35 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
   const own = await checkWithSecrets(db, target, call);
   const unparsable = new Set(own.filter(isSyntaxError).map(({ key }) => key));
   const stored = planned.problems.filter((problem) => !isSyntaxError(problem) || !unparsable.has(problem.key));
-  const clashes = findClashes(planned).filter(({ key }) => !unusable.has(key));
+  const clashesIn = (some: Plan): Problem[] => findClashes(some).filter(({ key }) => !unusable.has(key));
+  // A clash with a key that no apply wrote is no mistake of the repository, so it stops only this target.
+  const clashes = clashesIn({ ...planned, unmanagedKeys: [] });
+  const storedClashes = clashesIn(planned).filter(({ key }) => clashes.every((clash) => clash.key !== key));
   const problems = [...target.problems, ...own, ...stored, ...clashes];
   const applied = planned.record?.commit;
   const whole = { ...planned, entries, problems };
+  const order = applied === undefined ? 'unknown' : ((await options.checkout?.orderOf(applied)) ?? 'unknown');
   return {
     target,
     plan: whole,
     unknownKeys: (planned.unmanagedKeys ?? []).filter((key) => !target.isUnmanaged(pathOf(key))),
-    order: applied === undefined ? 'unknown' : ((await options.checkout?.orderOf(applied)) ?? 'unknown'),
+    order,
+    ...(await findForeignValues({ target, plan: whole, order }, options.checkout)),
+    storedProblems: storedClashes.map(({ message }) => message),
     warnings: [
       ...(target.warnings ?? []),
       ...storedViolations(target, whole, 'orphan'),
       ...(await unmanagedViolations(db, target, { plan: whole, call })),
     ],
   };
+}
+
+/** The result for a target whose stored state cannot be compared with its files. */
+function unplanned(target: Target, cause: string, own: readonly Problem[]): TargetPlan {
+  const { prefix } = target;
+  const nothing = { entries: [], unchanged: new Map(), unmanaged: 0, record: null, recordVersion: null };
+  const empty = { prefix, region: null, behind: false, ...nothing, problems: [...target.problems, ...own] };
+  return { target, plan: empty, unknownKeys: [], order: 'unknown', storedProblems: [cause], warnings: [] };
 }
 
 function isSyntaxError({ violation }: Problem): boolean {

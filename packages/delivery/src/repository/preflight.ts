@@ -3,17 +3,18 @@ import { SkerryError, type TxnAction } from '@skerry/client';
 import type { ChangeSet } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
 import { applyRecordKey, encodeRecord } from '../record.ts';
-import { affectsInstances } from '../rollout/reach.ts';
-import { startProblem } from '../rollout/start.ts';
+import { needsRollout } from '../rollout/admission.ts';
+import { readReach } from '../rollout/reach.ts';
+import { startProblem, type StartOptions } from '../rollout/start.ts';
 import { RolloutStore } from '../rollout/store.ts';
 import { explainForbidden, type Store } from '../store.ts';
-import { olderCommitText, optionsFor, prepareTarget, settingsOf } from './decisions.ts';
+import { olderCommitText, optionsFor, prepareTarget, settingsOf, skipOf } from './decisions.ts';
 import { concurrentReads, type RepositoryClient } from './plan-repository.ts';
 import type { RepositoryApplyOptions, RepositoryPlan, TargetPlan } from './run-types.ts';
 
 /* Finds every reason to refuse a run before its first write, so that it does not stop between two environments. */
 
-/** The transactions that would apply each target directly. A target that will be skipped for its drift has none. */
+/** The transactions that would apply each target directly. A target that will be skipped, as for its drift, has none. */
 export type PreparedTargets = ReadonlyMap<TargetPlan, readonly ChangeSet[]>;
 
 /** Throws the {@link DeliveryError} with which `applyRepository` would refuse the whole plan, as far as that needs no request. */
@@ -31,7 +32,7 @@ export function prepareRepository(
       prepared.set(planned, prepareTarget(db, planned, { ...options, commit: plan.commit ?? undefined }));
     } catch (error) {
       if (!(error instanceof DeliveryError)) throw error;
-      if (error.code === 'DRIFT') prepared.set(planned, []);
+      if (skipOf(error) !== null) prepared.set(planned, []);
       else refusals.push({ prefix: planned.target.prefix, error });
     }
   }
@@ -62,9 +63,11 @@ export async function preflight(
     const store = new RolloutStore(db, planned.target.prefix, options);
     await requireWritable(store, parts);
     const changes = parts.flatMap((part) => part.changes);
-    const obstacle = changes.length === 0 ? null : await findStartObstacle(store, planned, options);
-    // A change that affects no instance is applied directly, and needs no rollout.
-    if (obstacle !== null && (await affectsInstances(store, planned.plan, changes))) throw obstacle;
+    const settings = settingsOf(planned.target);
+    if (changes.length === 0 || settings === null) return;
+    const staged = { plan: planned.plan, changes, settings };
+    const obstacle = await findStartObstacle(store, planned, { ...options, settings });
+    if (obstacle !== null && needsRollout(await readReach(store, staged), staged)) throw obstacle;
   });
 }
 
@@ -88,18 +91,17 @@ function emptyRecord({ prefix, record }: ChangeSet): TxnAction {
 async function findStartObstacle(
   store: RolloutStore,
   planned: TargetPlan,
-  options: RepositoryApplyOptions,
+  options: RepositoryApplyOptions & Pick<StartOptions, 'settings'>,
 ): Promise<Error | null> {
   const { target, plan } = planned;
-  const settings = settingsOf(target);
-  if (settings === null) return null;
+  const { settings } = options;
   const refusal = (problem: string): Error =>
     new DeliveryError('ROLLOUT', `${target.prefix} cannot be applied: ${problem}`);
   if ((options.regions ?? 1) !== 1)
     return refusal('a rollout cannot wait for regions; leave out --wait-regions, or pass --no-stages');
   if (settings.hasGate && options.gateOf === undefined)
     return refusal('its rollout has a gate, so the option gateOf is needed');
-  const problem = startProblem(store, plan, { ...optionsFor(planned, options), settings });
+  const problem = startProblem(store, plan, optionsFor(planned, options));
   if (problem !== null) return refusal(problem);
   try {
     const watch = { cursor: '', ...(options.signal && { signal: options.signal }) };

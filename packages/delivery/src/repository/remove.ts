@@ -5,9 +5,14 @@ import { DeliveryError } from '../errors.ts';
 import { plan } from '../plan.ts';
 import type { Plan } from '../plan-types.ts';
 import { dropValues } from '../rollout/cleanup.ts';
+import { headcountOf } from '../rollout/headcount.ts';
+import { listText, RolloutRefusal } from '../rollout/reasons.ts';
 import { RolloutStore } from '../rollout/store.ts';
+import { readOutsiders } from '../rollout/survey.ts';
+import { catchUpWithRegions, unreachableText } from '../rollout/unreachable.ts';
 import { callOptionsOf } from '../store.ts';
 import { commitText, readCheckout } from './checkout.ts';
+import { hasOtherManifest } from './foreign-values.ts';
 import type { RepositoryClient } from './plan-repository.ts';
 import type { Repository } from './repository-types.ts';
 
@@ -15,14 +20,22 @@ import type { Repository } from './repository-types.ts';
 export interface Removal {
   /** It deletes the recorded keys and the schemas. Keys that no apply wrote stay. */
   readonly plan: Plan;
-  /** The names of the instances that are still registered under the prefix. */
+  /** The names of the instances that are still registered under the prefix, or read its keys from another prefix. */
   readonly instances: readonly string[];
+  /** The regions whose applies and instances this region may not know. */
+  readonly unreachable: readonly string[];
+  readonly hasHadInstances: boolean;
 }
 
 export interface RemovalOptions extends CallOptions {
   readonly prefix: string;
-  /** Removes the prefix although it was applied from a newer commit. */
+  /** Removes the prefix although it was applied from a newer commit, another manifest or another git history. */
   readonly allowOlder?: boolean | undefined;
+}
+
+export interface RemoveOptions extends ApplyOptions {
+  /** Removes the prefix although instances may still read it. */
+  readonly force?: boolean | undefined;
 }
 
 /** Plans the removal of a prefix that the repository no longer has. */
@@ -40,24 +53,76 @@ export async function planRemoval(
   const planned = await plan(db, new Map(), { ...callOptionsOf(options), prefix, prune: true, schemas: [] });
   if (planned.record === null && planned.schemas === undefined)
     throw new DeliveryError('BAD_PREFIX', `${prefix} has no apply record, so there is nothing to remove`);
-  const applied = options.allowOlder === true ? undefined : planned.record?.commit;
-  // In an outdated checkout, a newly added service looks like a deleted one, and must not be removed.
-  if (applied !== undefined && (await (await readCheckout(repository))?.orderOf(applied)) === 'older')
-    throw new DeliveryError(
-      'OLDER_COMMIT',
-      `${prefix} was applied from the newer commit ${JSON.stringify(commitText(applied))}. Update the checkout, or pass --allow-older`,
-    );
-  const { instances } = await new RolloutStore(db, prefix, options).read();
-  return { plan: planned, instances: [...new Set(instances.map(({ name }) => name))].sort() };
+  if (options.allowOlder !== true) await requireOwnPrefix(repository, planned);
+  return { plan: planned, ...(await readUsers(db, planned, options)) };
 }
 
-/** Deletes the recorded keys and the schemas of a prefix, and then its record. Running it again completes an interrupted removal. */
+/** In an outdated checkout, on another branch and in another manifest, a newly added service looks like a deleted one. */
+async function requireOwnPrefix(repository: Repository, planned: Plan): Promise<void> {
+  const { prefix, record } = planned;
+  const checkout = record?.commit && (await readCheckout(repository));
+  if (record?.commit === undefined || !checkout) return;
+  const [order, commit] = [await checkout.orderOf(record.commit), JSON.stringify(commitText(record.commit))];
+  if (order === 'older')
+    throw new DeliveryError(
+      'OLDER_COMMIT',
+      `${prefix} was applied from the newer commit ${commit}. Update the checkout, or pass --allow-older`,
+    );
+  if (await hasOtherManifest(planned, checkout))
+    throw new DeliveryError(
+      'OTHER_MANIFEST',
+      `${prefix} was applied from the manifest ${record.manifest}. Name that manifest with --file, or pass --allow-older`,
+    );
+  if (order !== 'diverged') return;
+  // The manifest no longer names the directories of the prefix, so any file of the history counts.
+  const sought = planned.entries.flatMap(({ key, action, stored }) =>
+    action === 'delete' && stored?.value ? { key, value: stored.value } : [],
+  );
+  const unknown = (await checkout.history?.searchAnywhere(sought)) ?? [];
+  if (unknown.length > 0)
+    throw new DeliveryError(
+      'DIVERGED',
+      `${prefix} was applied from the commit ${commit}, which this history lacks, and no file here ever held the values of ${listText(unknown)}. Merge or rebase first, or pass --allow-older`,
+    );
+}
+
+async function readUsers(
+  db: RepositoryClient,
+  { prefix, entries }: Plan,
+  options: CallOptions,
+): Promise<Omit<Removal, 'plan'>> {
+  const store = new RolloutStore(db, prefix, options);
+  const unreachable = await catchUpWithRegions(store);
+  const changes = entries.map(({ key }) => ({ key, value: null, replaces: null }));
+  const [records, outsiders] = await Promise.all([store.read(), readOutsiders(store, { id: '', changes })]);
+  const names = [...records.instances, ...outsiders.map(({ report }) => report)].map(({ name }) => name);
+  const hasHadInstances = headcountOf(records, undefined).expected > 0;
+  return { instances: [...new Set(names)].sort(), unreachable, hasHadInstances };
+}
+
+/** Throws the refusal with which {@link removePrefix} protects the instances, whose configuration it would empty. */
+export function requireUnused({ plan: { prefix }, instances, unreachable, hasHadInstances }: Removal): void {
+  if (instances.length > 0)
+    throw new RolloutRefusal(
+      'instances-registered',
+      `these instances still use ${prefix}, and would lose their configuration: ${listText(instances)}. Stop them, or pass --force`,
+    );
+  if (unreachable.length > 0 && hasHadInstances)
+    throw new RolloutRefusal(
+      'instances-registered',
+      `${unreachableText(unreachable)}, and may have instances that still use ${prefix}. Wait for the region, or pass --force`,
+    );
+}
+
+/** Deletes the recorded keys and the schemas of a prefix, and then its record. Running it again completes an interrupted removal. It refuses while instances are registered. */
 export async function removePrefix(
   db: RepositoryClient,
   { plan: planned }: Removal,
-  options: ApplyOptions = {},
+  options: RemoveOptions = {},
 ): Promise<ApplyResult> {
   const { prefix } = planned;
+  // An instance may have started since the plan.
+  if (options.force !== true) requireUnused({ plan: planned, ...(await readUsers(db, planned, options)) });
   const result = await apply(db, planned, { ...options, allowMassDelete: true });
   if (!result.valid) return result;
   const store = new RolloutStore(db, prefix, options);

@@ -14,6 +14,7 @@ export interface RolloutChoices {
   readonly hold?: boolean | undefined;
   readonly untested?: 'warn' | 'refuse' | undefined;
   readonly includeUnhealthy?: boolean | undefined;
+  readonly minInstances?: number | undefined;
 }
 
 /** A schema of a target, and the file that it came from. */
@@ -39,6 +40,8 @@ export interface Target {
   /** Sorted by pattern. */
   readonly schemas: readonly TargetSchema[];
   readonly rollout: RolloutChoices;
+  /** The manifest's `rollout.minInstances`, whatever the flags of this run are. The apply record keeps it for the monitoring. */
+  readonly statedInstances?: number | undefined;
   /**
    * Files that cannot be read or stored, files that must be encrypted but are not, and names that clash. Schema
    * violations are not included.

@@ -1,12 +1,18 @@
 import type { CallOptions } from '@skerry/client';
 import type { ApplyOptions } from '../apply.ts';
+import type { Origin } from '../change-set.ts';
 import type { Plan, Problem } from '../plan-types.ts';
 import type { Commit } from '../record.ts';
+import type { AdmissionOptions } from '../rollout/admission.ts';
 import type { Gate, RolloutProgress } from '../rollout/controller.ts';
 import type { Gaps } from '../rollout/gaps.ts';
+import type { Headcount } from '../rollout/headcount.ts';
 import type { RolloutOutcome } from '../rollout/outcome.ts';
 import type { RolloutSummary } from '../rollout/status.ts';
 import type { RolloutOptions } from '../rollout/store.ts';
+import type { EarlierVerdict } from '../rollout/verdicts.ts';
+import type { Checkout, CommitOrder } from './checkout.ts';
+import type { SearchResult } from './history-search.ts';
 import type { Target } from './repository-types.ts';
 
 /* The results of planning and applying a repository. Keys, names and messages in them are untrusted text. */
@@ -19,11 +25,18 @@ export interface TargetCheck {
   readonly warnings?: readonly string[];
 }
 
-/**
- * How the checkout's commit relates to the commit in an apply record. `diverged`: the checkout's commit is not older by
- * its time, but its complete history lacks the applied commit. `unknown`: one of the two commits is missing.
- */
-export type CommitOrder = 'same' | 'newer' | 'diverged' | 'older' | 'unknown';
+export type { CommitOrder };
+
+/** The keys that a plan updates or prunes, and whose stored values may come from another manifest or git history. */
+export interface ForeignValues extends SearchResult {
+  readonly isOtherManifest: boolean;
+}
+
+/** Why an apply skips a target. The fields are those of its {@link TargetResult}. */
+export interface Skip {
+  readonly reason: string;
+  readonly message: string;
+}
 
 export interface TargetPlan {
   readonly target: Target;
@@ -32,6 +45,15 @@ export interface TargetPlan {
   /** The keys that git does not know, and that `unmanaged` does not match. */
   readonly unknownKeys: readonly string[];
   readonly order: CommitOrder;
+  /** Absent outside of a git checkout. */
+  readonly origin?: Origin;
+  readonly foreign?: ForeignValues;
+  /** Sentences about the stored keys and records that prevent an apply of this target. If a record does, `plan` is empty. */
+  readonly storedProblems?: readonly string[];
+  /** The earlier rollouts that had some of the planned values, and were aborted by an operator or failed. */
+  readonly verdicts?: readonly EarlierVerdict[];
+  /** Present if an apply without further options would skip the target. It needs the option `predict`. */
+  readonly skip?: Skip;
   /** True if a rollout of the prefix is open, so that instances may run other values than the stored ones. It needs the option `predict`. */
   readonly hasOpenRollout?: boolean;
   /** Sentences about anything else that deserves attention, such as an open rollout, or a safeguard that would refuse the apply. */
@@ -44,9 +66,11 @@ export interface RepositoryPlan {
   /** The commit of the checkout, or null outside of one. */
   readonly commit: Commit | null;
   /** Relates that commit to others, when an apply has to plan a target again. */
-  readonly checkout?: { readonly orderOf: (applied: Commit) => Promise<CommitOrder> } | null;
+  readonly checkout?: Checkout | null;
   /** Why git could not read the commit of the checkout. An apply then needs `allowOlder`. */
   readonly commitProblem?: string;
+  /** The regions whose writes the plan may lack, so that they may hold a later or different apply. */
+  readonly unreachable?: readonly string[];
   /** The applied prefixes that match an entry, but have no directory. */
   readonly abandoned: readonly string[];
   /** Sentences about the whole run, such as that its commit is older than the applied one. */
@@ -55,12 +79,16 @@ export interface RepositoryPlan {
 
 /** Options for `applyRepository`. A deadline applies to each request. */
 export interface RepositoryApplyOptions
-  extends CallOptions, RolloutOptions, Pick<ApplyOptions, 'drift' | 'allowMassDelete' | 'atomic' | 'abortOpen'> {
+  extends
+    CallOptions,
+    RolloutOptions,
+    Pick<ApplyOptions, 'drift' | 'allowMassDelete' | 'atomic' | 'abortOpen'>,
+    Pick<AdmissionOptions, 'retry'> {
   /** Explains the change. In a git checkout, the default is the commit's hash and subject. */
   readonly message?: string | undefined;
   /** How many targets of one entry may change at a time. The default is 8. */
   readonly parallel?: number | undefined;
-  /** Applies the files although a newer commit was applied. */
+  /** Applies the files although a newer commit was applied, or they replace the values of another manifest or git history. */
   readonly allowOlder?: boolean | undefined;
   /**
    * A target that has changed since the plan is planned again. If somebody has confirmed the plan, set this, and the target is skipped if
@@ -87,7 +115,7 @@ export interface TargetResult {
   /**
    * A machine-readable cause, or null if the state says all. Besides the reasons of rollouts and error codes in lower case, it can be
    * `no-instances` (applied directly despite stages), `drift`, `open`, `changed`, `unreviewed`, `older-commit`, `earlier-skipped`, `earlier-held`,
-   * `earlier-failed`, `incomplete` or `interrupted`.
+   * `earlier-failed`, `incomplete`, `interrupted`, `missing-instances`, `rejected`, `reverted`, `diverged`, `other-manifest` or `stored-state`.
    */
   readonly reason: string | null;
   /** The cause and the remedy, as a clause. It is null if `reason` is, or if `rollout` tells the cause. */
@@ -104,11 +132,13 @@ export interface TargetResult {
 /**
  * Only a target that changes a key or a schema, or waits for a rollout, has `started`. Every target has `ended`.
  * `waiting`: an open rollout equals the plan, and the heartbeat of its controller has not expired yet.
- * `aborted-open`: an abandoned rollout was aborted to make way.
+ * `awaiting-instances`: an instance has just stopped cleanly, and fewer than expected have started.
+ * `aborted-open`: an open rollout was aborted to make way.
  */
 export type TargetEvent = { readonly prefix: string } & (
   | { readonly kind: 'started' }
   | { readonly kind: 'waiting' }
+  | { readonly kind: 'awaiting-instances'; readonly headcount: Headcount }
   | { readonly kind: 'resumed'; readonly id: string }
   | { readonly kind: 'aborted-open'; readonly summary: RolloutSummary }
   | { readonly kind: 'gaps'; readonly gaps: Gaps }

@@ -1,5 +1,7 @@
 import { SkerryError, type Client, type TxnCompare } from '@skerry/client';
 import { timeOfVersion } from '@skerry/protocol';
+import type { Decisions } from '../change-set.ts';
+import type { Plan, PlanEntry } from '../plan-types.ts';
 import { explainForbidden } from '../store.ts';
 import { cleanUp } from './cleanup.ts';
 import { writeAbort, type AbortCause } from './endings.ts';
@@ -7,18 +9,42 @@ import { findFailure } from './evidence.ts';
 import type { StartRecord } from './formats.ts';
 import { requireNoRollout } from './guard.ts';
 import { situationOf, type Reachable } from './members.ts';
-import { RolloutRefusal } from './reasons.ts';
+import { RolloutRefusal, shellWord } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
 import { isUnattendedIn, reachableOf, summaryOf, type RolloutSummary } from './status.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
 
 /* A rollout that cannot succeed, or that nobody attends to, must not block the next change of its prefix. */
 
+/** The git commit that a run's files come from. */
+export interface Head {
+  readonly hash: string;
+  /** True only if git proves that the commit with this hash is an ancestor, and not the commit itself. */
+  readonly descendsFrom: (hash: string) => Promise<boolean>;
+}
+
 export interface TakeoverOptions {
+  /** A rollout remembers this commit. A later commit that restores the stored values aborts the rollout. */
+  readonly head?: Head | undefined;
   /** Aborts any open rollout of the prefix first, for emergencies. */
   readonly abortOpen?: boolean | undefined;
   /** Called after an open rollout was aborted to make way. */
   readonly onAborted?: (summary: RolloutSummary) => void;
+}
+
+interface WayOptions extends TakeoverOptions {
+  /** The result of {@link restoredKeys}. */
+  readonly restores?: (key: string) => boolean;
+}
+
+/** Returns a test of whether a run changes nothing, and its files agree with the stored state of a key. */
+export function restoredKeys(
+  { prefix, entries, schemas }: Plan,
+  { drift, isExcluded }: Pick<Decisions, 'drift'> & { readonly isExcluded?: ((path: string) => boolean) | undefined },
+): (key: string) => boolean {
+  const stays = ({ action }: PlanEntry): boolean => action === 'orphan' || (action === 'drift' && drift === 'keep');
+  if (schemas !== undefined || !entries.every(stays)) return () => false;
+  return (key) => isExcluded?.(key.slice(prefix.length)) !== true && entries.every((entry) => entry.key !== key);
 }
 
 interface Way {
@@ -32,11 +58,11 @@ function isRolloutClient(db: Pick<Client, 'get'>): db is RolloutClient {
   return 'entries' in db && 'runtime' in db;
 }
 
-/** Refuses if a rollout of the prefix is open, unless it is abandoned or `abortOpen` is set. It then aborts that rollout. */
+/** Refuses if a rollout of the prefix is open, unless it is abandoned or reverted, or `abortOpen` is set. It then aborts that rollout. */
 export async function makeWay(
   db: Pick<Client, 'get'>,
   prefix: string,
-  options: RolloutOptions & TakeoverOptions,
+  options: RolloutOptions & WayOptions,
 ): Promise<Way> {
   try {
     return { unchanged: await requireNoRollout(db, prefix, options), aborted: null };
@@ -48,10 +74,8 @@ export async function makeWay(
   return { unchanged: await requireNoRollout(db, prefix, options), aborted };
 }
 
-async function abortOpen(
-  store: RolloutStore,
-  { abortOpen: isEmergency, onAborted }: TakeoverOptions,
-): Promise<StartRecord | null> {
+async function abortOpen(store: RolloutStore, options: WayOptions): Promise<StartRecord | null> {
+  const { abortOpen: isEmergency } = options;
   // The probe waits for other regions' writes, which may include a controller's heartbeat. `abortOpen` skips this wait.
   const reachable = isEmergency === true ? null : await store.probe();
   const nowMs = isEmergency === true ? 0 : await store.probedMs();
@@ -59,19 +83,47 @@ async function abortOpen(
   const { open: start } = records;
   if (start === null) return null;
   const emergency = { code: 'abort-open', reason: 'a later apply was given --abort-open' } as const;
-  const cause = abandonment(records, start, { reachable, nowMs }) ?? (isEmergency === true ? emergency : null);
+  const cause =
+    abandonment(records, start, { reachable, nowMs }) ??
+    (await reversion(records, start, options)) ??
+    (isEmergency === true ? emergency : null);
   if (cause === null) {
     if (!isUnattendedIn(records, { id: start.id, reachable, nowMs })) return null;
     const seconds = Math.ceil((dueMsOf(records, start) - nowMs) / 1_000);
     throw new RolloutRefusal(
       'open',
-      `a rollout of ${store.prefix} is open, and unattended; finish it with skerry rollout resume or abort, pass --abort-open, or apply again after its deadline in ${seconds} s`,
+      `a rollout of ${store.prefix} is open, and unattended; see skerry rollout status ${shellWord(store.prefix)}, pass --abort-open to abort it, or apply again after its deadline in ${seconds} s`,
     );
   }
-  if (!(await writeAbort(store, start.id, { ...cause, stage: records.lastStage(start)?.number ?? 0 }))) return null;
+  return (await takeOver(store, { records, start, cause }, options)) ? start : null;
+}
+
+/** Aborts a rollout to make way for another change. Returns false if the rollout had ended already. */
+export async function takeOver(
+  store: RolloutStore,
+  {
+    records,
+    start,
+    cause,
+  }: { readonly records: RolloutRecords; readonly start: StartRecord; readonly cause: AbortCause },
+  { onAborted }: TakeoverOptions,
+): Promise<boolean> {
+  if (!(await writeAbort(store, start.id, { ...cause, stage: records.lastStage(start)?.number ?? 0 }))) return false;
   const summary = summaryOf(await store.read({ withReports: false }), start.id);
   if (summary !== null) onAborted?.(summary);
-  return start;
+  return true;
+}
+
+/** A promotion would store a change that git no longer has. Returns null unless the run's commit has reverted the rollout. */
+async function reversion(
+  records: RolloutRecords,
+  { id, changes }: StartRecord,
+  { head, restores }: WayOptions,
+): Promise<AbortCause | null> {
+  const commit = records.summary(id)?.commit;
+  if (head === undefined || commit === undefined || !changes.every(({ key }) => restores?.(key) === true)) return null;
+  const reason = `the commit ${head.hash.slice(0, 7)} has reverted its change`;
+  return (await head.descendsFrom(commit)) ? { code: 'reverted', reason } : null;
 }
 
 /** Why the next apply aborts the open rollout; null if it does not. */
@@ -100,7 +152,11 @@ function dueMsOf(records: RolloutRecords, start: StartRecord): number {
 }
 
 /** Rejects as an apply would because of an open rollout, but writes nothing. */
-export async function checkWay(db: RolloutClient, prefix: string, options: RolloutOptions = {}): Promise<void> {
+export async function checkWay(
+  db: RolloutClient,
+  prefix: string,
+  options: RolloutOptions & WayOptions = {},
+): Promise<void> {
   try {
     await requireNoRollout(db, prefix, options);
   } catch (error) {
@@ -108,7 +164,9 @@ export async function checkWay(db: RolloutClient, prefix: string, options: Rollo
     const store = new RolloutStore(db, prefix, options);
     const [records, regions] = await Promise.all([store.read(), store.regions()]);
     const known = { reachable: reachableOf(regions), nowMs: store.attribution().timeMs };
-    if (records.open !== null && abandonment(records, records.open, known) === null) throw error;
+    const { open } = records;
+    if (open !== null && (abandonment(records, open, known) ?? (await reversion(records, open, options))) === null)
+      throw error;
   }
 }
 

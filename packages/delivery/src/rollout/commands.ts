@@ -3,6 +3,7 @@ import { Stop, writeAbort, writePromotion } from './endings.ts';
 import { findFailure, tallyOf, toleratedIn } from './evidence.ts';
 import { readHold, type StartRecord } from './formats.ts';
 import { ungatedKeys, untestedFault } from './gaps.ts';
+import { headcountOf, headcountText, missingCount } from './headcount.ts';
 import { situationOf, type Situation } from './members.ts';
 import { StageObserver } from './observer.ts';
 import { findObstacle, obstacleReason } from './obstacles.ts';
@@ -156,6 +157,12 @@ function findShortfall(situation: Situation): RolloutRefusal | null {
   const incomplete = (problem: string): RolloutRefusal => new RolloutRefusal('incomplete', `${problem}; ${remedy}`);
   if (failure !== null) return new RolloutRefusal(failure.code, `${failure.reason}; abort the rollout`);
   if (stage < start.stages.length) return incomplete(`the rollout is in stage ${stage} of ${start.stages.length}`);
+  const headcount = headcountOf(records, start.minInstances);
+  if (members.length === 0 && missingCount(headcount) > 0)
+    return new RolloutRefusal(
+      'missing-instances',
+      `no instance has run the change, and ${records.prefix} ${headcountText(headcount)}; start the instances, or pass --force`,
+    );
   const isHeld = records.stored.has(records.keys.held(start.id));
   if (pending > 0 && !isHeld) return incomplete(`only ${healthy} of ${selected} selected instances are healthy`);
   if (members.some(({ state }) => state === 'lost') && gone > toleratedIn(start, selected))

@@ -1,6 +1,7 @@
 import { utf8Encode } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { encodeIndexes, timeOfVersion } from '@skerry/protocol';
+import type { Head } from './abandoned.ts';
 import { expiryMs } from './deadlines.ts';
 import type { Indexes } from './effects.ts';
 import { Stop, superseded, writeAbort, writePromotion } from './endings.ts';
@@ -54,6 +55,10 @@ export interface RunOptions extends RolloutOptions {
   /** The rollout to run. The default is the open one. */
   readonly id?: string;
   readonly gate?: Gate;
+  /** Replaces the deadline that the rollout was started with. */
+  readonly deadlineMs?: number;
+  /** The commit of this run. If the rollout fails, running that commit again retries it. */
+  readonly head?: Pick<Head, 'hash'> | undefined;
   readonly onProgress?: (progress: RolloutProgress) => void;
   /** Called as soon as the rollout is aborted. The outcome follows seconds later, when the instances have reported their return. */
   readonly onAbort?: () => void;
@@ -70,7 +75,8 @@ export async function runRollout(db: RolloutClient, prefix: string, options: Run
       'invalid',
       `the rollout of ${prefix} has a gate, whose command is not stored; pass --gate again`,
     );
-  return new Controller(store, start, options).run({ isShared: records.hasHeartbeat(start.id) });
+  const { deadlineMs = start.deadlineMs } = options;
+  return new Controller(store, { ...start, deadlineMs }, options).run({ isShared: records.hasHeartbeat(start.id) });
 }
 
 /** Takes a rollout through its stages. Each step is written on the condition that the rollout is open. */
@@ -119,7 +125,9 @@ class Controller {
       await this.#advance();
     } catch (error) {
       if (!(error instanceof Stop)) throw error;
-      const isWritten = await writeAbort(store, id, { ...error.abort, stage: this.#observer.stage.number });
+      const { head } = this.#options;
+      const stage = this.#observer.stage.number;
+      const isWritten = await writeAbort(store, id, { ...error.abort, stage, ...(head && { commit: head.hash }) });
       const { records } = this.#observer.feed;
       if (isWritten || (records.abort(id) !== null && records.promotion(id) === null)) this.#options.onAbort?.();
     } finally {
@@ -202,6 +210,8 @@ class Controller {
   async #runGate(gate: Gate, evidence: Evidence): Promise<void> {
     const { records, members, verdict, effects } = evidence;
     this.#gated = [...confirmedChanges(evidence, effects)];
+    // The gate would have no instance to judge. It runs if one joins later.
+    if (this.#start.mayBeEmpty === true && members.length === 0) return;
     const [{ id, deadlineMs }, observer] = [this.#start, this.#observer];
     const { number: stage } = observer.stage;
     this.#report('gate', verdict.tally);

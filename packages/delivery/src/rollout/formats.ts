@@ -13,7 +13,7 @@ import {
   type RolloutStart,
   type RolloutSelection,
 } from '@skerry/protocol';
-import type { Attribution } from '../record.ts';
+import { isCommitHash, type Attribution } from '../record.ts';
 import type { AbortReason } from './reasons.ts';
 import type { RolloutSettings } from './settings.ts';
 
@@ -66,11 +66,25 @@ export interface StartRecord extends RolloutStart, RolloutSettings {
   /** Present if the promotion replaces the schemas of the prefix. `replaces` is the version of the stored schema record. */
   readonly schemas?: { readonly replaces: string | null };
   readonly message: string | null;
+  /** No instance was affected at the start, so a stage passes without one. The gate does not run then. */
+  readonly mayBeEmpty?: true;
+}
+
+export interface ValueHash {
+  readonly key: string;
+  /** Null stands for a delete. A purge replaces the hash by a text that no value has. */
+  readonly hash: string | null;
 }
 
 export interface SummaryRecord extends Attribution {
   readonly stages: readonly string[];
   readonly keyCount: number;
+  /** The hash of the git commit that started the rollout. A controller of 0.5 records neither it nor `hashes`. */
+  readonly commit?: string | undefined;
+  /** The candidate, by which a later run recognizes a change that was rejected. */
+  readonly hashes?: readonly ValueHash[];
+  /** The version that the summary had before a purge rewrote it. */
+  readonly firstVersion?: string;
 }
 
 export interface StageRecord {
@@ -121,6 +135,8 @@ export interface AbortRecord extends RolloutAbort {
   readonly instance?: FailedInstance;
   /** The machine-readable reason. A controller of 0.4 does not record it. */
   readonly code?: AbortReason;
+  /** The commit of the run that wrote the abort. That run may have resumed the rollout of an earlier commit. */
+  readonly commit?: string;
 }
 
 export interface PromotionRecord extends RolloutPromotion {
@@ -200,6 +216,7 @@ export const readStart: (value: Uint8Array | null) => StartRecord | null = reade
     hasGate: flag,
     hold: flag,
     untested: optional((value) => value === 'warn' || value === 'refuse'),
+    minInstances: optional(number),
     region: textOrNull,
     recordVersion: textOrNull,
     schemas: optional(fields({ replaces: textOrNull })),
@@ -208,7 +225,16 @@ export const readStart: (value: Uint8Array | null) => StartRecord | null = reade
   readRolloutStart,
 );
 export const readSummary: (value: Uint8Array | null) => SummaryRecord | null = readerOf(
-  fields({ author: textOrNull, message: textOrNull, timeMs: number, stages: listOf(text), keyCount: number }),
+  fields({
+    author: textOrNull,
+    message: textOrNull,
+    timeMs: number,
+    stages: listOf(text),
+    keyCount: number,
+    commit: optional(isCommitHash),
+    hashes: optional(listOf(fields({ key: text, hash: textOrNull }))),
+    firstVersion: optional(text),
+  }),
 );
 export const readStage: (value: Uint8Array | null) => StageRecord | null = readerOf(
   fields({ number, processes: listOf(text), total: number, leftOut: listOf(text), retired: optional(listOf(text)) }),

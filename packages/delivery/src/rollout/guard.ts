@@ -2,7 +2,7 @@ import type { Client, Response, TxnCompare } from '@skerry/client';
 import { readCurrentRollout, rolloutKeys } from '@skerry/protocol';
 import { explainForbidden, inTime } from '../store.ts';
 import { readStart } from './formats.ts';
-import { RolloutRefusal } from './reasons.ts';
+import { RolloutRefusal, shellWord } from './reasons.ts';
 import type { RolloutCallOptions } from './store.ts';
 
 /** Refuses if a rollout of the prefix is open. Returns the condition under which none has started since. */
@@ -25,7 +25,7 @@ export async function requireNoRollout(
     if (readStart(start.value)?.id === id && endings.every(({ version }) => version === null))
       throw new RolloutRefusal(
         'open',
-        `a rollout of ${prefix} is open; finish it first with skerry rollout resume, promote or abort, or pass --abort-open in an emergency`,
+        `a rollout of ${prefix} is open; see skerry rollout status ${shellWord(prefix)}, and wait for it to end, or pass --abort-open to abort it`,
       );
   }
   return { key: keys.current, version: current.version };

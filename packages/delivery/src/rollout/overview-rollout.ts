@@ -1,5 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import { isUnattended, readCurrentRollout, recordKey, type RolloutStart } from '@skerry/protocol';
+import { isUnattended, readCurrentRollout, recordKey, timeOfVersion, type RolloutStart } from '@skerry/protocol';
 import { controllerKeys, readAbort, readSummary, type ControllerKeys } from './formats.ts';
 import { listPage, outdated, type Source, type Versions } from './overview-sources.ts';
 
@@ -27,6 +27,9 @@ export interface EndedState {
 
 export type LastRollout = OpenState | EndedState | { readonly state: 'none' };
 
+/** The versions of one transaction differ between partitions, but rarely by more than this. */
+const transactionMsMax = 1_000;
+
 function endingOf(versions: Versions, id: string): EndedState | null {
   const [promotion, abort] = [versions.get(`events/${id}/promotion`), versions.get(`events/${id}/abort`)];
   const undone = versions.get(`controller/undone/${id}`);
@@ -46,7 +49,12 @@ export function lastRolloutIn(versions: Versions): LastRollout | null {
     const [, id] = /^controller\/summary\/([^/]+)$/.exec(name) ?? [];
     if (id !== undefined && version > newest.version) newest = { id, version };
   }
-  return versions.has('current') ? endingOf(versions, newest.id) : { state: 'none' };
+  const current = versions.get('current');
+  if (current === undefined) return { state: 'none' };
+  // A purge can rewrite the summary of any rollout, which then only looks like the newest.
+  return timeOfVersion(newest.version) - timeOfVersion(current) > transactionMsMax
+    ? null
+    : endingOf(versions, newest.id);
 }
 
 export interface RolloutContext {

@@ -11,7 +11,7 @@ import {
   type InstanceReport,
   type RecordKind,
 } from '@skerry/protocol';
-import { decodeRecord, type ApplyRecord } from '../record.ts';
+import { decodeRecord, lastApplyOf, type LastApply } from '../record.ts';
 import type { RolloutCallOptions, RolloutClient } from './store.ts';
 
 /* The records of all prefixes, read with calls that each cover many prefixes. */
@@ -148,9 +148,6 @@ export class Mirror<T extends Collector> {
   }
 }
 
-/** The attribution is that of the last apply that changed something. The commit can be later. */
-export type LastApply = Omit<ApplyRecord, 'hashes'>;
-
 /** The apply record of one prefix, without its hashes. */
 export class AppliedState implements Collector {
   applied: LastApply | 'unreadable' | null = null;
@@ -166,9 +163,7 @@ export class AppliedState implements Collector {
 
 function decodeLastApply(value: Uint8Array): LastApply | null {
   const record = decodeRecord(value);
-  if (record === null) return null;
-  const { author, message, timeMs, commit } = record;
-  return { author, message, timeMs, ...(commit && { commit }) };
+  return record && lastApplyOf(record);
 }
 
 export interface InstanceCounts {
@@ -187,6 +182,8 @@ export class Reports implements Collector {
   readonly #instances = new Map<string, InstanceReport>();
   readonly #failures = new Map<string, InstanceFailure>();
   readonly #heartbeats = new Set<string>();
+  /** The names of the records that show that the prefix has had an instance. */
+  readonly #traces = new Set<string>();
   #activity: string | null = null;
 
   take(name: string, value: Uint8Array | null): void {
@@ -199,6 +196,9 @@ export class Reports implements Collector {
       const failure = readInstanceFailure(value);
       if (failure === null) this.#failures.delete(name);
       else this.#failures.set(name, failure);
+    } else if (name === 'seen' || name.startsWith('stopped/')) {
+      if (value === null) this.#traces.delete(name);
+      else this.#traces.add(name);
     } else if (value === null) this.#heartbeats.delete(name);
     else if (name.startsWith('heartbeat/')) this.#heartbeats.add(name);
   }
@@ -208,6 +208,10 @@ export class Reports implements Collector {
     if (this.#activity !== null) return this.#activity;
     const ids = new Set([...this.#instances.values()].flatMap(({ rollout }) => rollout ?? []));
     return (this.#activity = [...this.#heartbeats, ...this.#failures.keys(), ...ids].sort().join());
+  }
+
+  get hasHadInstances(): boolean {
+    return this.#traces.size + this.#instances.size > 0;
   }
 
   /** Without an ID, any rollout counts. */

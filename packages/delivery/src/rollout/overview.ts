@@ -1,6 +1,8 @@
 import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { timeOfVersion, type InstanceFailure } from '@skerry/protocol';
+import type { LastApply } from '../record.ts';
+import { headcountFrom } from './headcount.ts';
 import { lastRolloutIn, readLastRollout, type LastRollout, type OpenState } from './overview-rollout.ts';
 import {
   AppliedState,
@@ -8,7 +10,6 @@ import {
   Reports,
   scanKeys,
   type InstanceCounts,
-  type LastApply,
   type ScanPage,
   type Source,
 } from './overview-sources.ts';
@@ -37,6 +38,8 @@ export interface Overview {
 
 export interface PrefixOverview extends InstanceCounts {
   readonly prefix: string;
+  /** The number of instances that should be registered. */
+  readonly expected: number;
   /** Null if there is no apply record, and `unreadable` if this release cannot decode it. */
   readonly applied: LastApply | 'unreadable' | null;
   /** The last rollout. It is `unknown` until it has been read. */
@@ -324,7 +327,11 @@ class Follower {
 
   #rowOf(prefix: string, last: LastRollout | null): PrefixOverview {
     const applied = this.#mirrors.apply.get(prefix)?.applied ?? null;
-    return { prefix, applied, ...this.#reportsOf(prefix).count(this.#reachable), rollout: this.#shown(prefix, last) };
+    const reports = this.#reportsOf(prefix);
+    const counts = reports.count(this.#reachable);
+    const stated = applied === 'unreadable' ? undefined : applied?.minInstances;
+    const { expected } = headcountFrom(counts.instances, reports.hasHadInstances, stated);
+    return { prefix, applied, ...counts, expected, rollout: this.#shown(prefix, last) };
   }
 
   #shown(prefix: string, last: LastRollout | null): PrefixOverview['rollout'] {

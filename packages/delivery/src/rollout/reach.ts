@@ -1,32 +1,45 @@
 import type { KeyChange, Plan } from '../plan-types.ts';
 import { encodeValue } from './formats.ts';
 import type { Outsider } from './gaps.ts';
-import type { Stored } from './records.ts';
-import { countOfUp, type RolloutStore } from './store.ts';
+import { headcountOf, missingCount, type Headcount } from './headcount.ts';
+import type { RolloutRecords, Stored } from './records.ts';
+import type { RolloutSettings } from './settings.ts';
+import type { RolloutStore } from './store.ts';
 import { readOutsiders, readSurvey } from './survey.ts';
+import { catchUpWithRegions } from './unreachable.ts';
 
-/** True if the changes of a plan alter a value that a registered instance runs, healthy or not, and under any prefix. It writes nothing. */
-export async function affectsInstances(
-  store: RolloutStore,
-  plan: Plan,
-  changes: readonly KeyChange[],
-): Promise<boolean> {
-  if (changes.length === 0) return false;
+/** The instances that a change would meet. All fields come from one read, so an instance that stops meanwhile cannot count and be missed. */
+export interface Reach extends Headcount {
+  readonly records: RolloutRecords;
+  /** True if the change alters a value that a registered instance runs, healthy or not, and under any prefix. */
+  readonly isAffected: boolean;
+  /** The regions whose reports may be missing. It is empty if enough instances are known, and one of them is affected. */
+  readonly unreachable: readonly string[];
+}
+
+export interface StagedChange {
+  readonly plan: Plan;
+  readonly changes: readonly KeyChange[];
+  readonly settings: RolloutSettings;
+}
+
+/** It writes nothing. */
+export async function readReach(store: RolloutStore, { plan, changes, settings }: StagedChange): Promise<Reach> {
   const encoded = changes.map(({ key, value, version }) => ({ key, ...encodeValue(value), replaces: version }));
   const start = { id: '', changes: encoded };
   const values = new Map(
     plan.entries.flatMap(({ key, stored }): [string, Stored][] => (stored ? [[key, stored]] : [])),
   );
-  const affects = async (outsiders: readonly Outsider[]): Promise<boolean> => {
+  const read = async (outsiders: readonly Outsider[], unreachable: readonly string[]): Promise<Reach> => {
     const records = await store.read();
     const { effects } = await readSurvey(store, { records, start, stored: { region: plan.region, values }, outsiders });
     const reports = [...records.instances, ...outsiders.map(({ report }) => report)];
-    return reports.some((report) => effects.predicted(report).length > 0);
+    const isAffected = reports.some((report) => effects.predicted(report).length > 0);
+    return { records, isAffected, unreachable, ...headcountOf(records, settings.minInstances) };
   };
-  if (await affects([])) return true;
+  const local = await read([], []);
+  if (local.isAffected && missingCount(local) === 0) return local;
   // This region may lack the reports of instances that have registered elsewhere.
-  const regions = (await store.regions()) ?? [];
-  const up = regions.filter(({ state }) => state !== 'down').length;
-  if (up > 1) await store.catchUp(countOfUp(regions));
-  return affects(await readOutsiders(store, start));
+  const unreachable = await catchUpWithRegions(store);
+  return read(await readOutsiders(store, start), unreachable);
 }

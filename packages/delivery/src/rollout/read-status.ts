@@ -1,5 +1,6 @@
 import { SkerryError, type Page } from '@skerry/client';
 import { parseRecordKey, recordKey, recordsUnder } from '@skerry/protocol';
+import { applyRecordKey, decodeRecord } from '../record.ts';
 import { RolloutFeed } from './feed.ts';
 import type { Outsider } from './gaps.ts';
 import { findObstacle, obstacleReason } from './obstacles.ts';
@@ -32,6 +33,27 @@ async function readContext(
   return { hotfix, survey: await readSurvey(store, { records, start, stored, outsiders }) };
 }
 
+/** The number of instances that an apply record states, and the version of that record. */
+interface Stated {
+  readonly version: string | undefined;
+  readonly minInstances: number | undefined;
+}
+
+/** The record can be large, so it is read only if it has changed. */
+async function readStated(store: RolloutStore, known?: Stated): Promise<Stated> {
+  const key = applyRecordKey(store.prefix);
+  if (
+    known !== undefined &&
+    (await store.list(key, { limit: 1, keysOnly: true })).entries[0]?.version === known.version
+  )
+    return known;
+  const stored = await store.get(key);
+  return {
+    version: stored?.version,
+    minInstances: stored?.value ? decodeRecord(stored.value)?.minInstances : undefined,
+  };
+}
+
 /** Reads the rollouts and instances of a prefix. It needs the right to read the prefix. */
 export async function rolloutStatus(
   db: RolloutClient,
@@ -39,10 +61,10 @@ export async function rolloutStatus(
   options: StatusOptions = {},
 ): Promise<RolloutStatus> {
   const store = new RolloutStore(db, prefix, options);
-  const [records, regions] = await Promise.all([store.read(), store.regions()]);
+  const [records, regions, { minInstances }] = await Promise.all([store.read(), store.regions(), readStated(store)]);
   const context = await readContext(store, records);
   const nowMs = store.attribution().timeMs;
-  return statusOf(records, { ...context, regions, nowMs, showSecrets: options.showSecrets === true });
+  return statusOf(records, { ...context, regions, minInstances, nowMs, showSecrets: options.showSecrets === true });
 }
 
 /** Reads the changes of an open or ended rollout. Resolves to null if they are no longer kept. */
@@ -68,6 +90,7 @@ export async function* followRolloutStatus(
   await probe.next();
   await probe.return();
   let [regions, regionsMs] = [await store.regions(), db.runtime.nowMs()];
+  let stated = await readStated(store);
   const feed = new RolloutFeed(store);
   let context: Pick<StatusInput, 'hotfix' | 'survey'> = {};
   let [contextId, outsidersMs]: [string | undefined, number] = [undefined, 0];
@@ -77,7 +100,7 @@ export async function* followRolloutStatus(
       if (!feed.isLoaded) continue;
       const [id, nowMs] = [feed.records.open?.id, db.runtime.nowMs()];
       const isDue = nowMs - regionsMs >= linksEveryMs;
-      if (isDue) [regions, regionsMs] = [await store.regions(), nowMs];
+      if (isDue) [regions, stated, regionsMs] = [await store.regions(), await readStated(store, stated), nowMs];
       if (isDue || id !== contextId) {
         const known: readonly Outsider[] | undefined =
           id === contextId && nowMs - outsidersMs < outsidersEveryMs ? context.survey?.outsiders : undefined;
@@ -87,7 +110,13 @@ export async function* followRolloutStatus(
       // The feed has moved on during those reads, and its next change is waiting.
       if (!feed.isLoaded || feed.records.open?.id !== contextId) continue;
       const showSecrets = options.showSecrets === true;
-      yield statusOf(feed.records, { ...context, regions, showSecrets, nowMs: store.attribution().timeMs });
+      yield statusOf(feed.records, {
+        ...context,
+        regions,
+        minInstances: stated.minInstances,
+        showSecrets,
+        nowMs: store.attribution().timeMs,
+      });
     }
   } finally {
     feed.close();

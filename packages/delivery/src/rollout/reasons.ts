@@ -18,6 +18,8 @@ export type AbortReason =
   | 'operator'
   | 'unattended'
   | 'abort-open'
+  | 'reverted'
+  | 'restarted'
   | 'purged';
 
 /** `passed` and `forced` are promotions. `unknown` is an abort or a promotion by a controller of 0.4. */
@@ -28,6 +30,9 @@ export type EndReason = AbortReason | 'passed' | 'forced' | 'held' | 'undone' | 
  * - `incomplete`: the rollout has not passed its last stage.
  * - `changed`: a key changed meanwhile. `lag`: the region lacks a version that the command needs.
  * - `later-apply`, `not-kept`: an undo is not of the last apply, or its values are no longer kept.
+ * - `missing-instances`: fewer instances than expected are registered, or an unreachable region may have the affected ones.
+ * - `rejected`: an operator has aborted the same change, or it has failed under another commit.
+ * - `instances-registered`: instances may still read the prefix that the command would remove.
  * - `invalid`: the settings, the size of the change or an argument.
  */
 export type RefusalReason =
@@ -39,6 +44,9 @@ export type RefusalReason =
   | 'lag'
   | 'later-apply'
   | 'not-kept'
+  | 'missing-instances'
+  | 'rejected'
+  | 'instances-registered'
   | 'invalid';
 
 /** The state of the prefix does not allow the command, which has changed no key. */

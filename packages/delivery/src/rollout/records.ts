@@ -52,6 +52,7 @@ export class RolloutRecords {
   readonly #heartbeats = new Map<string, string>();
   readonly #stages = new Map<string, StageRecord>();
   readonly #starts = new Map<string, StartRecord>();
+  readonly #summaries = new Map<string, SummaryRecord>();
   #instances: readonly InstanceReport[] | null = null;
   #superseded: ReadonlySet<string> | null = null;
 
@@ -75,6 +76,7 @@ export class RolloutRecords {
     else if (kind === 'heartbeat') put(this.#heartbeats, key, stored && id);
     else if (kind === 'failure') put(this.#failures, key, readInstanceFailure(value));
     else if (kind === 'stage') put(this.#stages, key, readStage(value));
+    else if (kind === 'summary') put(this.#summaries, key, readSummary(value));
     else if (kind === 'events' && event === 'start') {
       const start = readStart(value);
       put(this.#starts, id, start?.id === id ? start : null);
@@ -103,7 +105,13 @@ export class RolloutRecords {
 
   /** The registrations that have superseded others, by the earlier process. */
   get successors(): Map<string, InstanceReport> {
-    return new Map(this.instances.flatMap((report) => (report.earlier ?? []).map((process) => [process, report])));
+    const isEarlier = (process: string, { name }: InstanceReport): boolean =>
+      ((this.reports.get(process) ?? this.selections.get(process))?.name ?? name) === name;
+    return new Map(
+      this.instances.flatMap((report) =>
+        (report.earlier ?? []).filter((process) => isEarlier(process, report)).map((process) => [process, report]),
+      ),
+    );
   }
 
   hasHeartbeat(id: string): boolean {
@@ -135,8 +143,9 @@ export class RolloutRecords {
   /** The rollouts that have a summary, the newest first. */
   get summaryIds(): string[] {
     const under = this.keys.summary('');
-    const summaries = [...this.stored].filter(([key]) => key.startsWith(under));
-    return summaries.sort(([, a], [, b]) => (a.version < b.version ? 1 : -1)).map(([key]) => key.slice(under.length));
+    const startOf = (key: string): string => this.#summaries.get(key)?.firstVersion ?? this.version(key) ?? '';
+    const keys = [...this.stored.keys()].filter((key) => key.startsWith(under));
+    return keys.sort((a, b) => (startOf(a) < startOf(b) ? 1 : -1)).map((key) => key.slice(under.length));
   }
 
   /** The rollout that was promoted last. */
@@ -155,7 +164,7 @@ export class RolloutRecords {
   }
 
   summary(id: string): SummaryRecord | null {
-    return readSummary(this.value(this.keys.summary(id)));
+    return this.#summaries.get(this.keys.summary(id)) ?? null;
   }
 
   abort(id: string): AbortRecord | null {

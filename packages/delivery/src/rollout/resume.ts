@@ -6,6 +6,7 @@ import { expiryMs } from './deadlines.ts';
 import { findFailure } from './evidence.ts';
 import { decodeValue, type StartRecord } from './formats.ts';
 import { situationOf } from './members.ts';
+import type { RolloutRecords } from './records.ts';
 import { readCandidateSchemas } from './schemas.ts';
 import { isUnattendedIn, reachableOf } from './status.ts';
 import { sleep, type RolloutStore } from './store.ts';
@@ -14,9 +15,9 @@ import { sleep, type RolloutStore } from './store.ts';
 
 /** `attended`: a controller runs it, or was killed so recently that its heartbeat has not expired. */
 export interface OwnRollout {
-  readonly id: string;
+  readonly records: RolloutRecords;
+  readonly start: StartRecord;
   readonly state: 'attended' | 'unattended' | 'held';
-  readonly hasGate: boolean;
 }
 
 export interface PlannedChange {
@@ -30,12 +31,12 @@ export async function findOwnRollout(store: RolloutStore, planned: PlannedChange
   const records = await store.read({ withReports: false });
   const { open: start } = records;
   if (start === null || !(await equalsPlan(store, start, planned))) return null;
-  const { id, hasGate } = start;
+  const { id } = start;
   const reachable = reachableOf(await store.regions());
   if (findFailure(situationOf(records, start, reachable)) !== null) return null;
-  if (records.stored.has(records.keys.held(id))) return { id, hasGate, state: 'held' };
+  if (records.stored.has(records.keys.held(id))) return { records, start, state: 'held' };
   const isUnattended = isUnattendedIn(records, { id, reachable, nowMs: store.attribution().timeMs });
-  return { id, hasGate, state: isUnattended ? 'unattended' : 'attended' };
+  return { records, start, state: isUnattended ? 'unattended' : 'attended' };
 }
 
 /** Waits for as long as the heartbeat of a killed controller can last. Resolves to the state at the end of the wait. */

@@ -74,9 +74,9 @@ export function chooseStage(situation: Situation, effects: Effects, number: numb
     newest.get(labelOf(report)) !== report ? 2 : Number(report.state === 'healthy');
   const tiers: Offer[][] = [[], [], []];
   for (const offer of ranked.filter(isInStage)) tiers[tierOf(offer)]?.push(offer);
-  for (const offers of tiers) added.push(...pick(offers, uncovered, count - added.length));
+  for (const offers of tiers.flatMap(byHealthCheck)) added.push(...pick(offers, uncovered, count - added.length));
   const isLast = number === start.stages.length;
-  if (isLast) added.push(...cover(ranked, uncovered));
+  if (isLast) for (const offers of byHealthCheck(ranked)) added.push(...cover(offers, uncovered));
   const away = affected.filter(
     ({ report }) => !isReachable(report, reachable) && newest.get(labelOf(report)) === report,
   );
@@ -126,6 +126,7 @@ function explainNobody(
     const names = listText(described.map(([name, state]) => `${name} (${state})`).sort());
     return `no instance of ${prefix} that would run the change is healthy and reachable: ${names}${hint}`;
   }
+  if (start.mayBeEmpty === true) return null;
   if (instances.length === 0) return `no instance is registered under ${prefix}`;
   if (!instances.some((report) => effects.readsChange(report))) return `no instance of ${prefix} reads a changed key`;
   const isEmptyRegion =
@@ -156,9 +157,11 @@ export function chooseAdditions(situation: Situation, effects: Effects): Map<str
   const isNamed = ({ region }: Member): boolean => begun.some((stage) => 'region' in stage && stage.region === region);
   for (const vacancy of vacancies) {
     const offers = isNamed(vacancy) ? ranked.filter(({ report }) => report.region === vacancy.region) : ranked;
-    for (const offer of pick(offers, uncovered, 1)) add(offer, vacancy.process);
+    const preferred = byHealthCheck(offers).find(({ length }) => length > 0) ?? [];
+    for (const offer of pick(preferred, uncovered, 1)) add(offer, vacancy.process);
   }
-  if (isLastStage(situation)) for (const offer of cover(ranked, uncovered)) add(offer);
+  if (isLastStage(situation))
+    for (const offers of byHealthCheck(ranked)) for (const offer of cover(offers, uncovered)) add(offer);
   return additions;
 }
 
@@ -179,6 +182,11 @@ export function selectionOf({ records, start }: Situation, { report, indexes }: 
     ...(indexes.length < start.changes.length && { runs: encodeIndexes(indexes) }),
     ...(report.state !== 'healthy' && start.includeUnhealthy === true && { unhealthy: true }),
   };
+}
+
+/** Groups offers by how well they can test a change: with a health check, unknown (release 0.4), and without one. */
+function byHealthCheck(offers: readonly Offer[]): Offer[][] {
+  return [true, undefined, false].map((hasCheck) => offers.filter(({ report }) => report.hasCheck === hasCheck));
 }
 
 /** Takes `count` offers: first those that run uncovered changes, and then the others in their order. */

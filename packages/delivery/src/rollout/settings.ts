@@ -21,6 +21,8 @@ export interface RolloutSettings {
   readonly untested?: 'warn' | 'refuse';
   /** Selects unhealthy instances first, which must then recover within the deadline. The default is false. */
   readonly includeUnhealthy?: boolean;
+  /** How many instances must be registered at the start. The default is 1 if the prefix has had an instance, and otherwise 0. */
+  readonly minInstances?: number;
 }
 
 export const bakeMsDefault = 60_000;

@@ -5,20 +5,21 @@ import { changeSetOf, type Decisions } from '../change-set.ts';
 import { isCiphertextOnly } from '../encrypted/change.ts';
 import { markEncrypted } from '../encrypted/mark-plan.ts';
 import type { KeyChange, Plan, SchemaChange, StoredValue } from '../plan-types.ts';
-import { applyRecordKey, encodeRecord, hashOf, type Attribution } from '../record.ts';
-import { makeWay, type TakeoverOptions } from './abandoned.ts';
+import { applyRecordKey, encodeRecord, fitRecord, hashOf, type Attribution } from '../record.ts';
+import { limitsOf } from '../store.ts';
+import { admit, commitHashOf, type Admission, type AdmissionOptions } from './admission.ts';
 import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from './formats.ts';
 import { findGaps, hasGaps, reachableChanges, untestedFault, type Gaps } from './gaps.ts';
 import { situationOf } from './members.ts';
-import { conclude } from './outcome.ts';
 import { listText, RolloutRefusal } from './reasons.ts';
 import { candidateWrite, undoEntry } from './schemas.ts';
 import { chooseStage, findUnreachableStage } from './selection.ts';
 import { settingsProblem, stageText, type RolloutSettings } from './settings.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
 import { readChanged, readOutsiders, readSurvey } from './survey.ts';
+import { hashesOf, requireNoVerdict } from './verdicts.ts';
 
-export interface StartOptions extends RolloutOptions, Decisions, TakeoverOptions {
+export interface StartOptions extends RolloutOptions, Decisions, AdmissionOptions {
   readonly settings: RolloutSettings;
   /** Explains the change in the rollout's status, and after the promotion in the history. */
   readonly message?: string | undefined;
@@ -36,25 +37,42 @@ interface Candidate {
   readonly message: string | null;
   /** The summary repeats the attribution of the apply record, by which an undo recognizes that record. */
   readonly by: Attribution;
+  /** The hash of the commit that carries the change. */
+  readonly commit: string | undefined;
 }
 
 /** The start keeps the replaced values for an undo, and both must fit into one transaction. */
 const replacedBytesMax = 2 * 1_024 * 1_024;
 
-/** Stores the candidate, and returns the ID of its rollout. No instance sees it until `runRollout` selects one. */
+/**
+ * Stores the candidate, and returns the ID of its rollout. No instance sees it until `runRollout` selects one. It refuses a change that
+ * was rejected before, and a prefix with fewer instances than expected.
+ */
 export async function startRollout(db: RolloutClient, plan: Plan, options: StartOptions): Promise<string> {
-  const { prefix } = plan;
-  const { settings } = options;
-  const store = new RolloutStore(db, prefix, options);
-  const candidate = candidateOf(store, plan, options);
-  const { changes, schemas, recordVersion } = candidate;
-  const start = startOf(candidate, { ...settings, id: randomHex(db.runtime.random, 8), region: plan.region });
-  const problem = settingsProblem(settings) ?? sizeProblem(candidate, start);
+  const store = new RolloutStore(db, plan.prefix, options);
+  const problem = startProblem(store, plan, options);
   if (problem !== null) throw new RolloutRefusal('invalid', problem);
-  const { unchanged, aborted } = await makeWay(db, prefix, options);
-  // Wait for the aborted rollout's instances to return to stored values, so that they can be selected again.
-  if (aborted !== null) await conclude(store, aborted);
-  await checkStages(store, start, options);
+  const { changes } = candidateOf(store, plan, options);
+  const admission = await admit(store, { plan, changes, settings: options.settings }, options);
+  return startAdmitted(store, { plan, ...admission }, options);
+}
+
+/** The part of {@link startRollout} that follows the admission. */
+export async function startAdmitted(
+  store: RolloutStore,
+  { plan, reach, unchanged }: Admission & { readonly plan: Plan },
+  options: StartOptions,
+): Promise<string> {
+  const { prefix, db } = store;
+  const { settings } = options;
+  const candidate = candidateOf(store, plan, options);
+  const { changes, schemas, recordVersion, commit } = candidate;
+  const mayBeEmpty = !reach.isAffected && (settings.hold || settings.minInstances === 0);
+  const id = randomHex(db.runtime.random, 8);
+  const start = startOf(candidate, { ...settings, id, region: plan.region, ...(mayBeEmpty && { mayBeEmpty }) });
+  const problem = sizeProblem(candidate, start);
+  if (problem !== null) throw new RolloutRefusal('invalid', problem);
+  await checkStages(store, start, { ...options, changes, commit });
   const record = applyRecordKey(prefix);
   // This `else` branch never runs, but the node still refuses it if the prefix is nested with another managed prefix.
   // The rollout then fails now, instead of at its promotion.
@@ -90,12 +108,13 @@ function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Ca
     return { ...change, stored, secret: secret && !isCiphertextOnly(values) };
   });
   const { record, recordVersion } = changeSet;
-  return { changes, schemas: plan.schemas, record: encodeRecord(record), recordVersion, message, by };
+  const encoded = encodeRecord(fitRecord(record, limitsOf(store.db).valueBytesMax));
+  return { changes, schemas: plan.schemas, record: encoded, recordVersion, message, by, commit: commitHashOf(options) };
 }
 
 function startOf(
   { changes, schemas, recordVersion, message }: Candidate,
-  rest: RolloutSettings & Pick<StartRecord, 'id' | 'region'>,
+  rest: RolloutSettings & Pick<StartRecord, 'id' | 'region' | 'mayBeEmpty'>,
 ): StartRecord {
   const encoded = changes.map(({ key, value, version, flags, secret }) => ({
     key,
@@ -123,9 +142,15 @@ function sizeProblem({ changes, message }: Candidate, start: StartRecord): strin
 }
 
 /** Refuses a rollout whose stages cannot run, and names what it will leave untested. */
-async function checkStages(store: RolloutStore, start: StartRecord, { onGaps }: StartOptions): Promise<void> {
+async function checkStages(
+  store: RolloutStore,
+  start: StartRecord,
+  { onGaps, ...verdicts }: Pick<StartOptions, 'onGaps' | 'retry'> & Pick<Candidate, 'changes' | 'commit'>,
+): Promise<void> {
   const reachable = await store.probe();
   const records = await store.read();
+  // The probe may have delivered an abort from another region.
+  requireNoVerdict(records, verdicts);
   const situation = situationOf(records, start, reachable);
   for (const index of start.stages.keys()) {
     const fault = findUnreachableStage(situation, index + 1);
@@ -149,10 +174,20 @@ async function checkStages(store: RolloutStore, start: StartRecord, { onGaps }: 
   if (fault !== null) throw new RolloutRefusal(fault.code, fault.reason);
 }
 
-function writesOf(store: RolloutStore, { changes, schemas, record, by }: Candidate, start: StartRecord): TxnAction[] {
+function writesOf(
+  store: RolloutStore,
+  { changes, schemas, record, by, commit }: Candidate,
+  start: StartRecord,
+): TxnAction[] {
   const { keys, prefix } = store;
   const { id, stages } = start;
-  const summary: SummaryRecord = { ...by, stages: stages.map(stageText), keyCount: changes.length };
+  const summary: SummaryRecord = {
+    ...by,
+    stages: stages.map(stageText),
+    keyCount: changes.length,
+    commit,
+    hashes: hashesOf(changes),
+  };
   const undo = changes.map(({ key, value, stored }): UndoEntry => ({
     key,
     hash: value && hashOf(value),

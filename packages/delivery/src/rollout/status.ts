@@ -20,6 +20,7 @@ import {
   type StartRecord,
 } from './formats.ts';
 import { findGaps, keysOutside, noGaps, reachableChanges, runningChanges, type Gaps, type Survey } from './gaps.ts';
+import { headcountOf, type Headcount } from './headcount.ts';
 import { isReachable, situationOf, type Reachable } from './members.ts';
 import type { EndReason } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
@@ -125,11 +126,14 @@ export interface RolloutStatus {
   /** The current rollout, and then the others from the newest to the oldest. */
   readonly summaries: readonly RolloutSummary[];
   readonly regions: readonly RegionInstances[];
+  readonly headcount: Headcount;
 }
 
 export interface StatusInput {
   readonly regions: readonly RegionStatus[] | null;
   readonly showSecrets: boolean;
+  /** The number of instances that the apply record states. */
+  readonly minInstances?: number | undefined;
   /** The remaining fields are about the open rollout. */
   readonly hotfix?: string | null;
   readonly survey?: Survey | undefined;
@@ -145,6 +149,7 @@ export function statusOf(records: RolloutRecords, input: StatusInput): RolloutSt
     open: open && openOf(records, open, input),
     summaries: [...ids].flatMap((id) => summaryOf(records, id) ?? []).slice(0, summariesMax),
     regions: regionsOf(records, input.regions),
+    headcount: headcountOf(records, input.minInstances),
   };
 }
 
@@ -201,6 +206,7 @@ function openOf(records: RolloutRecords, start: StartRecord, input: StatusInput)
     hold,
     untested = 'warn',
     includeUnhealthy = false,
+    minInstances,
   } = start;
   const { survey } = input;
   const reachable = reachableOf(input.regions);
@@ -209,7 +215,17 @@ function openOf(records: RolloutRecords, start: StartRecord, input: StatusInput)
   const current = stateOf(records, id) === 'held' ? Infinity : (last?.number ?? 0);
   return {
     id,
-    settings: { stages, bakeMs, deadlineMs, tolerate, hasGate, hold, untested, includeUnhealthy },
+    settings: {
+      stages,
+      bakeMs,
+      deadlineMs,
+      tolerate,
+      hasGate,
+      hold,
+      untested,
+      includeUnhealthy,
+      ...(minInstances !== undefined && { minInstances }),
+    },
     stages: stages.map((stage, index) => {
       const record = records.stage(id, index + 1);
       const state = index + 1 < current ? 'passed' : index + 1 === current ? 'running' : 'waiting';

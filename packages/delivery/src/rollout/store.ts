@@ -32,7 +32,7 @@ export type RolloutClient = Pick<
   | 'home'
   | 'connection'
 > &
-  Partial<Pick<Client, 'inRegion' | 'validate'>>;
+  Partial<Pick<Client, 'inRegion' | 'validate' | 'rollback'>>;
 
 /** The deadline applies to each call, not to the whole rollout. */
 export type RolloutCallOptions = Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'>;
@@ -120,7 +120,10 @@ export class RolloutStore {
     return values;
   }
 
-  async list(under: string, options: { readonly limit: number; readonly after?: string }): Promise<Page<Uint8Array>> {
+  async list(
+    under: string,
+    options: { readonly limit: number; readonly after?: string; readonly keysOnly?: boolean },
+  ): Promise<Page<Uint8Array>> {
     const page = await this.db.list(under, { ...this.#call, ...options, as: 'bytes' });
     if (page.timeout) throw this.#timeout();
     return page;

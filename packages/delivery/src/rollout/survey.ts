@@ -5,6 +5,7 @@ import {
   recordKey,
   recordsUnder,
   supersededProcesses,
+  type InstanceReport,
 } from '@skerry/protocol';
 import { Effects, layerKeys, type Changes } from './effects.ts';
 import type { Outsider, Survey } from './gaps.ts';
@@ -37,7 +38,7 @@ export async function readSurvey(
 /** A binding can read any key, whatever prefix it registers under, so this lists all other reports that the token may see. */
 export async function readOutsiders(store: RolloutStore, { changes }: Changes): Promise<Outsider[]> {
   const own = recordKey('report', store.prefix);
-  const found: Outsider[] = [];
+  const found = new Map<string, InstanceReport[]>();
   const isReader = new Map<string, boolean>();
   for (let after: string | null = ''; after !== null;) {
     // The first page is short, because it may hold nothing but the reports of this prefix.
@@ -52,12 +53,16 @@ export async function readOutsiders(store: RolloutStore, { changes }: Changes): 
           layers,
           changes.some((one) => namesakeKeys(report.reads, one.key).length > 0),
         );
-      if (isReader.get(layers) === true) found.push({ prefix: record.prefix, report });
+      if (isReader.get(layers) !== true) continue;
+      if (!found.has(record.prefix)) found.set(record.prefix, []);
+      found.get(record.prefix)?.push(report);
     }
     const next: string | null = page.next;
     // The names of records start with a letter, so this skips the other reports of this prefix.
     after = next !== null && next.startsWith(own) && next < `${own}~` ? `${own}~` : next;
   }
-  const superseded = supersededProcesses(found.map(({ report }) => report));
-  return found.filter(({ report }) => !superseded.has(report.process));
+  return [...found].flatMap(([prefix, reports]) => {
+    const superseded = supersededProcesses(reports);
+    return reports.filter(({ process }) => !superseded.has(process)).map((report) => ({ prefix, report }));
+  });
 }

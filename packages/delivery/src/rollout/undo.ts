@@ -1,14 +1,15 @@
 import type { TxnAction, TxnCompare } from '@skerry/client';
-import { schemaKeys, timeOfVersion } from '@skerry/protocol';
+import { schemaKeys } from '@skerry/protocol';
 import { isCiphertextOnly } from '../encrypted/change.ts';
-import { applyRecordKey, decodeRecord, encodeRecord, hashOf, type ApplyRecord } from '../record.ts';
-import { callOptionsOf } from '../store.ts';
+import { applyRecordKey, decodeRecord, encodeRecord, fitRecord, hashOf, type ApplyRecord } from '../record.ts';
+import { callOptionsOf, limitsOf } from '../store.ts';
 import { readUndo, type UndoEntry } from './formats.ts';
-import { RolloutRefusal, shellWord } from './reasons.ts';
+import { RolloutRefusal } from './reasons.ts';
 import type { RolloutRecords, Stored } from './records.ts';
 import { undoSteps, type SchemaSteps } from './schemas.ts';
 import { changesOf, summaryOf, type ChangeStatus, type RolloutSummary } from './status.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+import { laterApplyText, passesSchemas } from './ways-back.ts';
 
 export interface UndoOptions extends RolloutOptions {
   /** The promoted rollout. The default is the last one, but only if no apply has followed it. */
@@ -109,7 +110,7 @@ export async function undoRollout(db: RolloutClient, prefix: string, options: Un
   const record = withPrunedKeys(undo, records.prefix);
   if (record !== null) {
     conditions.push({ key: applyRecordKey(prefix), version: undo.applied?.version ?? null });
-    writes.push({ set: applyRecordKey(prefix), value: encodeRecord(record) });
+    writes.push({ set: applyRecordKey(prefix), value: encodeRecord(fitRecord(record, limitsOf(db).valueBytesMax)) });
   }
   const call = { message: options.message ?? `undo of the rollout ${id}`, skipSchema: options.skipSchema === true };
   if (!(await store.write({ if: conditions, then: writes }, call)))
@@ -117,7 +118,7 @@ export async function undoRollout(db: RolloutClient, prefix: string, options: Un
   return { prefix, id, keys: restorations.map(({ key }) => key) };
 }
 
-/** A pruned key has left the apply record, and would come back as a key that no plan mentions. Null if the record needs no change. */
+/** Records the restored keys that the promotion had pruned, because a plan of 0.5 does not read `pruned`. Null if there are none. */
 function withPrunedKeys({ applied, restorations }: Undo, prefix: string): ApplyRecord | null {
   const paths = restorations.filter(({ hash }) => hash === null).map(({ key }) => key.slice(prefix.length));
   if (applied === null || paths.length === 0) return null;
@@ -134,7 +135,15 @@ async function readUndoOf(store: RolloutStore, named: string | undefined): Promi
   const promotedVersion = records.version(store.keys.promotion(summary.id)) ?? '';
   const hasLaterApply = applied !== null && applied.version > promotedVersion && !isRecordOf(applied, summary);
   if (hasLaterApply && named === undefined)
-    throw new RolloutRefusal('later-apply', laterApplyText(prefix, summary.id, { applied, promotedVersion }));
+    throw new RolloutRefusal(
+      'later-apply',
+      await laterApplyText(store, {
+        id: summary.id,
+        applied,
+        promotedVersion,
+        canUndo: await canUndo(store, records, summary.id),
+      }),
+    );
   return { records, summary, applied, hasLaterApply, ...(await readRestorations(store, records, summary.id)) };
 }
 
@@ -158,21 +167,15 @@ function isRecordOf({ author, message, timeMs }: ApplyRecord, summary: RolloutSu
   return author === summary.author && message === summary.message && leadMs >= 0 && leadMs <= startMsMax;
 }
 
-function laterApplyText(
-  prefix: string,
-  id: string,
-  { applied, promotedVersion }: { readonly applied: NonNullable<Undo['applied']>; readonly promotedVersion: string },
-): string {
-  const { author, message, timeMs, version } = applied;
-  // `timeMs` precedes the apply's first write, but comes from the client's clock, so the store's timestamps bound it.
-  const beforeMs = Math.max(Math.min(timeMs, timeOfVersion(version) - 1), timeOfVersion(promotedVersion));
-  const by = `${author === null ? '' : ` by ${author}`}${message === null ? '' : ` (${JSON.stringify(message)})`}`;
-  const [word, before] = [shellWord(prefix), new Date(beforeMs).toISOString()];
-  return (
-    `the last change of ${prefix} is an apply${by}, which came after the promotion of ${id}. ` +
-    `To revert that apply, run: skerry kv rollback ${word} --prefix --to ${before}. ` +
-    `To undo the rollout and keep that apply, run: skerry rollout undo ${word} ${id}`
-  );
+async function canUndo(store: RolloutStore, records: RolloutRecords, id: string): Promise<boolean> {
+  try {
+    const { restorations, schemas } = await readRestorations(store, records, id);
+    // An undo that restores the schemas too is validated against those, which its values have passed before.
+    return schemas !== null || (await passesSchemas(store, restorations));
+  } catch (error) {
+    if (error instanceof RolloutRefusal) return false;
+    throw error;
+  }
 }
 
 async function readRestorations(

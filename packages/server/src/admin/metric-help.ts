@@ -67,10 +67,12 @@ export const metricGroups: readonly MetricGroup[] = [
     help: {
       instances:
         'Registered agents and config bindings of all regions, by prefix and state: healthy, baking, unhealthy, or unknown if their reports come from an unreachable region.',
+      instances_missing:
+        'How many fewer instances are registered than the manifest states in `rollout.minInstances`, by prefix. A prefix without that option has no series.',
       rollouts_open:
         'Open rollouts, by prefix and state: running, held, unattended, failed, or unknown if the controller is unreachable or too old to report it.',
       rollout_metrics_age_seconds:
-        'Age of the two metrics above. It is NaN, and they are absent, if the node cannot read the records, as without a quorum.',
+        'Age of the three metrics above. It is NaN, and they are absent, if the node cannot read the records, as without a quorum.',
     },
   },
   {

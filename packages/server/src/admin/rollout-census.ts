@@ -6,6 +6,7 @@ import {
   readInstanceFailure,
   readInstanceReport,
   readRolloutStart,
+  readStatedInstances,
   recordKey,
   recordsUnder,
   rolloutKeys,
@@ -15,7 +16,7 @@ import {
 } from '@skerry/protocol';
 import type { Answer, ClientRequest, ListEntry, RegionStatus } from '@skerry/replica';
 
-/* Counts the instances and open rollouts of every prefix. It only reads, and keeps nothing between two counts. */
+/* Counts the instances and open rollouts of every prefix. It only reads. */
 
 export const instanceStates = ['healthy', 'baking', 'unhealthy', 'unknown'] as const;
 export const rolloutStates = ['running', 'held', 'unattended', 'failed', 'unknown'] as const;
@@ -25,6 +26,8 @@ export type RolloutState = (typeof rolloutStates)[number];
 export interface PrefixCensus {
   readonly prefix: string;
   readonly instances: Readonly<Record<InstanceState, number>>;
+  /** How many instances are lacking from the number that the manifest states. Absent if it states none. */
+  readonly missing?: number;
   /** Null if no rollout is open. */
   readonly rollout: RolloutState | null;
 }
@@ -34,7 +37,12 @@ export interface CensusSources {
   readonly ask: (request: ClientRequest) => Promise<Answer>;
   readonly regions: () => readonly Pick<RegionStatus, 'region' | 'state'>[];
   readonly listLimitMax: () => number;
+  /** Each census updates it. Apply records are large, so a census reads only those that have changed. */
+  readonly stated: StatedInstances;
 }
+
+/** By prefix: the version of its apply record, and the number of instances that the record states, or 0. */
+export type StatedInstances = Map<string, { readonly version: string; readonly count: number }>;
 
 /** The records that the instances and controllers of one prefix have written. */
 interface Reports {
@@ -49,7 +57,7 @@ const timeoutMs = 5_000;
 const pageEntriesMax = 250;
 const concurrentPrefixesMax = 16;
 
-/** Returns the prefixes that have instances or an open rollout. Rejects if a record cannot be read. */
+/** Returns the prefixes that have or expect instances, or have an open rollout. Rejects if a record cannot be read. */
 export async function takeCensus(sources: CensusSources): Promise<PrefixCensus[]> {
   // After one consistent listing, local reads are current too. Without a quorum, reports neither change nor expire, and this fails.
   await list(sources, { prefix: recordsUnder('report', ''), limit: 1, consistent: true });
@@ -65,11 +73,33 @@ export async function takeCensus(sources: CensusSources): Promise<PrefixCensus[]
     await Promise.all(prefixes.splice(0, concurrentPrefixesMax).map(read));
   }
   const registered = [...reports].filter(([, { instances }]) => instances.length > 0).map(([prefix]) => prefix);
-  return [...new Set([...registered, ...rollouts.keys()])].sort().map((prefix) => ({
-    prefix,
-    instances: countInstances(reports.get(prefix)?.instances ?? [], reachable),
-    rollout: rollouts.get(prefix) ?? null,
-  }));
+  await updateStated(sources);
+  const expecting = [...sources.stated].filter(([, { count }]) => count > 0).map(([prefix]) => prefix);
+  return [...new Set([...registered, ...expecting, ...rollouts.keys()])].sort().map((prefix) => {
+    const instances = countInstances(reports.get(prefix)?.instances ?? [], reachable);
+    const expected = sources.stated.get(prefix)?.count ?? 0;
+    const missing = Math.max(0, expected - instanceStates.reduce((sum, state) => sum + instances[state], 0));
+    return { prefix, instances, ...(expected > 0 && { missing }), rollout: rollouts.get(prefix) ?? null };
+  });
+}
+
+async function updateStated(sources: CensusSources): Promise<void> {
+  const { stated } = sources;
+  const gone = new Set(stated.keys());
+  const limit = Math.min(pageEntriesMax, sources.listLimitMax());
+  for (let after: string | null = ''; after !== null;) {
+    const page: Page = await list(sources, { prefix: recordsUnder('apply', ''), after, limit });
+    for (const { key, version } of page.entries) {
+      const record = parseRecordKey(key);
+      if (record?.name !== '') continue;
+      gone.delete(record.prefix);
+      if (stated.get(record.prefix)?.version === version) continue;
+      const count = readStatedInstances((await get(sources, key))?.value ?? null)?.minInstances ?? 0;
+      stated.set(record.prefix, { version, count });
+    }
+    after = page.next;
+  }
+  for (const prefix of gone) stated.delete(prefix);
 }
 
 function countInstances(reports: readonly InstanceReport[], reachable: ReadonlySet<string>): PrefixCensus['instances'] {

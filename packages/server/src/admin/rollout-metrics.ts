@@ -48,10 +48,13 @@ export class RolloutMetrics {
     const [instances, rollouts] = [gauge('instances', 'prefix', 'state'), gauge('rollouts_open', 'prefix', 'state')];
     for (const state of instanceStates) instances.set({ prefix: '', state }, 0);
     for (const state of rolloutStates) rollouts.set({ prefix: '', state }, 0);
+    const missing = gauge('instances_missing', 'prefix');
+    missing.set({ prefix: '' }, 0);
     const named = namedPrefixes(census.prefixes, rights);
     for (const counts of census.prefixes) {
       const prefix = named.has(counts) ? counts.prefix : '';
       for (const state of instanceStates) instances.inc({ prefix, state }, counts.instances[state]);
+      if (counts.missing !== undefined) missing.inc({ prefix }, counts.missing);
       if (counts.rollout !== null) rollouts.inc({ prefix, state: counts.rollout });
     }
     return registry.metrics();
@@ -80,7 +83,8 @@ export class RolloutMetrics {
  * which it may read something. If there are too many, the prefixes that can fire an alert come first.
  */
 function namedPrefixes(prefixes: readonly PrefixCensus[], rights: Rights): Set<PrefixCensus> {
-  const rank = ({ instances, rollout }: PrefixCensus): number => (instances.unhealthy > 0 || rollout !== null ? 0 : 1);
+  const rank = ({ instances, missing = 0, rollout }: PrefixCensus): number =>
+    instances.unhealthy + missing > 0 || rollout !== null ? 0 : 1;
   const visible = prefixes.filter(({ prefix }) => rights.allowedPrefixes('read', prefix).length > 0);
   return new Set(visible.sort((a, b) => rank(a) - rank(b)).slice(0, namedPrefixesMax));
 }

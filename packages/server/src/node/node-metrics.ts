@@ -3,7 +3,7 @@ import type { NodeStatus, RegionStatus } from '@skerry/replica';
 import type { NodeAccess } from '../rules/node-access.ts';
 import { keyWarnings } from '../access/warnings.ts';
 import { Metrics } from '../admin/metrics.ts';
-import { takeCensus } from '../admin/rollout-census.ts';
+import { takeCensus, type StatedInstances } from '../admin/rollout-census.ts';
 import { certificateMetrics } from './certificates.ts';
 import type { ClientGateway } from '../clients/gateway.ts';
 import type { FrontEnds } from '../front-ends/front-ends.ts';
@@ -40,6 +40,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
   const { config, storage } = parts;
   const { requests, gateway, started } = sources;
   const regions = (): readonly RegionStatus[] => started().replica?.regions() ?? [];
+  const stated: StatedInstances = new Map();
   return new Metrics({
     labels: { region: config.region, node: config.node },
     status: sources.status,
@@ -54,6 +55,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
           ),
         regions,
         listLimitMax: () => config.limits.listLimitMax,
+        stated,
       }),
     latencies: {
       request_duration_seconds: () => requests.latencies,

@@ -2,7 +2,7 @@ import type { RolloutProgress, TargetEvent, TargetResult } from '@skerry/deliver
 import { visible } from '../../output/format.ts';
 import { withoutLogCommands } from '../../report/markup.ts';
 import { gapLines, outcomeLines, takeoverText, tallyText } from '../../rollout/outcome-text.ts';
-import { progressLines, stagePosition } from '../../rollout/progress-text.ts';
+import { awaitingText, progressLines, stagePosition } from '../../rollout/progress-text.ts';
 import type { Session } from '../../session/command.ts';
 import { LiveLines } from './live-lines.ts';
 import { outcomeOf, stateText, writtenText } from './result-text.ts';
@@ -61,6 +61,7 @@ function lineOf({ prefix }: TargetEvent, text: string): string {
 
 function liveText(event: TargetEvent): string {
   if (event.kind === 'progress') return `${stagePosition(event.progress)}: ${tallyText(event.progress)}`;
+  if (event.kind === 'awaiting-instances') return awaitingText(event.headcount);
   return event.kind === 'waiting' ? waitingText : 'applying';
 }
 
@@ -70,6 +71,8 @@ function lastingTexts(event: TargetEvent, { isLive }: { readonly isLive: boolean
       return [];
     case 'waiting':
       return isLive ? [] : [waitingText];
+    case 'awaiting-instances':
+      return isLive ? [] : [awaitingText(event.headcount)];
     case 'resumed':
       return [`resumed the open rollout ${event.id}`];
     case 'aborted-open':

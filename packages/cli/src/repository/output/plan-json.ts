@@ -7,7 +7,7 @@ import { isChanged, printableTargets, sourceOf } from './targets.ts';
 
 /** All selected targets, including the unchanged ones. */
 export function repositoryPlanJson(plan: RepositoryPlan, options: OutputOptions): object {
-  const { targets, commit, abandoned, warnings } = plan;
+  const { targets, commit, abandoned, unreachable = [], warnings } = plan;
   const totals = {
     targets: targets.length,
     changedTargets: targets.filter(isChanged).length,
@@ -17,11 +17,11 @@ export function repositoryPlanJson(plan: RepositoryPlan, options: OutputOptions)
     unknownKeys: targets.flatMap(({ unknownKeys }) => unknownKeys).length,
   };
   const listed = printableTargets(targets, options).map((each) => targetJson(each, options));
-  return { commit: commitJson(commit), totals, targets: listed, abandoned, warnings };
+  return { commit: commitJson(commit), totals, targets: listed, abandoned, unreachable, warnings };
 }
 
 function targetJson(each: TargetPlan, options: OutputOptions): object {
-  const { target, plan, unknownKeys, order, warnings } = each;
+  const { target, plan, unknownKeys, order, warnings, skip = null, verdicts = [] } = each;
   const schemas = schemaChangesOf(each).map(({ pattern, action, source = null, from, to }) => ({
     pattern,
     action,
@@ -37,6 +37,8 @@ function targetJson(each: TargetPlan, options: OutputOptions): object {
     warnings,
     lastCommit: commitJson(plan.record?.commit ?? null),
     order,
+    skip,
+    verdicts,
   };
 }
 

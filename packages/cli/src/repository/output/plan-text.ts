@@ -140,6 +140,7 @@ function urgencyOf({ plan, unknownKeys, warnings }: TargetPlan): number {
 
 function rolloutText(each: TargetPlan, { quote }: Markup): string {
   const { stages = [], gate, hold } = each.target.rollout;
+  if (each.skip !== undefined) return 'skipped';
   if (!isChanged(each)) return '-';
   // Schemas do not reach instances, so a change of only schemas is applied without stages.
   if (stages.length === 0 || !hasChanges(each.plan)) return 'directly';

@@ -20,8 +20,9 @@ interface Marked {
 
 export function Instances({
   regions,
+  expected,
   ...marked
-}: Marked & { readonly regions: readonly RegionInstances[] }): JSX.Element {
+}: Marked & { readonly regions: readonly RegionInstances[]; readonly expected: number }): JSX.Element {
   const all = regions.flatMap(({ groups }) => groups).flatMap(({ instances }) => instances);
   const total = all.length;
   const namesWith = (check: false | null): string[] =>
@@ -30,6 +31,12 @@ export function Instances({
   return (
     <section class="card" aria-labelledby="instances">
       <h2 id="instances">{total === 0 ? 'No instance is registered' : countText(total, 'instance')}</h2>
+      {total < expected && (
+        <p>
+          <State tone="wrong">{numberText(expected - total)} missing</State> The prefix expects{' '}
+          {countText(expected, 'instance')}, so <code>skerry apply</code> starts no rollout of it.
+        </p>
+      )}
       <div class="fleet">
         {total > 0 && shown.map((region) => <Region key={region.region} {...region} {...marked} />)}
       </div>

@@ -69,12 +69,13 @@ function openBadge({ held, unattended, failure, stage, summary }: OpenOverview):
   return <State tone="soon">{held ? 'held' : `running${where}`}</State>;
 }
 
-function instancesCell({ instances, baking, unhealthy, unknown }: PrefixRow): JSX.Element {
-  if (instances === 0) return quiet('none registered');
+function instancesCell({ instances, expected, baking, unhealthy, unknown }: PrefixRow): JSX.Element {
+  if (instances === 0 && expected === 0) return quiet('none registered');
   const healthy = instances - baking - unhealthy - unknown;
   const others = [baking > 0 && `${numberText(baking)} baking`, healthy > 0 && `${numberText(healthy)} healthy`];
   return (
     <>
+      {instances < expected && <State tone="wrong">{numberText(expected - instances)} missing</State>}{' '}
       {unhealthy > 0 && <State tone="wrong">{numberText(unhealthy)} unhealthy</State>}{' '}
       {unknown > 0 && <State tone="soon">{numberText(unknown)} unknown</State>} {others.filter(Boolean).join(', ')}
     </>

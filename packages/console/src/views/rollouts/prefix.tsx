@@ -25,7 +25,7 @@ export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
     </p>
   );
   if (status === null) return problem || <p class="hint">Reading the rollouts…</p>;
-  const { open, summaries, regions } = status;
+  const { open, summaries, regions, headcount } = status;
   const [latest, ...earlier] = summaries;
   const place = { source, prefix };
   return (
@@ -40,7 +40,12 @@ export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
           <Undo {...place} summary={latest} />
         </section>
       )}
-      <Instances regions={regions} failed={latest?.failure?.process ?? null} openId={open?.id ?? null} />
+      <Instances
+        regions={regions}
+        expected={headcount.expected}
+        failed={latest?.failure?.process ?? null}
+        openId={open?.id ?? null}
+      />
       {latest !== undefined && (
         <RolloutChanges
           key={`diff ${latest.id}`}

@@ -1,0 +1,119 @@
+import { forEachLimited } from '@skerry/base';
+import { changeSetOf } from '../change-set.ts';
+import { DeliveryError } from '../errors.ts';
+import { checkWay, restoredKeys, type TakeoverOptions } from '../rollout/abandoned.ts';
+import { predictAdmission } from '../rollout/admission.ts';
+import { requireNoRollout } from '../rollout/guard.ts';
+import { findOwnRollout } from '../rollout/resume.ts';
+import { addedSafeguards, combineSettings } from '../rollout/safeguards.ts';
+import type { RolloutSettings } from '../rollout/settings.ts';
+import { RolloutStore, type RolloutClient, type RolloutOptions } from '../rollout/store.ts';
+import { earlierVerdicts, verdictWarning } from '../rollout/verdicts.ts';
+import { haveSameVariables, prepareTarget, settingsOf, skipOf } from './decisions.ts';
+import { shallowWarnings } from './foreign-values.ts';
+import type { TargetPlan } from './run-types.ts';
+
+/* A plan shows drift and invalid files. This module adds what else an apply would find, without writing. */
+
+interface PredictionOptions extends RolloutOptions, Pick<TakeoverOptions, 'head'> {
+  /** If false, the result has only the warnings that an apply would not give by itself. */
+  readonly predict: boolean;
+}
+
+/** Each prediction can read all reports of its prefix. */
+const concurrentPredictionsMax = 32;
+
+export async function withPredictions(
+  db: RolloutClient,
+  targets: readonly TargetPlan[],
+  options: PredictionOptions,
+): Promise<TargetPlan[]> {
+  const results = [...targets];
+  await forEachLimited(
+    [...targets.entries()],
+    { limit: concurrentPredictionsMax, signal: options.signal },
+    async ([at, planned]) => {
+      const verdicts = await earlierVerdicts(db, planned.plan, { ...options, commit: options.head?.hash });
+      const isInvalid = planned.plan.problems.length > 0;
+      const predicted = options.predict && !isInvalid ? await predictTarget(db, planned, options) : planned;
+      const named = predicted.skip?.reason === 'rejected' ? [] : verdicts.map(verdictWarning);
+      results[at] = {
+        ...predicted,
+        verdicts,
+        warnings: [...predicted.warnings, ...named, ...shallowWarnings(planned)],
+      };
+    },
+  );
+  const skipped = results.filter(({ skip }) => skip !== undefined);
+  return results.map((planned) => withSkipWarning(planned, skipped));
+}
+
+/** A target with changes also waits for the earlier targets of its service. */
+function withSkipWarning(planned: TargetPlan, skipped: readonly TargetPlan[]): TargetPlan {
+  const { target, plan, warnings } = planned;
+  const earlier = skipped.find((one) => one.target.entry < target.entry && haveSameVariables(one.target, target));
+  const hasChanges = plan.schemas !== undefined || plan.entries.some(({ action }) => action !== 'orphan');
+  const waits = earlier &&
+    hasChanges && { reason: 'earlier-skipped', message: `${earlier.target.prefix} would be skipped` };
+  const skip = planned.skip ?? waits;
+  return skip
+    ? { ...planned, skip, warnings: [...warnings, `apply would skip this target: ${skip.message}`] }
+    : planned;
+}
+
+async function predictTarget(db: RolloutClient, planned: TargetPlan, options: PredictionOptions): Promise<TargetPlan> {
+  const store = new RolloutStore(db, planned.plan.prefix, options);
+  const hasOpenRollout = (await refusalOf(() => requireNoRollout(db, store.prefix, options))) !== null;
+  const warnings = [...planned.warnings];
+  const refusal = await refusalOf(async () => {
+    const changes = prepareTarget(db, planned, { drift: 'overwrite' }).flatMap((part) => part.changes);
+    const settings = changes.length === 0 ? null : settingsOf(planned.target);
+    const own = hasOpenRollout && settings !== null ? await ownRolloutText(store, planned, settings) : null;
+    if (own !== null) return void warnings.push(own);
+    if (hasOpenRollout) {
+      await checkWay(db, store.prefix, { ...options, restores: restoredKeys(planned.plan, planned.target) });
+      warnings.push('a rollout is open but has failed, or was abandoned or reverted, so apply would abort it');
+    }
+    if (settings !== null) await predictAdmission(store, { plan: planned.plan, changes, settings }, options);
+  });
+  const skip = refusal && skipOf(refusal);
+  if (refusal !== null && skip === null) warnings.push(`apply would refuse this plan: ${refusal.message}`);
+  return { ...planned, warnings, hasOpenRollout, ...(skip && { skip }) };
+}
+
+const ownRolloutTexts = {
+  attended: 'is running',
+  unattended: 'is unattended, and apply would resume it',
+  held: 'is held',
+};
+
+/** Returns null if the open rollout has another change. */
+async function ownRolloutText(
+  store: RolloutStore,
+  { plan }: TargetPlan,
+  settings: RolloutSettings,
+): Promise<string | null> {
+  const changeSet = changeSetOf(
+    plan,
+    { drift: 'keep', allowMassDelete: true },
+    { author: null, message: null, timeMs: 0 },
+  );
+  const own = changeSet && (await findOwnRollout(store, { plan, changeSet }));
+  if (own === null) return null;
+  const combined = own.state === 'attended' ? own.start : combineSettings(own.start, settings);
+  if (typeof combined === 'string') return `a rollout of this change is open with another value of ${combined}`;
+  const added = addedSafeguards(own.start, combined);
+  return added.length === 0
+    ? `a rollout of this change ${ownRolloutTexts[own.state]}`
+    : `a rollout of this change is open, and apply would start it again to obey the manifest's ${added.join(', ')}`;
+}
+
+async function refusalOf(attempt: () => Promise<unknown>): Promise<DeliveryError | null> {
+  try {
+    await attempt();
+    return null;
+  } catch (error) {
+    if (error instanceof DeliveryError) return error;
+    throw error;
+  }
+}

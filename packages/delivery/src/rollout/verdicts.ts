@@ -1,0 +1,109 @@
+import type { KeyChange, Plan } from '../plan-types.ts';
+import { hashOf } from '../record.ts';
+import { findFailure } from './evidence.ts';
+import type { AbortRecord, ValueHash } from './formats.ts';
+import { situationOf } from './members.ts';
+import { listText, RolloutRefusal, type AbortReason } from './reasons.ts';
+import type { RolloutRecords } from './records.ts';
+import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+
+/* A change that was stopped usually stays in git, so each later run must remember why it was stopped (I30). */
+
+/** The endings that judge a candidate. Outages and timeouts say nothing about it. */
+const verdictCodes: ReadonlySet<AbortReason> = new Set(['operator', 'instance-failed', 'gate-failed']);
+
+/** The ending of an earlier rollout that had some of the planned values. Its reason and author are untrusted text. */
+export interface EarlierVerdict {
+  readonly id: string;
+  readonly code: AbortReason;
+  readonly reason: string;
+  readonly author: string | null;
+  /** The keys that the plan changes as that rollout did. */
+  readonly keys: readonly string[];
+  /** True if that rollout had exactly the planned changes, and a new one needs the option `retry`. */
+  readonly blocks: boolean;
+}
+
+export interface VerdictInput {
+  readonly changes: readonly Pick<KeyChange, 'key' | 'value'>[];
+  /** The hash of the commit that carries the changes. */
+  readonly commit: string | undefined;
+}
+
+export function hashesOf(changes: VerdictInput['changes']): ValueHash[] {
+  return changes.map(({ key, value }) => ({ key, hash: value && hashOf(value) }));
+}
+
+/** Returns the newest verdict first. A later promotion of a value ends the verdicts on it. */
+export function findVerdicts(records: RolloutRecords, { changes, commit }: VerdictInput): EarlierVerdict[] {
+  const planned = new Map(hashesOf(changes).map(({ key, hash }) => [key, hash]));
+  const promoted = new Set<string>();
+  const verdicts: EarlierVerdict[] = [];
+  let hasCommitFailed = false;
+  for (const id of records.summaryIds) {
+    const { hashes = [], commit: started } = records.summary(id) ?? {};
+    const shared = hashes.filter(({ key, hash }) => planned.get(key) === hash).map(({ key }) => key);
+    if (records.promotion(id) !== null) {
+      if (!records.stored.has(records.keys.undone(id))) for (const key of shared) promoted.add(key);
+      continue;
+    }
+    const [ending, keys] = [endingOf(records, id), shared.filter((key) => !promoted.has(key))];
+    if (ending?.code === undefined || !verdictCodes.has(ending.code) || keys.length === 0) continue;
+    const { code, author, instance } = ending;
+    // A plan is posted in pull requests, and the output of an instance's check can quote a secret.
+    const reason = code === 'instance-failed' ? `${instance?.name ?? 'an instance'} reported a failure` : ending.reason;
+    const isSame = shared.length === planned.size && shared.length === hashes.length;
+    // Running a commit again retries its failure, and with it the earlier failures that it had overruled.
+    hasCommitFailed ||= isSame && code !== 'operator' && [started, ending.commit ?? started].includes(commit);
+    verdicts.push({ id, code, reason, author, keys, blocks: isSame && (code === 'operator' || !hasCommitFailed) });
+  }
+  return verdicts;
+}
+
+/** Reads the verdicts on the changes of a plan, if its drift were overwritten. It needs `read` on the prefix. */
+export async function earlierVerdicts(
+  db: RolloutClient,
+  { prefix, entries }: Plan,
+  options: RolloutOptions & Pick<VerdictInput, 'commit'>,
+): Promise<EarlierVerdict[]> {
+  const changes = entries.flatMap(({ key, action, file }) => (action === 'orphan' ? [] : { key, value: file }));
+  const store = new RolloutStore(db, prefix, options);
+  if (changes.length === 0 || (await store.get(store.keys.current)) === null) return [];
+  const verdicts = findVerdicts(await store.read({ withReports: false }), { changes, commit: options.commit });
+  // A change that has failed twenty times is named once.
+  const named = new Set<string>();
+  return verdicts.filter(({ keys, blocks }) => {
+    const label = JSON.stringify([keys, blocks]);
+    return !named.has(label) && named.add(label);
+  });
+}
+
+/** A failure counts before any controller has aborted its rollout. */
+function endingOf(records: RolloutRecords, id: string): Omit<AbortRecord, 'timeMs'> | null {
+  const [abort, start] = [records.abort(id), records.start(id)];
+  if (abort !== null || start === null) return abort;
+  const failure = findFailure(situationOf(records, start, null));
+  return failure && { ...failure, author: null };
+}
+
+export function requireNoVerdict(
+  records: RolloutRecords,
+  { retry, ...input }: VerdictInput & { readonly retry?: boolean | undefined },
+): void {
+  const verdict = findVerdicts(records, input).find(({ blocks }) => blocks);
+  if (verdict === undefined || retry === true) return;
+  throw new RolloutRefusal(
+    'rejected',
+    `this change of ${records.prefix} was stopped before: ${causeText(verdict)}. Revert or fix it, or pass --retry to roll it out again`,
+  );
+}
+
+/** A sentence for a plan that repeats values of an earlier rollout. */
+export function verdictWarning(verdict: EarlierVerdict): string {
+  return `the change of ${listText(verdict.keys)} was stopped before: ${causeText(verdict)}`;
+}
+
+function causeText({ id, code, reason, author }: EarlierVerdict): string {
+  const ending = code === 'operator' ? `was aborted by ${author ?? 'an operator'}` : 'failed';
+  return `the rollout ${id} ${ending} (${reason})`;
+}
