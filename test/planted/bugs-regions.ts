@@ -113,7 +113,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A join does not look at the keys that the other region has no record of.',
     edits: [
       {
-        file: 'packages/replica/src/regions/anti-entropy.ts',
+        file: 'packages/replica/src/regions/anti-entropy-exchange.ts',
         find: 'own.keys.filter((key) => !theirs.has(key));',
         replace: 'own.keys.filter((key) => !theirs.has(key) && key === after);',
       },

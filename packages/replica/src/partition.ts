@@ -475,6 +475,7 @@ export class Partition implements OfflineCore {
       const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
       this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
       if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands, batch.results);
+      this.links.antiEntropy.onApplied(decoded.commands);
       this.clock.observe(this.state.header.clock);
       this.turn.versions.raise(this.state.header.clusterVersion);
       // An earlier leader's entry also resets the cluster time of a new leader, whose own count may have run ahead.

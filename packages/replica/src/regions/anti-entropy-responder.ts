@@ -1,19 +1,14 @@
 import type { RegionId } from '@skerry/base';
-import { isTombstone, valueDigest, type Digest } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
-import { userRange } from '../state/stored.ts';
-import { bucketOf } from '../state/values/digests.ts';
-import { bytesToDecode, decodeKeyRecord } from '../state/values/key-record.ts';
+import { readKeys } from './anti-entropy-keys.ts';
+import type { ExchangeRequest } from './anti-entropy-requests.ts';
 import type { LinkMessage, PageFields } from './link-message.ts';
 import type { Flow } from '../turn/congestion-window.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { encodeAttributedValue } from '../state/values/attributes.ts';
 
-/** Limits for one response page: keys scanned, bytes decoded during the scan, keys returned and purges returned. */
-const scanCountMax = 20_000;
-const scanBytesMax = 512 * 1_024;
-const keyCountMax = 2_000;
+/** The number of purges in one page. */
 const purgeCountMax = 128;
 
 type ValuesAsk = Extract<LinkMessage, { kind: 'valuesAsk' }>;
@@ -28,11 +23,13 @@ interface SentPages {
   lastRequest: ValuesAsk | null;
 }
 
-/** The responding side of anti-entropy (see `AntiEntropy`): serves another region's requests from the current state. */
+/** The responding side of anti-entropy (see `Exchange`): serves another region's requests from the current state. */
 export class AntiEntropyResponder {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #sentPages: Map<RegionId, SentPages> = new Map();
+  /** The last exchange of each region to which this leader has sent digests. It outlasts the connection. */
+  readonly #exchanges: Map<RegionId, number> = new Map();
 
   constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
@@ -41,6 +38,7 @@ export class AntiEntropyResponder {
 
   clear(): void {
     for (const region of [...this.#sentPages.keys()]) this.regionGone(region);
+    this.#exchanges.clear();
   }
 
   regionGone(region: RegionId): void {
@@ -48,15 +46,13 @@ export class AntiEntropyResponder {
     this.#sentPages.delete(region);
   }
 
-  answer(
-    from: RegionId,
-    message: Extract<LinkMessage, { kind: 'digestsAsk' | 'purgesAsk' | 'keysAsk' | 'valuesAsk' }>,
-  ): void {
-    const { state } = this.#partition;
+  answer(from: RegionId, message: ExchangeRequest): void {
+    const { state, turn } = this.#partition;
     const { exchange } = message;
     if (state.regions.refusesStateExchange()) return;
     switch (message.kind) {
       case 'digestsAsk': {
+        this.#exchanges.set(from, exchange);
         this.#send(from, {
           kind: 'digests',
           exchange,
@@ -73,9 +69,10 @@ export class AntiEntropyResponder {
         return this.#send(from, { kind: 'purges', exchange, after: message.after, purges });
       }
       case 'keysAsk': {
-        const page = readKeys(this.#partition, message.after, new Set(message.buckets));
-        this.#send(from, { kind: 'keys', exchange, after: message.after, ...page, ...this.#pagePositions() });
-        return;
+        const { after } = message;
+        const bytesMax = turn.link.windowOf(from).answerBytes;
+        const page = readKeys(this.#partition, { after, buckets: new Set(message.buckets), bytesMax });
+        return this.#send(from, { kind: 'keys', exchange, after, ...page, ...this.#pageHeader(from, exchange) });
       }
       case 'valuesAsk':
         return this.#sendValues(from, message);
@@ -103,39 +100,31 @@ export class AntiEntropyResponder {
       bytes += key.length + (value?.length ?? 0);
       if (bytes > window.answerBytes) break;
     }
-    pages.flow.recordSend(++pages.count, bytes, monoMs);
-    this.#send(from, { kind: 'values', exchange: message.exchange, values, ...this.#pagePositions() });
+    // Otherwise `PageTransfers` accounts for a large page.
+    if (!turn.regionVersions.readsParts(from)) pages.flow.recordSend(++pages.count, bytes, monoMs);
+    this.#send(from, {
+      kind: 'values',
+      exchange: message.exchange,
+      values,
+      ...this.#pageHeader(from, message.exchange),
+    });
   }
 
-  /** The positions at which a page was read. */
-  #pagePositions(): { readonly positions: readonly OriginPosition[]; readonly fields?: PageFields } {
+  /** Describes the state from which a page was read. */
+  #pageHeader(
+    to: RegionId,
+    exchange: number,
+  ): { readonly positions: readonly OriginPosition[]; readonly fields?: PageFields } {
     const { header, regions } = this.#partition.state;
     const positions = regions.list();
     if (!isAtLeast(header.clusterVersion, 4)) return { positions };
-    const { release } = header.clusterVersion;
     const ahead = regions.positionsAhead();
-    return { positions, fields: ahead.size === 0 ? { release } : { release, ahead } };
+    const fields: PageFields = {
+      release: header.clusterVersion.release,
+      collected: header.collected,
+      ...(ahead.size > 0 && { ahead }),
+      ...(this.#exchanges.get(to) === exchange && { sentDigests: true }),
+    };
+    return { positions, fields };
   }
-}
-
-/** Reads a page of the keys after `after`: the keys in these buckets, and the tombstones of all buckets. */
-function readKeys(
-  partition: PartitionCore,
-  after: string,
-  buckets: ReadonlySet<number>,
-): Pick<Extract<LinkMessage, { kind: 'keys' }>, 'keys' | 'next'> {
-  const { keys } = partition.state;
-  const found: { key: string; digest: Digest }[] = [];
-  let scanned = 0;
-  let bytes = 0;
-  for (const { key: storageKey, value } of partition.state.keyRecords(userRange(keys, '', after))) {
-    const key = storageKey.slice(keys.userFrom.length);
-    const record = decodeKeyRecord(value);
-    if (buckets.has(bucketOf(key)) || isTombstone(record.value))
-      found.push({ key, digest: valueDigest(key, record.value) });
-    bytes += bytesToDecode(value);
-    if (++scanned >= scanCountMax || bytes >= scanBytesMax || found.length >= keyCountMax)
-      return { keys: found, next: key };
-  }
-  return { keys: found, next: null };
 }

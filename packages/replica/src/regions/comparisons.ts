@@ -2,7 +2,8 @@ import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { withoutRetired } from '../state/regions/retired-logs.ts';
-import type { Comparison, AntiEntropy } from './anti-entropy.ts';
+import type { Comparison } from './anti-entropy-exchange.ts';
+import type { AntiEntropy } from './anti-entropy.ts';
 
 /**
  * Schedules the leader's comparisons with the regions in `header.uncompared`, which may have discarded writes that this

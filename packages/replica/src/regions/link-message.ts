@@ -36,7 +36,7 @@ import { nodesLayout, outLayout, positionsLayout, type Positions } from '../stat
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { unseenRemovalsLayout, type UnseenRemovals } from '../state/values/unseen-removals.ts';
 import { featuresLog } from '../state/legacy/features-log.ts';
-import { tagged } from '../state/tagged.ts';
+import { flag, tagged } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
 import { linkFrameVersion as version, parcelsCode, parcelsLayout, type Parcel } from '../turn/parcel.ts';
 import {
@@ -201,6 +201,10 @@ export interface PageFields {
   readonly release?: number;
   /** The page may reflect these positions, although the sender has not reached them. */
   readonly ahead?: Positions;
+  /** Like `collected` in the digests, as of this page. Version 0.5 sends neither this field nor the next. */
+  readonly collected?: Stamp;
+  /** The leader that sends this page has also sent the digests of the exchange. */
+  readonly sentDigests?: true;
 }
 
 const exchange = count;
@@ -246,7 +250,14 @@ const pullOffset = trailing<number>({
     return offset;
   },
 });
-const pageFields = trailing(tagged<PageFields>({ release: [1, count], ahead: [2, positionsLayout] }));
+const pageFields = trailing(
+  tagged<PageFields>({
+    release: [1, count],
+    ahead: [2, positionsLayout],
+    collected: [3, stamp],
+    sentDigests: [4, flag],
+  }),
+);
 const reservedStamp = reserved(stamp, stampZero);
 
 /** Codes 4, 11, 12 and 13 were the re-seeding messages of 0.1. Do not reuse them. */

@@ -56,6 +56,8 @@ const acknowledgeEveryMs = 50;
  * the writer is silent, it pulls from any region that has the entries. Only the state machine's position is authoritative.
  */
 export class LogReceiver {
+  /** Called with the entries of each proposed command. */
+  onPropose: (origin: ReplicaId, first: number, entries: readonly Uint8Array[]) => void = () => {};
   readonly #partition: PartitionCore;
   readonly #heartbeats: RegionHeartbeats;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
@@ -511,6 +513,7 @@ export class LogReceiver {
         entries,
       });
       if (!proposals.add(command, null, { operations: entries.length, decodeBytes: decoding.bytes })) break;
+      this.onPropose(source.origin, source.proposed + 1, entries);
       at += entries.length;
       source.proposed += entries.length;
       source.waitingBytes -= bytes;

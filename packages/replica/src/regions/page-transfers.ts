@@ -29,6 +29,8 @@ interface Incoming {
   readonly transfer: ReplicaId;
   readonly parts: Reassembly;
   receivedMs: number;
+  /** Like `receivedMs`, without the probes. */
+  progressMs: number;
 }
 
 /**
@@ -49,8 +51,13 @@ export class PageTransfers {
   }
 
   /** When the last part of a page arrived from the region. */
-  receivedMs(region: RegionId): number {
-    return this.#incoming.get(region)?.receivedMs ?? Number.NEGATIVE_INFINITY;
+  progressMs(region: RegionId): number {
+    return this.#incoming.get(region)?.progressMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** True until the region has acknowledged the whole page. */
+  isSendingTo(region: RegionId): boolean {
+    return this.#outgoing.has(region);
   }
 
   /** True while parts wait for room in the window. */
@@ -89,11 +96,12 @@ export class PageTransfers {
     const { transfer } = part;
     let incoming = this.#incoming.get(from);
     if (incoming?.transfer !== transfer) {
-      incoming = { transfer, parts: new Reassembly(part.total), receivedMs: 0 };
+      incoming = { transfer, parts: new Reassembly(part.total), receivedMs: 0, progressMs: Number.NEGATIVE_INFINITY };
       this.#incoming.set(from, incoming);
     }
     incoming.receivedMs = this.#partition.turn.now.monoMs;
     const isProbe = part.bytes.length === 0;
+    if (!isProbe) incoming.progressMs = incoming.receivedMs;
     const frame = isProbe ? null : incoming.parts.add(part);
     const { length } = incoming.parts;
     this.#send(from, {

@@ -8,6 +8,7 @@ import { isRemoved } from '../state/regions/removals.ts';
 import { Announcements, type AnnouncementMessage } from './announcements.ts';
 import { Comparisons } from './comparisons.ts';
 import { ReturningRegions } from './returning-regions.ts';
+import { isProbe } from './anti-entropy-requests.ts';
 import { AntiEntropyResponder } from './anti-entropy-responder.ts';
 import { EarlierIncarnations } from './earlier-incarnations.ts';
 import { AntiEntropy } from './anti-entropy.ts';
@@ -91,6 +92,8 @@ export class RegionLinks {
     this.logReceiver = new LogReceiver(partition, this.heartbeats, send);
     this.antiEntropy = new AntiEntropy(partition, {
       send,
+      heartbeats: this.heartbeats,
+      transfers: this.#transfers,
       logReceiver: this.logReceiver,
       onAdopted: () => this.#mismatchCounts.clear(),
     });
@@ -244,7 +247,9 @@ export class RegionLinks {
       case 'purgesAsk':
       case 'keysAsk':
       case 'valuesAsk':
-        if (this.#transfers.onRequest(from, frame)) this.#responder.answer(from, message);
+        // The response to a probe would overtake the rest of a page, which would then count as lost.
+        if (isProbe(message) ? !this.#transfers.isSendingTo(from) : this.#transfers.onRequest(from, frame))
+          this.#responder.answer(from, message);
         return;
       case 'announcement':
       case 'beat':

@@ -1,0 +1,375 @@
+import { compareText, type RegionId } from '@skerry/base';
+import { compareStamps, isTombstone, stampMax, stampZero, valueStamp, type Digest, type Value } from '@skerry/crdt';
+import type { PartitionCore } from '../group/core.ts';
+import { commandBytes } from '../state/command.ts';
+import { usesCausalMerge } from '../state/features.ts';
+import { takenPositions, type OriginPosition } from '../state/regions/region-log.ts';
+import { covers, type Positions } from '../state/regions/region-record.ts';
+import { decodeAttributedValue } from '../state/values/attributes.ts';
+import { bucketOf } from '../state/values/digests.ts';
+import { laterPositions } from '../state/values/tombstones.ts';
+import { listedDigest, ownKeys, type KeysPage } from './anti-entropy-keys.ts';
+import { OpenRequest, type ExchangeResponse } from './anti-entropy-requests.ts';
+import type { LinkMessage } from './link-message.ts';
+import { needsCausalMergeSwitch } from './merge-rule.ts';
+
+/** The size of the values in one command. Decoding all of them takes about ten milliseconds. */
+const commandBytesMax = 128 * 1_024;
+/** Checking a key that the other region lacks counts as this many bytes of a command. */
+const lookupCostBytes = 64;
+/** The number of keys in the first request for values. Later requests follow the size of the responses. */
+const fetchCountStart = 256;
+/** The size of the keys in one request, which is not split and so delays the heartbeats behind it. */
+const fetchBytesMax = 32 * 1_024;
+/** An exchange that would have to fetch more keys again is discarded, because new digests find them at less cost. */
+const staleKeysMax = 50_000;
+/** A wait of this length interrupts an exchange, as a lost connection does. */
+export const interruptedAfterMs = 20_000;
+
+type Digests = Extract<LinkMessage, { kind: 'digests' }>;
+type ValuesPage = Extract<LinkMessage, { kind: 'values' }>;
+type PageValues = ValuesPage['values'];
+
+/** A planned comparison (see {@link Exchange}). `Comparisons` schedules them. */
+export interface Comparison {
+  /** The Raft index of the request. */
+  readonly index: number;
+  /** The other region must have reached these. */
+  readonly positions: Positions;
+}
+
+export interface QueuedCommand {
+  readonly bytes: Uint8Array;
+  /** The values that the command merges, or null for a command of another kind. */
+  readonly values: readonly { readonly key: string; readonly isPresent: boolean }[] | null;
+}
+
+interface ExchangeOptions {
+  /** Identifies the exchange in its requests, so that late responses to an earlier exchange are ignored. */
+  readonly number: number;
+  readonly peer: RegionId;
+  readonly comparison: Comparison | null;
+  readonly send: (message: LinkMessage) => void;
+  /** Returns false if the leader's proposal queue is full. */
+  readonly propose: (command: QueuedCommand) => boolean;
+}
+
+/**
+ * One run of anti-entropy, an *exchange*, on the requesting side (docs/internals/replication.md). The leader compares
+ * digests with another region, then the keys of the differing buckets, and merges the values of the differing keys. At
+ * the end this region has everything that the other had applied at the start, so it adopts that region's positions and
+ * causal context. An exchange only pulls, and the other region runs its own. Tombstones are listed from all buckets,
+ * because digests do not cover them and the log entries that created them are skipped.
+ *
+ * A *join* is an exchange with causal-context merge. It also examines the keys that the other region lacks. A write of x
+ * that the other region has applied must not arrive after the page for x, because that region may have deleted x and
+ * collected the tombstone. Such log entries are therefore held back while the join runs. If one arrives while it is
+ * suspended, x is *stale*, and is fetched again before the adoption.
+ *
+ * A *comparison* is a join that only looks for values which the other region has discarded. The logs keep flowing, each
+ * page waits for the entries that it reflects, and nothing is adopted. It therefore reveals no write early, and no part
+ * of a transaction.
+ */
+export class Exchange {
+  readonly peer: RegionId;
+  /** Null if the exchange replaces missing log entries or repairs a digest mismatch. */
+  readonly comparison: Comparison | null;
+  /** False for the legacy merge, which assumes that each region has applied every delete whose tombstone the other has collected. */
+  readonly isJoin: boolean;
+  readonly request: OpenRequest;
+  outcome: 'open' | 'completed' | 'discarded' = 'open';
+  /** The other region's positions at its digests. Null until they arrive. */
+  positions: Positions | null = null;
+  /** The last time that a response or a proposal was accepted. */
+  progressMs: number;
+  mergedCount = 0;
+  readonly #partition: PartitionCore;
+  readonly #options: ExchangeOptions;
+  /** Its `collected` follows the pages. */
+  #digests: Digests | null = null;
+  /** The buckets whose digests differ, or null before the digests are compared. */
+  #buckets: ReadonlySet<number> | null = null;
+  /** The other region's purges were fetched up to this key. Null if all were fetched, or none are needed. */
+  #purgesAfter: string | null = null;
+  /** Keys were compared up to this key. Null if all were compared. */
+  #after: string | null = '';
+  /** The keys after `#after`, if they have arrived and were not compared yet. */
+  #keysPage: KeysPage | null = null;
+  /** The keys whose values must still be fetched. */
+  #toFetch: string[] = [];
+  #fetchCount = fetchCountStart;
+  readonly #staleKeys: Set<string> = new Set();
+  /** Commands that the leader's proposal queue has not accepted yet. */
+  readonly #queued: QueuedCommand[] = [];
+  /** A comparison merges a page only after this region has applied the logs this far. */
+  #pagePositions: Positions = new Map();
+  /** True from an interruption until the next page. */
+  #isInterrupted = false;
+  /** False if the next page could not pass {@link #acceptPage} after an interruption. */
+  #isResumable: boolean;
+
+  constructor(partition: PartitionCore, options: ExchangeOptions) {
+    this.#partition = partition;
+    this.#options = options;
+    this.peer = options.peer;
+    this.comparison = options.comparison;
+    this.isJoin = this.#isResumable = usesCausalMerge(partition.state.header);
+    this.request = new OpenRequest(partition.turn, options.send);
+    this.progressMs = partition.turn.now.monoMs;
+  }
+
+  /** True while the exchange waits for a response, or a comparison for log entries. */
+  get isWaiting(): boolean {
+    return this.request.kind !== null || (this.comparison !== null && this.#queued.length > 0);
+  }
+
+  /** Records a gap in which the other region may have changed in any way. */
+  interrupt(): void {
+    this.#isInterrupted = true;
+    if (!this.#isResumable) this.#discard();
+  }
+
+  /** Records that a log entry or another exchange may add a write to `key` that the other region has removed. */
+  markStale(key: string): void {
+    if (this.#buckets === null) return;
+    const isAhead = this.#after !== null && compareText(key, this.#after) > 0 && this.#buckets.has(bucketOf(key));
+    if (!isAhead) this.#staleKeys.add(key);
+    if (this.#staleKeys.size > staleKeysMax) this.#discard();
+  }
+
+  /** Accepts the response to the open request, also while the exchange is suspended. */
+  receive(message: ExchangeResponse): void {
+    if (message.exchange !== this.#options.number || this.request.repeatIfLost(message)) return;
+    if (`${message.kind}Ask` !== this.request.kind || !this.#accept(message)) return;
+    this.request.close();
+    this.progressMs = this.#partition.turn.now.monoMs;
+  }
+
+  /** Returns true if no command is left. A suspended exchange proposes its commands too, so that they do not age. */
+  proposeQueued(): boolean {
+    const { state, turn } = this.#partition;
+    if (this.#queued.length === 0) return true;
+    if (this.comparison !== null && !covers(state.regions.positions(), this.#pagePositions)) return false;
+    while (this.#queued.length > 0) {
+      if (!this.#options.propose(this.#queued[0] as QueuedCommand)) return false;
+      this.#queued.shift();
+      this.progressMs = turn.now.monoMs;
+    }
+    return true;
+  }
+
+  /** Sends the next request, or completes. `isSettled` is true if the state reflects all that {@link markStale} has reported. */
+  advance(isSettled: boolean): void {
+    const { number: exchange } = this.#options;
+    const digests = this.#digests;
+    if (this.request.kind !== null) return;
+    if (digests === null) return this.request.open({ kind: 'digestsAsk', exchange });
+    if (this.#buckets === null && isSettled) this.#compareDigests(digests);
+    const buckets = this.#buckets;
+    if (buckets === null) return;
+    if (this.#keysPage !== null && isSettled) this.#compareKeys(this.#keysPage, buckets);
+    if (this.#keysPage !== null || !this.proposeQueued()) return;
+    if (this.#purgesAfter !== null) return this.request.open({ kind: 'purgesAsk', exchange, after: this.#purgesAfter });
+    if (this.#toFetch.length === 0 && this.#after !== null)
+      return this.request.open({ kind: 'keysAsk', exchange, after: this.#after, buckets: [...buckets] });
+    if (this.#toFetch.length === 0) {
+      this.#toFetch = [...this.#staleKeys];
+      this.#staleKeys.clear();
+    }
+    if (this.#toFetch.length === 0) return this.#complete(digests);
+    this.request.open({ kind: 'valuesAsk', exchange, keys: this.#nextKeys() });
+  }
+
+  #nextKeys(): string[] {
+    let bytes = 0;
+    const keys = this.#toFetch.slice(0, this.#fetchCount);
+    return keys.filter((key, at) => (bytes += key.length) <= fetchBytesMax || at === 0);
+  }
+
+  #accept(message: ExchangeResponse): boolean {
+    switch (message.kind) {
+      case 'digests':
+        return this.#acceptDigests(message);
+      case 'purges':
+        return this.#acceptPurges(message);
+      case 'keys':
+        return this.#acceptKeys(message);
+      case 'values':
+        return this.#acceptValues(message);
+    }
+  }
+
+  #acceptDigests(message: Digests): boolean {
+    // Copy the digests, because they are a view into the received frame.
+    this.#digests = { ...message, sums: message.sums.slice() };
+    this.positions = positionMap(message.positions);
+    this.#isInterrupted = false;
+    return this.comparison === null || covers(this.positions, this.comparison.positions) || this.#discard();
+  }
+
+  #compareDigests(digests: Digests): void {
+    const { header, values } = this.#partition.state;
+    // Regions that have never collected a tombstone have discarded the same writes.
+    if (this.comparison !== null && compareStamps(stampMax(digests.collected, header.collected), stampZero) === 0)
+      return this.#complete(digests);
+    const buckets = values.digests.differingBuckets(digests.sums);
+    if (buckets === null) return void this.#discard();
+    this.#buckets = new Set(buckets);
+    // Purges are fetched after the digests, so they include the purges of every log entry that the exchange skips.
+    if (this.comparison === null) this.#purgesAfter = '';
+  }
+
+  #acceptPurges({ after, purges }: Extract<LinkMessage, { kind: 'purges' }>): boolean {
+    const last = purges.at(-1)?.key ?? null;
+    if (after !== this.#purgesAfter || (last !== null && compareText(last, after) <= 0)) return false;
+    this.#purgesAfter = last;
+    const missing = purges.filter((purge) => !this.#partition.state.values.history.purges.covers(purge));
+    if (missing.length > 0)
+      this.#queued.push({ bytes: commandBytes({ kind: 'adoptPurges', purges: missing }), values: null });
+    return true;
+  }
+
+  /** Checks that the page continues the state that the digests describe, and discards the exchange otherwise. */
+  #acceptPage({ positions, fields }: KeysPage | ValuesPage): boolean {
+    const digests = this.#digests;
+    // The other region was restored from a backup meanwhile, so its pages are older than its digests.
+    if (digests === null || !covers(positionMap(positions), positionMap(digests.positions))) return this.#discard();
+    // During an interruption, a restored region can also reach those positions again, with other writes. Only the leader
+    // that sent the digests can rule that out.
+    this.#isResumable = this.isJoin && fields?.sentDigests === true;
+    if (this.#isInterrupted && !this.#isResumable) return this.#discard();
+    this.#isInterrupted = false;
+    // The other region may have evicted this one meanwhile, and collected tombstones that it had at the digests. The join
+    // removes a value that a page lacks only if `collected` covers it (I11).
+    this.#digests = { ...digests, collected: stampMax(digests.collected, fields?.collected ?? stampZero) };
+    return true;
+  }
+
+  #acceptKeys(page: KeysPage): boolean {
+    const { after, next } = page;
+    // Ignore a page that does not advance, because the exchange would never finish.
+    if (after !== this.#after || (next !== null && compareText(next, after) <= 0)) return false;
+    if (!this.#acceptPage(page)) return false;
+    this.#keysPage = page;
+    return true;
+  }
+
+  #compareKeys(page: KeysPage, buckets: ReadonlySet<number>): void {
+    const { after, keys, next } = page;
+    const own = this.isJoin ? ownKeys(this.#partition, { after, until: next, buckets }) : { keys: [], until: next };
+    this.#keysPage = null;
+    // If this region has far more keys in the page's range, the rest of the page is requested again.
+    this.#after = own.until;
+    this.#toFetch = keys
+      .filter(({ key }) => compareText(key, own.until ?? key) <= 0)
+      .filter(({ key, digest }) => this.#isExamined(key) && this.#differs(key, digest))
+      .map(({ key }) => key);
+    const theirs = new Set(keys.map(({ key }) => key));
+    const lacking = own.keys.filter((key) => !theirs.has(key));
+    this.#queueValues(
+      lacking.filter((key) => this.#isExamined(key)).map((key) => ({ key, value: null })),
+      page,
+    );
+  }
+
+  #acceptValues(page: ValuesPage): boolean {
+    const { values, positions, fields } = page;
+    const { header, regions } = this.#partition.state;
+    // The page may have attributes that this partition cannot store yet. It repeats the request, and has usually been finalized by
+    // then.
+    if ((fields?.release ?? 0) > header.clusterVersion.release) return false;
+    if (values.length === 0 || values.some(({ key }, index) => key !== this.#toFetch[index])) return false;
+    if (!this.#acceptPage(page)) return false;
+    // The page predates that region's latest report, on which this region may have collected tombstones. The request is
+    // repeated.
+    if (!this.isJoin && !regions.coversReportOf(this.peer, takenPositions(positions))) return false;
+    // The legacy merge could bring back a key whose tombstone was collected. A join follows the switch.
+    if (!this.isJoin && needsCausalMergeSwitch(this.#partition)) return this.#discard();
+    // The keys that do not fit into a response are requested again, so a request names few more than will fit.
+    if (values.length < this.#nextKeys().length) this.#fetchCount = Math.ceil(1.25 * values.length);
+    else this.#fetchCount = Math.max(this.#fetchCount, 2 * values.length);
+    this.#toFetch = this.#toFetch.slice(values.length);
+    this.mergedCount += values.filter(({ value }) => value !== null).length;
+    const isWanted = ({ value }: PageValues[number]): boolean =>
+      this.comparison === null || value === null || !this.#isRecentRegister(decodeAttributedValue(value).value);
+    // Use the page's positions and not those of the digests, because a tombstone among the values may come from a later
+    // entry.
+    this.#queueValues(values.filter(isWanted), page);
+    return true;
+  }
+
+  /** Splits the values into commands that are each quick to apply, and queues them. */
+  #queueValues(given: PageValues, page: KeysPage | ValuesPage): void {
+    this.#pagePositions = positionMap(page.positions);
+    const positions = laterPositions(this.#pagePositions, page.fields?.ahead ?? new Map());
+    const { records } = this.#partition.state.values;
+    let part: PageValues[number][] = [];
+    let bytes = 0;
+    for (const one of given) {
+      if (one.value === null && !this.isJoin) continue;
+      const size = one.value?.length ?? records.bytesToDecode(one.key) + lookupCostBytes;
+      if (part.length > 0 && bytes + size > commandBytesMax) {
+        this.#queueMerge(part, positions);
+        [part, bytes] = [[], 0];
+      }
+      part.push(one);
+      bytes += one.key.length + size;
+    }
+    if (part.length > 0) this.#queueMerge(part, positions);
+  }
+
+  #queueMerge(values: PageValues, positions: Positions): void {
+    const { peer: region } = this;
+    const merged = values.map(({ key, value }) => ({ key, isPresent: value !== null }));
+    if (this.isJoin && this.#digests !== null) {
+      const { context, takenAway, collected } = this.#digests;
+      const bytes = commandBytes({ kind: 'joinValues', region, positions, context, takenAway, collected, values });
+      return void this.#queued.push({ bytes, values: merged });
+    }
+    const present = values.flatMap(({ key, value }) => (value === null ? [] : [{ key, value }]));
+    const bytes = commandBytes({ kind: 'mergeValues', region, positions, values: present });
+    this.#queued.push({ bytes, values: merged });
+  }
+
+  /** The last command follows the merges in the Raft log, so a replica that applies it has applied them too. */
+  #complete({ positions: origins, context, takenAway, collected }: Digests): void {
+    const bytes = commandBytes(
+      this.comparison === null
+        ? { kind: 'adopt', origins, context, takenAway, collected, legacyFloor: stampZero, replaces: false, out: [] }
+        : { kind: 'compared', region: this.peer, index: this.comparison.index },
+    );
+    if (this.#options.propose({ bytes, values: null })) this.outcome = 'completed';
+  }
+
+  #discard(): false {
+    this.outcome = 'discarded';
+    return false;
+  }
+
+  /** A comparison examines only the keys whose value here may have lost to a collected tombstone elsewhere. */
+  #isExamined(key: string): boolean {
+    if (this.comparison === null) return true;
+    const own = this.#partition.state.read(key)?.value;
+    return own !== undefined && !isTombstone(own) && !this.#isRecentRegister(own);
+  }
+
+  /**
+   * True for a register that is newer than every collected tombstone. It wins or loses alike in all regions, and
+   * merging an earlier state of it would record a conflict that never happened.
+   */
+  #isRecentRegister(value: Value): boolean {
+    const collected = stampMax(this.#partition.state.header.collected, this.#digests?.collected ?? stampZero);
+    return value.parts.every(({ type }) => type === 'register') && compareStamps(valueStamp(value), collected) > 0;
+  }
+
+  #differs(key: string, digest: Digest): boolean {
+    const own = this.#partition.state.read(key);
+    if (own === null) return true;
+    const { high, low } = listedDigest(key, own.value);
+    return high !== digest.high || low !== digest.low;
+  }
+}
+
+function positionMap(positions: readonly OriginPosition[]): Positions {
+  return new Map(positions.map(({ origin, applied }) => [origin, applied] as const));
+}
