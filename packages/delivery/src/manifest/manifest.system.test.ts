@@ -105,7 +105,11 @@ describe('mistakes in a manifest', () => {
     [edited('from', 'form'), 6, 'did you mean "from"?'],
     [edited('bake: 2m', 'include-unhealthy: true'), 3, 'did you mean "includeUnhealthy"?'],
     [edited('bake: 2m', 'bake:2m'), 3, 'needs a space after its colon'],
-    [withOption('colour: red'), 1, 'use prune, exclude, bytes, schemas, unchecked, generated, unmanaged, rollout or targets'],
+    [
+      withOption('colour: red'),
+      1,
+      'use prune, exclude, bytes, schemas, unchecked, generated, unmanaged, rollout or targets',
+    ],
     [withOption('stages: [1]'), 1, 'belongs under "rollout"'],
     [withOption('from: common'), 1, 'belongs directly in an entry of "targets"'],
     [edited('bake: 2m', 'prune: true'), 3, 'belongs at the top level, or'],
