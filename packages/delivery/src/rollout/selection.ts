@@ -1,7 +1,7 @@
 import { assertPresent, compareText, hashText } from '@skerry/base';
 import { encodeIndexes, servingRegion, timeOfVersion, type InstanceReport } from '@skerry/protocol';
 import type { Effects, Indexes } from './effects.ts';
-import type { Fault } from './evidence.ts';
+import { tallyOf, toleratedIn, type Fault } from './evidence.ts';
 import type { SelectionRecord, StageRecord } from './formats.ts';
 import {
   isLastStage,
@@ -141,6 +141,9 @@ function explainNobody(
 export function chooseAdditions(situation: Situation, effects: Effects): Map<string, SelectionRecord> {
   const { records, start } = situation;
   const additions = new Map<string, SelectionRecord>();
+  // The candidate may have crashed the members that vanished. It reaches no further instance unless their stop notices arrive.
+  const vanished = situation.members.filter(({ state }) => state === 'vanished');
+  if (vanished.length > toleratedIn(start, tallyOf(situation.members).selected + 1)) return additions;
   const vacancies = vacanciesOf(situation);
   if (vacancies.length === 0 && (!isLastStage(situation) || isCovered(situation, effects))) return additions;
   const { eligible, uncovered } = choicesOf(situation, effects);
