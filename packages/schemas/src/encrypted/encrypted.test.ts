@@ -208,6 +208,12 @@ test('an encrypted file is recognized under any name, and a page that quotes one
   expect(kindOf('README.md', `A file looks like this:\n\n${yaml()}${armored}`)).toBeUndefined();
 });
 
+test('a SOPS file under another name is refused if an edit has broken its syntax, and a file that embeds one is not', () => {
+  const problemIn = (text: string): unknown => recognizeEncrypted(Buffer.from(text), 'a.enc.yaml')?.problem;
+  expect(problemIn(yaml(`data:\n\tpassword: hunter2\n${secret}`))).toMatchObject({ plaintext: 'rule' });
+  expect(problemIn(`file: |\n${yaml().replaceAll(/^(?=.)/gm, '  ')}`)).toBeUndefined();
+});
+
 test('a long key is not copied into the path of each field below it', () => {
   const file = json({ ['k'.repeat(50_000)]: Array.from({ length: 1_000 }, () => '') });
   expect(describeSops(Buffer.from(file), 'a.sops.json')?.fields.join('').length).toBeLessThan(file.length);

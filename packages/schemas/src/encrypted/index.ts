@@ -52,6 +52,8 @@ function problemOf(error: unknown, format: EncryptionFormat): EncryptionProblem 
   return error instanceof PlaintextError ? { ...problem, plaintext: error.plaintext } : problem;
 }
 
+/** The start of the metadata at the top level of a file, in each syntax. */
+const sopsMetadata = /^(?:sops:\s*$|\t"sops":|sops_mac=|\[sops\])/m;
 const ageStart = /^(?:age-encryption\.org\/v1\r?\n|\s*-----BEGIN AGE ENCRYPTED FILE-----)/;
 
 /** Recognizes an encrypted file under any name, or returns null. It parses only a file that contains an encrypted value of SOPS. */
@@ -61,16 +63,21 @@ export function recognizeEncrypted(bytes: Uint8Array, key: string): Recognized |
   if (!text.includes('ENC[AES256_GCM,')) return null;
   // The extension of a name such as `secrets.yaml.enc` or `.env.production` does not give the syntax.
   const others: SopsType[] = encryptionOf(key) === 'sops' ? [] : ['json', 'yaml', 'dotenv', 'ini'];
-  for (const type of new Set([sopsTypeOf(key), ...others])) {
+  const own = sopsTypeOf(key);
+  let damage: EncryptionProblem | undefined;
+  for (const type of new Set([own, ...others])) {
     try {
       const { uncheckedRule } = readSops(bytes, type);
       return { format: 'sops', type, ...(uncheckedRule && { uncheckedRule }) };
     } catch (error) {
       const problem = problemOf(error, 'sops');
       if (problem.plaintext !== undefined) return { format: 'sops', type, problem };
+      damage ??= problem;
     }
   }
-  return null;
+  // An edit by hand can also break the syntax, which must not hide the value that it added. A name with `.sops.` has its own check.
+  const isDamaged = others.length > 0 && own !== 'binary' && sopsMetadata.test(text);
+  return isDamaged && damage ? { format: 'sops', type: own, problem: { ...damage, plaintext: 'rule' } } : null;
 }
 
 /**

@@ -21,8 +21,8 @@ export interface SopsDescription {
 /**
  * What a file with valid metadata leaves unencrypted.
  * - `value`, `comment`: the default rule of SOPS requires its encryption.
- * - `rule`: the file's own rule requires its encryption, or no value is encrypted at all. Release 0.5 accepted such files, so
- *   they may already be stored.
+ * - `rule`: the file's own rule requires its encryption, no value is encrypted at all, or a file without `.sops.` in its name is too
+ *   damaged to tell. Release 0.5 accepted such files, so they may already be stored.
  */
 export type Plaintext = 'value' | 'comment' | 'rule';
 
