@@ -23,8 +23,8 @@ export function servingRegion({ via, region }: Pick<InstanceReport, 'via' | 'reg
 export function supersededProcesses(reports: Iterable<InstanceReport>): Set<string> {
   const byProcess = new Map(Array.from(reports, (report) => [report.process, report]));
   const processes = new Set<string>();
-  for (const { name, process, earlier = [] } of byProcess.values())
-    for (const id of earlier) if (id !== process && byProcess.get(id)?.name === name) processes.add(id);
+  for (const { name, process: own, earlier = [] } of byProcess.values())
+    for (const id of earlier) if (id !== own && byProcess.get(id)?.name === name) processes.add(id);
   return processes;
 }
 

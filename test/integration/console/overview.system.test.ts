@@ -58,13 +58,13 @@ test('the overview ignores superseded instance reports, and counts the instances
     { region: 'lost' },
     { region: 'lost', ...unhealthy },
     { region: 'lost', ...unhealthy },
-    { region: 'lost', via: 'region-1', earlier: ['p5'] },
+    { name: 'web-5', region: 'lost', via: 'region-1', earlier: ['p5'] },
     { state: 'baking' },
   ]);
   await root.set(rolloutKeys('count/').report('broken'), '{');
   const counts = { instances: 7, baking: 1, unhealthy: 2, unknown: 2 };
   expect((await readOverview(root)).prefixes).toEqual([
-    { prefix: 'count/', applied: null, ...counts, rollout: { state: 'none' } },
+    { prefix: 'count/', applied: null, ...counts, expected: 1, rollout: { state: 'none' } },
   ]);
 });
 

@@ -78,7 +78,7 @@ test('the metrics count a bindConfig instance under its health state until it is
 
 test('the metrics ignore superseded and malformed instance reports, and count nested or unusual prefixes separately', async () => {
   await report('shop/', 'old', { state: 'unhealthy' });
-  await report('shop/', 'new', { earlier: ['old'] });
+  await report('shop/', 'new', { name: 'old', earlier: ['old'] });
   await report('shop/', 'misfiled', { process: 'other', state: 'unhealthy' });
   await put(rolloutKeys('shop/').report('junk'), 'junk');
   await report('shop/', 'starting', { state: 'baking' });

@@ -1,5 +1,5 @@
 import { connect } from '@skerry/client';
-import { rolloutChanges, rolloutStatus } from '@skerry/delivery';
+import { earlierVerdicts, plan, rolloutChanges, rolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { endpointOf, startRegion } from '../../harness/in-process.ts';
@@ -38,4 +38,28 @@ test('the rollout records of version 0.5 keep their meaning', async () => {
   expect(
     changes?.map(({ key, from, to }) => [key, ...[from, to].map((bytes) => Buffer.from(bytes ?? []).toString())]),
   ).toEqual([['shop/default/app', '1', '2']]);
+});
+
+/* The manifest had `minInstances: 1`. One commit pruned `gone`, and an operator aborted the rollout that changed `app` from 1 to 2. */
+test('the verdicts, pruned names and expected instances of version 0.6 keep their meaning', async () => {
+  const region = await startRegion(['a'], { region: 'region-1' });
+  const db = await connect({ endpoints: [endpointOf(region, 'a')] });
+  onTestFinished(() => db.close());
+  const kinds = ['apply', 'rollout', 'report'] as const;
+  const records = readJson<Record<(typeof kinds)[number], Record<string, string>>>('format-9-verdicts', 'records.json');
+  const writes = kinds.flatMap((kind) =>
+    Object.entries(records[kind]).map(([name, value]) => ({ set: recordKey(kind, 'shop/', name), value })),
+  );
+  await db.txn({ then: [...writes, { set: 'shop/app', value: '1' }] });
+  const planNow = () => plan(db, new Map([['app', Buffer.from('2')]]), { prefix: 'shop/' });
+
+  const planned = await planNow();
+  expect(planned.record).toMatchObject({ manifest: 'skerry.yaml', minInstances: 1 });
+  expect(await earlierVerdicts(db, planned, { commit: undefined })).toMatchObject([
+    { code: 'operator', reason: 'complaints', blocks: true },
+  ]);
+  await db.set('shop/gone', '1');
+  expect((await planNow()).entries).toMatchObject([{ action: 'update' }, { key: 'shop/gone', action: 'drift' }]);
+  await db.delete(recordKey('apply', 'shop/'));
+  expect((await rolloutStatus(db, 'shop/')).headcount).toEqual({ registered: 0, expected: 1 });
 });

@@ -66,10 +66,10 @@ Examples:
       '--tolerate',
       '--untested',
       '--include-unhealthy',
-      '--min-instances',
     ],
     'Override a safety check:': [
       '--abort-open',
+      '--min-instances',
       '--retry',
       '--allow-older',
       '--allow-mass-delete',

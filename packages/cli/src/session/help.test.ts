@@ -104,7 +104,14 @@ test('apply --help lists its tasks in the order of use, and then the shared opti
     'Connection options:',
     'Examples:',
   ]);
-  expect(groups.get('Select the files:')).toEqual(['--file', '--only', '--prefix', '--exclude', '--bytes']);
+  expect(groups.get('Select the files:')).toEqual([
+    '--file',
+    '--only',
+    '--prefix',
+    '--exclude',
+    '--bytes',
+    '--generated',
+  ]);
 });
 
 test('flag --help points to the recipe for feature flags', async () => {

@@ -18,6 +18,7 @@ test('the console calls the cluster healthy only if it can see all application i
     fleetOf([], 'none'),
     fleetOf([{ unhealthy: 1 }]),
     fleetOf([{ unknown: 1 }]),
+    fleetOf([{ instances: 0 }]),
     fleetOf([{ rollout: { ...running, unattended: true } }]),
     fleetOf([{ rollout: { ...running, held: true, failure } }]),
   ];

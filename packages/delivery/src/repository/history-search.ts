@@ -42,7 +42,7 @@ export async function searchHistory(directory: string, sought: readonly SoughtVa
   const hasHeld = async (known: readonly Place[], value: Uint8Array): Promise<boolean> => {
     const names = blobNames(value);
     if (known.some((place) => names.some((name) => blobsAt(place).has(name)))) return true;
-    // The stored value comes from a working tree, in which git may have converted line ends or run a filter.
+    // The stored value comes from a working tree, in which git may have converted newlines or run a filter.
     for (const place of known) {
       if (conversions++ >= conversionsMax) break;
       const { out } = await git(place.root, ['hash-object', '--stdin', `--path=${place.path}`], value);
