@@ -391,3 +391,13 @@ function comparable(_: string, value: unknown): unknown {
   // Ignore the causal context, because equal values can differ in how far it was compacted.
   return typeof value === 'object' && value !== null && 'context' in value ? { ...value, context: null } : value;
 }
+
+/** A filter for {@link RegionsWorld.passes}: `region` gets only the first page of values of anti-entropy, whole or in parts. */
+export function firstPageOnly(region: string): RegionsWorld['passes'] {
+  let first: unknown;
+  return (_from, to, message) => {
+    if (to !== region || (message.kind !== 'values' && message.kind !== 'pagePart')) return true;
+    const page = message.kind === 'values' ? message : message.transfer;
+    return page === (first ??= page);
+  };
+}

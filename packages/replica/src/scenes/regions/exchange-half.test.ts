@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Answer } from '@skerry/api';
 import { utf8Encode } from '@skerry/base';
 import { addElement, del, elements, evict, hasRecord, header, healed, connectOnly } from '../../testing/evictions.ts';
-import { RegionsWorld } from '../../testing/regions-world.ts';
+import { firstPageOnly, RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
 /*
@@ -41,8 +41,7 @@ function half(writeInR1 = (world: RegionsWorld) => world.ask('r1', del('k'))): R
   writeInR1(world);
   for (let count = 0; count < 15; count++) world.ask('r1', set(`x${count}`, 'x'.repeat(100_000)));
   world.run(3_000);
-  let pages = 0;
-  world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'values' && ++pages > 1);
+  world.passes = firstPageOnly('r2');
   connectOnly(world, 'r1r2');
   world.until(() => elements(world, 'r2') === null, 30_000, 'r2 has the first page');
   world.run(500);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { leaseScanMax } from '../../state/lock-regions/leased-keys.ts';
 import { evict, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { program } from '../../testing/programs.ts';
-import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { firstPageOnly, RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
 const value = utf8Encode('v');
@@ -246,8 +246,7 @@ describe('a change of a lock-region rule', () => {
     for (let at = 0; at < 6; at++) world.ask('r1', set(`z${at}`, 'x'.repeat(400_000)));
     assign(world, 'r1', ['', 'r2']);
     world.run(2_000);
-    let pages = 0;
-    world.passes = (_, to, { kind }) => to !== 'r2' || kind !== 'values' || pages++ === 0;
+    world.passes = firstPageOnly('r2');
     world.heal();
     world.until(() => rules(world, 'r2')[0]?.region === 'r2');
     // An operator's command makes the region take a step, which its leader would otherwise postpone.
