@@ -29,7 +29,10 @@ export interface RegionLink {
 }
 
 export interface LinkLog {
-  /** Appends entries of this region's own log. An old and a new leader may append the same entries. */
+  /**
+   * Appends entries of this region's own log. An old and a new leader may append the same entries. A leader also repeats
+   * entries whose acknowledgment is late, which the link should ignore while it is still sending them.
+   */
   publish(batch: LogBatch): void;
   /**
    * Delivers the log from entry `from` on, including future entries. Another call restarts at the new position, and
@@ -104,7 +107,7 @@ export interface LinkEvents {
   receiving?(from: RegionId): void;
   entries(batch: LogBatch): void;
   /**
-   * The durable log reports that it has all entries of `origin` up to `last`. This is only a hint, and may be wrong.
+   * The durable log reports that it has all entries of `origin` that this node published, up to `last`. This is only a hint, and may be wrong.
    */
   published(partition: PartitionId, origin: ReplicaId, last: number): void;
   /** The region has become reachable, so frames are likely to arrive until `regionDown`. */

@@ -1,11 +1,14 @@
 import type { ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { encodeEntryList } from '../state/regions/region-entry.ts';
+import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 
 /** The maximum number of entries that the link has been given and has not acknowledged. */
 const publishAheadMax = 8_192;
 const publishBytes = 256 * 1_024;
+/** Each unacknowledged batch delays the next one by this much, so that a slow link carries fewer headers. */
+const waitMsPerBatch = 2;
 
 /** Publishes the region's own log, on the leader, to a link that stores logs, such as NATS. */
 export class LogPublisher {
@@ -16,10 +19,21 @@ export class LogPublisher {
   #lastOffered = 0;
   #lastAcknowledged = 0;
   #progressMs = 0;
+  /** The last entry that the link was given before the entries were offered again. */
+  #repeatThrough = 0;
+  /** The last entry of each unacknowledged batch. */
+  #unacknowledged: number[] = [];
+  readonly #batcher: Batcher = new Batcher(batchPolicies.toLinkLog);
+  #isWaiting = false;
 
   constructor(partition: PartitionCore, onPublish: () => void) {
     this.#partition = partition;
     this.#onPublish = onPublish;
+  }
+
+  /** True while entries wait for their batch. */
+  get isWaiting(): boolean {
+    return this.#isWaiting;
   }
 
   onElected(): void {
@@ -28,19 +42,23 @@ export class LogPublisher {
 
   onAcknowledged(last: number): void {
     this.#lastAcknowledged = Math.max(this.#lastAcknowledged, last);
+    this.#unacknowledged = this.#unacknowledged.filter((end) => end > last);
     this.#progressMs = this.#partition.turn.now.monoMs;
   }
 
-  /** Offers entries again if the link has not acknowledged them in time. */
+  /** Offers entries again if the link has not acknowledged them in time. The link ignores the entries that it is still sending. */
   tick(): void {
     const { now, options } = this.#partition.turn;
     if (this.#lastOffered <= this.#lastAcknowledged || now.monoMs - this.#progressMs <= 5 * options.timing.linkRetryMs)
       return;
+    this.#repeatThrough = this.#lastOffered;
     this.#lastOffered = this.#lastAcknowledged;
+    this.#unacknowledged = [];
     this.#progressMs = now.monoMs;
   }
 
-  flush(): void {
+  /** `isAwaited` skips the batching delay, because a call waits for replication. */
+  flush(isAwaited: boolean): void {
     const { state, turn } = this.#partition;
     const { header } = state;
     const own = header.origins.get(header.origin);
@@ -48,14 +66,24 @@ export class LogPublisher {
     if (this.#publishedLog !== header.origin) {
       this.#publishedLog = header.origin;
       this.#lastOffered = this.#lastAcknowledged = this.#lowestAcknowledged();
+      this.#repeatThrough = 0;
+      this.#unacknowledged = [];
     }
     if (this.#lastOffered + 1 < own.first) this.#lastOffered = this.#lastAcknowledged = own.first - 1;
     if (this.#lastOffered === this.#lastAcknowledged) this.#progressMs = turn.now.monoMs;
+    const count = own.applied - this.#lastOffered;
+    const waitMs = batchPolicies.toRegion.waitMsMax + waitMsPerBatch * this.#unacknowledged.length;
+    this.#isWaiting = count > 0 && !isAwaited && this.#batcher.shouldWait(turn.now.monoMs, { count, waitMs });
+    if (this.#isWaiting) return;
     while (this.#lastOffered < own.applied && this.#lastOffered - this.#lastAcknowledged < publishAheadMax) {
       const first = this.#lastOffered + 1;
-      const entries = state.values.log.read(header.origin, first, publishBytes);
+      const read = state.values.log.read(header.origin, first, publishBytes);
+      // The link can only ignore a whole batch, so repeated and new entries do not share one.
+      const entries = first <= this.#repeatThrough ? read.slice(0, this.#repeatThrough - first + 1) : read;
       if (entries.length === 0) return;
       this.#lastOffered += entries.length;
+      this.#unacknowledged.push(this.#lastOffered);
+      this.#batcher.recordSend(turn.now.monoMs);
       this.#onPublish();
       turn.link.publish({
         partition: linkNumberOf(this.#partition),

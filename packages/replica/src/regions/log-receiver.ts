@@ -230,9 +230,11 @@ export class LogReceiver {
 
   onLogBatch(batch: LogBatch): void {
     const source = this.#sources.get(batch.origin);
-    if (source === undefined || source.region !== batch.region || batch.last <= source.received) return;
+    if (source === undefined || source.region !== batch.region) return;
     // A life that was replaced or removed may still be running, and keeps publishing its log (I28).
     if (this.#hasEnded(source)) return;
+    this.#followLinkLog(source, batch);
+    if (batch.last <= source.received) return;
     try {
       const entries = decodeEntryList(batch.bytes);
       if (entries.length !== batch.last - batch.first + 1) return;
@@ -240,6 +242,15 @@ export class LogReceiver {
     } catch (error) {
       this.#countMalformed(error);
     }
+  }
+
+  /** Stops pulling over a slow link once the link's log works, because both would carry the same entries. */
+  #followLinkLog(source: Source, { first }: LogBatch): void {
+    if (source.linkLog === 'bypassed') return;
+    source.linkLog = first > source.received + 1 ? 'gap' : 'intact';
+    const { liveness } = this.#partition.turn;
+    const isSlow = liveness.isCongested(source.region) || liveness.allowanceMs(source.region) > 0;
+    if (source.linkLog === 'intact' && source.preferred === null && isSlow) source.from = null;
   }
 
   #hasEnded({ origin, region }: Source): boolean {
@@ -302,6 +313,7 @@ export class LogReceiver {
       // The proposal was lost, or another leader has truncated this leader's Raft log.
       else if (monoMs - source.appliedMs > 2 * linkRetryMs) this.#open(source.origin, source.region);
       this.#followRoute(source);
+      if (turn.options.linkHasLog) this.#bypassGap(source);
       if (this.#heartbeats.head(source.origin) <= source.received) {
         source.progressMs = monoMs;
         // Nothing is missing. Keep a pull open, so that new entries arrive without delay.
@@ -310,17 +322,53 @@ export class LogReceiver {
         else if (monoMs - Math.max(source.pulledMs, source.confirmedMs) > keepAliveMs) this.#pull(source, false);
         continue;
       }
+      if (this.#awaitsLinkLog(source)) continue;
       // Backpressure has paused the sender, or the entries wait behind other data. Neither counts as silence.
       const sender = source.from ?? source.region;
       if (isFull(source) || turn.liveness.isCongested(sender)) source.progressMs = monoMs;
       const allowanceMs = turn.liveness.allowanceMs(sender);
       const isSlow = source.from !== null && this.#heartbeats.isUp(source.from);
       const isSilent = monoMs - source.progressMs > (isSlow ? slowLinkFactor * linkRetryMs + allowanceMs : linkRetryMs);
-      // The link's durable log gets some time to deliver the entries before they are pulled.
-      const awaitsLinkLog = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs + allowanceMs;
-      if (awaitsLinkLog && source.from === null && source.preferred === null) continue;
       if (source.from === null || isSilent) this.#chooseRegion(source);
       else if (monoMs - source.pulledMs > keepAliveMs && !isFull(source)) this.#pull(source, false);
+    }
+  }
+
+  /** True while the link's log still has time to deliver the missing entries, before they are pulled. */
+  #awaitsLinkLog(source: Source): boolean {
+    const { now, options, liveness } = this.#partition.turn;
+    if (!options.linkHasLog || source.preferred !== null) return false;
+    if (source.from !== null && (this.#heartbeats.isUp(source.from) || this.#regionsWithNext(source).length > 0))
+      return false;
+    source.from = null;
+    const isIntact = source.linkLog === 'intact';
+    // After an outage, the time starts with the first heartbeat, because the link's log needs a few round trips to resume.
+    if (
+      isFull(source) ||
+      (isIntact && liveness.isCongested(source.region)) ||
+      this.#regionsWithNext(source).length === 0
+    )
+      source.progressMs = now.monoMs;
+    const allowanceMs = isIntact ? liveness.allowanceMs(source.region) : 0;
+    return now.monoMs - source.progressMs <= 2 * options.timing.linkRetryMs + allowanceMs;
+  }
+
+  /** Stops reading the link's log while entries are pulled past a gap in it. Its entries would be dropped, and pulled as well. */
+  #bypassGap(source: Source): void {
+    if (source.linkLog === 'intact') return;
+    const { origin, region } = source;
+    const canPull = this.#regionsWithNext(source).length > 0;
+    if (source.linkLog === 'bypassed' && !canPull) {
+      source.linkLog = 'intact';
+      this.#subscribe(origin);
+    } else if (source.linkLog === 'gap' && canPull && source.from !== null) {
+      source.linkLog = 'bypassed';
+      source.isSubscribed = false;
+      this.#partition.turn.link.subscribe({
+        partition: linkNumberOf(this.#partition),
+        origin: { origin, region },
+        from: null,
+      });
     }
   }
 
@@ -345,8 +393,10 @@ export class LogReceiver {
       now.monoMs - this.#heartbeats.lastReceivedMs(region) <
         2.5 * options.timing.linkHeartbeatMs + liveness.allowanceMs(region) / 4;
     for (const source of this.#sources.values()) {
-      if (source.from === null && now.monoMs - source.progressMs > options.timing.linkHeartbeatMs / 2)
-        this.#chooseRegion(source);
+      const waitMs =
+        options.timing.linkHeartbeatMs / 2 + (options.linkHasLog ? liveness.allowanceMs(source.region) / 4 : 0);
+      const isArriving = options.linkHasLog && source.linkLog === 'intact' && liveness.isCongested(source.region);
+      if (source.from === null && !isArriving && now.monoMs - source.progressMs > waitMs) this.#chooseRegion(source);
       if (isResponsive(source.from ?? source.region)) continue;
       const other = this.#regionsWithNext(source).find(isResponsive);
       if (other !== undefined) this.#pullFrom(source, other);
@@ -380,6 +430,7 @@ export class LogReceiver {
       origin,
       region,
       isSubscribed: false,
+      linkLog: 'intact',
       from: null,
       chosenMs: monoMs,
       lastFrom: null,
@@ -409,7 +460,8 @@ export class LogReceiver {
   #subscribe(origin: ReplicaId): void {
     const { turn, state } = this.#partition;
     const source = this.#sources.get(origin);
-    if (!turn.options.linkHasLog || source === undefined || source.isSubscribed) return;
+    if (!turn.options.linkHasLog || source === undefined || source.isSubscribed || source.linkLog === 'bypassed')
+      return;
     const { region, received } = source;
     if (this.#heartbeats.of(region)?.heartbeat.origin !== origin || state.regions.isEvicted(region)) return;
     source.isSubscribed = true;

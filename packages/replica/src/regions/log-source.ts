@@ -19,6 +19,11 @@ export interface Source {
   readonly region: RegionId;
   /** True if the entries are read from the link's durable log. */
   isSubscribed: boolean;
+  /**
+   * `gap`: the link's log has skipped entries, so its later ones are useless for now. `bypassed`: it is therefore not read until
+   * pulls have caught up.
+   */
+  linkLog: 'intact' | 'gap' | 'bypassed';
   /** The region from which entries are pulled. Null if they come from the link's log, or no region is chosen yet. */
   from: RegionId | null;
   chosenMs: number;

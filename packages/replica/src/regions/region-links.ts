@@ -319,7 +319,7 @@ export class RegionLinks {
   /** True while a later turn may have something to propose or send, even if nothing arrives. */
   get hasWork(): boolean {
     if (!this.#partition.isLeader) return false;
-    const isSending = this.#logSender.isWaiting || this.#transfers.isWaiting;
+    const isSending = this.#logSender.isWaiting || this.#publisher.isWaiting || this.#transfers.isWaiting;
     return this.#isAwaited || this.antiEntropy.isRunning || this.logReceiver.isWaiting || isSending;
   }
 
@@ -361,7 +361,7 @@ export class RegionLinks {
     // The last entries of a restored log may never have been committed.
     if (this.#partition.proposals.isLogRestored) return;
     this.#logSender.flush(this.#isAwaited);
-    if (this.#partition.turn.options.linkHasLog) this.#publisher.flush();
+    if (this.#partition.turn.options.linkHasLog) this.#publisher.flush(this.#isAwaited);
   }
 
   /**

@@ -334,6 +334,11 @@ export class RegionsWorld {
     );
   }
 
+  /** The number of the link's logs that the region reads. */
+  subscriptionCount(region: string): number {
+    return [...this.#subscriptions.values()].filter((subscription) => subscription.region === region).length;
+  }
+
   #deliverLogs(): void {
     for (const subscription of this.#subscriptions.values()) {
       const batch = this.logs.get(subscription.log)?.[subscription.at];

@@ -14,7 +14,7 @@ export interface BatchPolicy {
  * batch has a fixed cost in turns, messages or syncs. Work that arrives after an idle period is sent immediately.
  */
 export const batchPolicies: Readonly<
-  Record<'forward' | 'promotions' | 'entry' | 'toRegion' | 'fromRegion', BatchPolicy>
+  Record<'forward' | 'promotions' | 'entry' | 'toRegion' | 'toLinkLog' | 'fromRegion', BatchPolicy>
 > = {
   /** Consistent writes from a follower to the leader, while earlier ones await their results. */
   forward: { waitMsMax: 5, openMin: 8 },
@@ -24,6 +24,8 @@ export const batchPolicies: Readonly<
   entry: { waitMsMax: 10, countMax: 256, openMin: 16 },
   /** Region-log entries that are combined into one frame. */
   toRegion: { waitMsMax: 5, countMax: 64 },
+  /** Region-log entries that are combined into one message of the link's log. The wait is shorter unless acknowledgments are late. */
+  toLinkLog: { waitMsMax: 100, countMax: 64 },
   /** Entries from other regions that are combined into one command. */
   fromRegion: { waitMsMax: 5, countMax: 64 },
 };
