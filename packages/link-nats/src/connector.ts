@@ -1,5 +1,10 @@
 import { assert } from '@skerry/base';
-import { PermissionViolationError, type NatsConnection, type ConnectionOptions } from '@nats-io/transport-node';
+import {
+  PermissionViolationError,
+  TimeoutError,
+  type NatsConnection,
+  type ConnectionOptions,
+} from '@nats-io/transport-node';
 import { socketOf } from './connect.ts';
 import { Pause, retryBackoff } from './retry.ts';
 import { reasonOf, type LinkContext } from './context.ts';
@@ -26,11 +31,13 @@ export interface ConnectorEvents {
 
 type Ending = 'closed' | 'denied' | 'hung';
 
-/** The library pings at this interval, so a working server always has something to send. */
+/** The node pings at this interval, so a working server always has something to send. */
 const serverPingMs = 1000;
-/** A server counts as hung when no bytes at all arrive for this long. */
-const serverSilenceMsMax = 3000;
-const dialTimeoutMs = 3000;
+/** A server counts as hung when no bytes at all arrive for this long, or longer on a slow link. */
+const serverSilenceMsMin = 3000;
+/** A dial takes four round trips with TLS. Its timeout doubles after each round in which a server did not respond in time. */
+const dialTimeoutMsMin = 3000;
+const dialTimeoutMsMax = 12_000;
 
 /**
  * Maintains one connection to any of the NATS servers, and reconnects indefinitely. The library's own reconnection is
@@ -48,6 +55,7 @@ export class Connector {
   /** The index of the server to try next. */
   #index: number;
   #current: NatsConnection | null = null;
+  #dialTimeoutMs = dialTimeoutMsMin;
   #closed = false;
 
   constructor(context: LinkContext, options: ConnectorOptions, events: ConnectorEvents) {
@@ -75,25 +83,35 @@ export class Connector {
   async #run(): Promise<void> {
     const { servers } = this.#options;
     const backoff = retryBackoff(this.#context.timing);
+    let timeoutCount = 0;
     while (!this.#closed) {
       const server = servers[this.#index++ % servers.length] ?? '';
       try {
+        const startMs = performance.now();
         const connection = await this.#dialer.dial(this.#connectionOptions(server));
+        this.#setDialTimeout(3 * (performance.now() - startMs));
+        timeoutCount = 0;
         this.#context.counters.connects_total++;
         this.#error.connected();
         if ((await this.#serve(connection)) !== 'denied') backoff.reset();
       } catch (error) {
         this.#error.connectFailed(withoutCredentials(server), refusalOf(error, server));
+        if (error instanceof TimeoutError && ++timeoutCount % servers.length === 0)
+          this.#setDialTimeout(2 * this.#dialTimeoutMs);
       }
       // Pause only after trying every server.
       if (!this.#closed && this.#index % servers.length === 0) await this.#pause.wait(backoff.nextMs());
     }
   }
 
+  #setDialTimeout(ms: number): void {
+    this.#dialTimeoutMs = Math.min(dialTimeoutMsMax, Math.max(dialTimeoutMsMin, Math.ceil(ms)));
+  }
+
   /** Resolves when the connection has ended. */
   async #serve(connection: NatsConnection): Promise<Ending> {
     if (this.#closed) return connection.close().then(() => 'closed');
-    const { logger } = this.#context;
+    const { logger, roundTrip } = this.#context;
     const socket = socketOf(connection);
     assert(socket !== undefined, 'an open NATS connection has a socket');
     this.#current = connection;
@@ -104,19 +122,42 @@ export class Connector {
       connection.close().catch(() => {});
     };
     void this.#watchDenials(connection, () => end('denied'));
+    const stopPinging = this.#keepPinging(connection);
+    const silenceMsMax = (): number => Math.max(serverSilenceMsMin, Math.ceil(serverPingMs + roundTrip.allowanceMs));
     const stopWatching = watchSilence({
-      limitMs: serverSilenceMsMax,
+      limitMs: silenceMsMax,
       received: () => socket.bytesRead,
       onSilence: () => end('hung'),
     });
     this.#events.up(connection);
     const error = await connection.closed();
     stopWatching();
+    stopPinging();
     this.#current = null;
     this.#events.down();
     if (!this.#closed && ending !== 'denied')
-      logger.warn({ reason: lossReason(ending, error) }, 'lost the connection to NATS');
+      logger.warn({ reason: lossReason(ending, error, silenceMsMax()) }, 'lost the connection to NATS');
     return ending;
+  }
+
+  /** Measures the round trip to the server. Returns a function that stops the pings. */
+  #keepPinging(connection: NatsConnection): () => void {
+    let isWaiting = false;
+    const ping = (): void => {
+      if (isWaiting) return;
+      isWaiting = true;
+      const sentMs = performance.now();
+      connection.flush().then(
+        () => {
+          isWaiting = false;
+          this.#context.roundTrip.record(performance.now() - sentMs);
+        },
+        () => {},
+      );
+    };
+    ping();
+    const timer = setInterval(ping, serverPingMs);
+    return () => clearInterval(timer);
   }
 
   /** Calls `end` when the server denies a subscription, which only a new connection can restore. */
@@ -141,9 +182,8 @@ export class Connector {
       noEcho: false,
       // Otherwise the library captures two stack traces for every ping.
       noAsyncTraces: true,
-      timeout: dialTimeoutMs,
+      timeout: this.#dialTimeoutMs,
       ignoreClusterUpdates: true,
-      pingInterval: serverPingMs,
       // The library counts only pongs, which can be queued behind megabytes on a slow link. It also waits forever for a hung
       // server to take the unsent data.
       maxPingOut: Number.MAX_SAFE_INTEGER,
@@ -151,7 +191,7 @@ export class Connector {
   }
 }
 
-function lossReason(ending: Ending, error: Error | void): string {
-  if (ending === 'hung') return `the server sent nothing for ${serverSilenceMsMax} ms`;
+function lossReason(ending: Ending, error: Error | void, silenceMs: number): string {
+  if (ending === 'hung') return `the server sent nothing for ${silenceMs} ms`;
   return error === undefined ? 'closed' : reasonOf(error);
 }

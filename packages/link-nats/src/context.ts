@@ -1,4 +1,4 @@
-import type { NodeId, RegionId } from '@skerry/base';
+import type { NodeId, RegionId, RoundTripEstimate } from '@skerry/base';
 import type { LinkEvents } from '@skerry/replica';
 import type { LinkCounters } from './counters.ts';
 import type { NatsLinkLimits, NatsLinkTiming } from './limits.ts';
@@ -23,6 +23,13 @@ export interface LinkContext {
   readonly events: LinkEvents;
   readonly logger: LinkLogger;
   readonly counters: LinkCounters;
+  /** The round trip to this node's NATS server. */
+  readonly roundTrip: RoundTripEstimate;
+}
+
+/** The timeout for a request to this node's NATS server. */
+export function requestTimeoutOf({ timing, roundTrip }: LinkContext): number {
+  return Math.max(timing.requestTimeoutMs, roundTrip.allowanceMs);
 }
 
 export function reasonOf(error: unknown): string {

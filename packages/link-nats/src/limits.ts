@@ -9,14 +9,14 @@ export interface NatsLinkLimits {
    * The maximum size of one NATS message. Larger data is split into parts. The server's `max_payload` also limits this.
    */
   readonly partBytesMax: number;
+  /** A lower limit for the messages of a log. Windows and resumption work in these units. */
+  readonly logPartBytesMax: number;
   /** The limit on frame bytes that the server has not confirmed yet. Above it, frames are dropped. */
   readonly unsentBytesMax: number;
   /** The limit on bytes of this region's entries that wait to be published. Above it, batches are dropped. */
   readonly publishQueueBytesMax: number;
-  /** The limit on published batches that are not acknowledged yet. A congestion window also limits their total size. */
+  /** The limit on published messages that are not acknowledged yet. A congestion window also limits their total size. */
   readonly publishWindowMax: number;
-  /** The number of messages that a reader prefetches from one log. */
-  readonly readWindowMax: number;
   /** The prefetch limit in bytes, for all logs together. A server closes a connection that has 64 MiB pending. */
   readonly readWindowBytesMax: number;
   /** The size limit of this region's stream. Above it, the oldest messages are discarded. */
@@ -34,10 +34,10 @@ const mib = 1024 * 1024;
 export const defaultNatsLinkLimits: NatsLinkLimits = {
   bytesMax: 64 * mib,
   partBytesMax: mib / 16,
+  logPartBytesMax: mib / 64,
   unsentBytesMax: 16 * mib,
   publishQueueBytesMax: 64 * mib,
-  publishWindowMax: 64,
-  readWindowMax: 64,
+  publishWindowMax: 1024,
   readWindowBytesMax: 16 * mib,
   streamBytesMax: 1024 * mib,
   streamAgeMsMax: 24 * 60 * 60 * 1000,
@@ -48,13 +48,13 @@ export const defaultNatsLinkLimits: NatsLinkLimits = {
 export interface NatsLinkTiming {
   /** The interval between pings to a region that sends no frames. */
   readonly pingMs: number;
-  /** A ping counts as missed after this time. Pauses of this process do not count. */
+  /** A ping counts as missed after this time, or later on a slow link. Pauses of this process do not count. */
   readonly pingTimeoutMs: number;
   /** The number of consecutive missed pings after which a region counts as down. */
   readonly pingsMissedMax: number;
   /** The interval between audits, which check that a reader has received everything in its log. */
   readonly auditMs: number;
-  /** The timeout for requests to the NATS server, including publish acknowledgements. */
+  /** The timeout for requests to the NATS server, including publish acknowledgements. It is longer on a slow link. */
   readonly requestTimeoutMs: number;
   /** The initial retry backoff. It doubles up to `retryMsMax`. */
   readonly retryMsMin: number;
@@ -71,8 +71,6 @@ export const defaultNatsLinkTiming: NatsLinkTiming = {
   retryMsMax: 3000,
 };
 
-/** The minimum prefetch window. With fewer messages, the reader would wait for each one. */
-const readWindowMin = 4;
 /** The maximum factor by which the checks of an idle log are slowed down. */
 const idleSlowdownMax = 10;
 /** The space reserved for the subject and headers, which also count toward the server's payload limit. */
@@ -84,13 +82,9 @@ export function partBytesOf(connection: NatsConnection, limits: NatsLinkLimits):
   return Math.max(1, Math.min(limits.partBytesMax, payloadBytesMax - partOverheadBytes));
 }
 
-/** Returns the prefetch window for each of `logs.count` logs whose messages are at most `logs.messageBytes` in size. */
-export function readWindowOf(
-  limits: NatsLinkLimits,
-  logs: { readonly count: number; readonly messageBytes: number },
-): number {
-  const share = limits.readWindowBytesMax / Math.max(1, logs.count);
-  return Math.min(limits.readWindowMax, Math.max(readWindowMin, Math.floor(share / Math.max(1, logs.messageBytes))));
+/** Returns the maximum number of data bytes in one message of a log. */
+export function logPartBytesOf(connection: NatsConnection, limits: NatsLinkLimits): number {
+  return Math.min(limits.logPartBytesMax, partBytesOf(connection, limits));
 }
 
 /**

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { assert, type NodeId, type RegionId } from '@skerry/base';
-import { jetstreamManager } from '@nats-io/jetstream';
+import { assert, RoundTripEstimate, type NodeId, type RegionId } from '@skerry/base';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { LinkEvents, LinkLog, LinkVerdict, LogBatch, RegionContacts, RegionLink } from '@skerry/replica';
+import { Arrivals } from './arrivals.ts';
 import { Connector } from './connector.ts';
-import type { LinkContext, LinkLogger } from './context.ts';
+import { requestTimeoutOf, type LinkContext, type LinkLogger } from './context.ts';
 import { metricsOf, newCounters } from './counters.ts';
 import { FrameChannel } from './frames/channel.ts';
 import {
@@ -14,9 +14,12 @@ import {
   type NatsLinkLimits,
   type NatsLinkTiming,
 } from './limits.ts';
+import { JetStreamApi } from './log/api.ts';
 import { addressKey, type LogAddress } from './log/message.ts';
 import { LogPublisher } from './log/publisher.ts';
+import { ReadWindow } from './log/pulls.ts';
 import { LogReader } from './log/reader.ts';
+import type { StreamProblem } from './log/stream-problem.ts';
 import { Names } from './names.ts';
 import { withoutCredentials, type NatsTls } from './server-address.ts';
 import { retryBackoff } from './retry.ts';
@@ -68,6 +71,9 @@ export class NatsLink implements RegionLink {
   readonly #channel: FrameChannel;
   readonly #publisher: LogPublisher;
   readonly #readers = new Map<string, { readonly address: LogAddress; readonly reader: LogReader }>();
+  /** One window for each region, because the regions' streams may be at different distances. */
+  readonly #readWindows = new Map<RegionId, ReadWindow>();
+  readonly #arrivals: Arrivals;
   readonly #connector: Connector;
   #connection: NatsConnection | null = null;
   #closed = false;
@@ -87,9 +93,14 @@ export class NatsLink implements RegionLink {
       events: this.#guarded(options.events),
       logger: options.log ?? silent,
       counters: newCounters(),
+      roundTrip: new RoundTripEstimate(),
     };
     this.#channel = new FrameChannel(this.#context, { reached: (region) => this.#nudge(region) });
     this.#publisher = new LogPublisher(this.#context);
+    // The stream of a region that is down still delivers its backlog, which is no sign of life.
+    this.#arrivals = new Arrivals((region) => {
+      if (this.#channel.isResponsive(region)) this.#context.events.receiving?.(region);
+    });
     this.log = {
       publish: (batch) => this.#publish(batch),
       subscribe: (partition, origin, from) => this.#subscribe({ partition, ...origin }, from),
@@ -131,6 +142,7 @@ export class NatsLink implements RegionLink {
       link_unsent_bytes: this.#channel.unsentBytes() + this.#publisher.queueBytes,
       link_connected: this.#connection === null ? 0 : 1,
       link_log_writable: this.#publisher.isOpen ? 1 : 0,
+      link_log_unavailable: this.streamProblems().length > 0 ? 1 : 0,
       link_log_queue_bytes: this.#publisher.queueBytes,
       link_log_readers: this.#readers.size,
     };
@@ -154,6 +166,14 @@ export class NatsLink implements RegionLink {
   /** Why connecting fails, or which permission is missing; null if there is no such error. */
   error(): string | null {
     return this.#connector.error;
+  }
+
+  /** Why JetStream refuses this region's stream, or a reader of another region's stream. */
+  streamProblems(): StreamProblem[] {
+    const all = [this.#publisher.problem, ...Array.from(this.#readers.values(), ({ reader }) => reader.problem)];
+    return [
+      ...new Map(all.flatMap((problem) => (problem === null ? [] : [[problem.what, problem] as const]))).values(),
+    ];
   }
 
   /** Closes the link without waiting for the close to finish, for an abrupt shutdown. */
@@ -187,9 +207,26 @@ export class NatsLink implements RegionLink {
     const domain = (): string | null => this.#domains[region] ?? this.#channel.domainOf(region);
     // Readers start one at a time, so assume at least one log per region from the start.
     const readerCount = (): number => Math.max(this.#readers.size, this.#channel.regionCount);
-    const reader = new LogReader(this.#context, { address, from, domain, readerCount });
+    const reader = new LogReader(this.#context, {
+      address,
+      from,
+      window: this.#readWindowOf(region),
+      arrivals: this.#arrivals,
+      domain,
+      readerCount,
+      allowanceMs: () => this.#channel.allowanceOf(region),
+    });
     this.#readers.set(key, { address, reader });
     if (this.#connection !== null && !this.#channel.isCut(region)) reader.attach(this.#connection);
+  }
+
+  #readWindowOf(region: RegionId): ReadWindow {
+    const { readWindowBytesMax } = this.#context.limits;
+    const window =
+      this.#readWindows.get(region) ??
+      new ReadWindow(() => readWindowBytesMax / Math.max(1, this.#channel.regionCount));
+    this.#readWindows.set(region, window);
+    return window;
   }
 
   async #attach(connection: NatsConnection): Promise<void> {
@@ -248,6 +285,7 @@ export class NatsLink implements RegionLink {
       receive: (from, frame) => now(() => events.receive(from, frame)),
       entries: (batch) => now(() => events.entries(batch)),
       published: (partition, origin, last) => now(() => events.published(partition, origin, last)),
+      receiving: (region) => now(() => events.receiving?.(region)),
       introduce: (region) => events.introduce(region),
       admit: (caller) => {
         let verdict: LinkVerdict = { code: 'NOT_ADMITTED', detail: 'the link is closed' };
@@ -261,10 +299,10 @@ export class NatsLink implements RegionLink {
 }
 
 /** The JetStream domain that this connection's server belongs to or reaches: null if it has none, undefined if the request failed. */
-async function domainOf(connection: NatsConnection, { timing }: LinkContext): Promise<string | null | undefined> {
+async function domainOf(connection: NatsConnection, context: LinkContext): Promise<string | null | undefined> {
   try {
-    const manager = await jetstreamManager(connection, { checkAPI: false, timeout: timing.requestTimeoutMs });
-    const { domain } = await manager.getAccountInfo();
+    const api = new JetStreamApi(connection, { domain: null, timeoutMs: () => requestTimeoutOf(context) });
+    const { domain } = await api.call((manager) => manager.getAccountInfo());
     return domain ?? null;
   } catch {
     return undefined;

@@ -11,7 +11,7 @@ describe('watchSilence', () => {
   afterEach(() => void vi.useRealTimers());
 
   it('calls onSilence once, after the time limit', () => {
-    watchSilence({ limitMs: 1000, onSilence });
+    watchSilence({ limitMs: () => 1000, onSilence });
     vi.advanceTimersByTime(990);
     expect(onSilence).not.toHaveBeenCalled();
     vi.advanceTimersByTime(20);
@@ -20,7 +20,7 @@ describe('watchSilence', () => {
 
   it('restarts the wait when bytes arrive', () => {
     let bytes = 0;
-    watchSilence({ limitMs: 1000, received: () => bytes, onSilence });
+    watchSilence({ limitMs: () => 1000, received: () => bytes, onSilence });
     for (; bytes < 10; bytes++) vi.advanceTimersByTime(900);
     expect(onSilence).not.toHaveBeenCalled();
     vi.advanceTimersByTime(1300);
@@ -28,7 +28,7 @@ describe('watchSilence', () => {
   });
 
   it('leaves no timer when it is cancelled', () => {
-    const cancel = watchSilence({ limitMs: 1000, onSilence });
+    const cancel = watchSilence({ limitMs: () => 1000, onSilence });
     vi.advanceTimersByTime(750);
     cancel();
     expect(vi.getTimerCount()).toBe(0);

@@ -1,5 +1,6 @@
 export interface SilenceOptions {
-  readonly limitMs: number;
+  /** It is read at every step, because it follows the round trip. */
+  readonly limitMs: () => number;
   /** A count of the received bytes. The silence starts again whenever it changes. */
   readonly received?: () => number;
   /** Called at most once. */
@@ -17,17 +18,17 @@ const stepMsMax = 250;
  * the sockets are read after each.
  */
 export function watchSilence({ limitMs, received = () => 0, onSilence }: SilenceOptions): () => void {
-  const stepsMax = Math.ceil(limitMs / stepMsMax);
+  const stepsMax = (): number => Math.ceil(limitMs() / stepMsMax);
   let lastReceived = received();
   let silentSteps = 0;
   let immediate: NodeJS.Immediate | undefined;
-  const nextStep = (): NodeJS.Timeout => setTimeout(() => (immediate = setImmediate(check)), limitMs / stepsMax);
+  const nextStep = (): NodeJS.Timeout => setTimeout(() => (immediate = setImmediate(check)), limitMs() / stepsMax());
   let timer = nextStep();
 
   function check(): void {
     silentSteps = received() === lastReceived ? silentSteps + 1 : 0;
     lastReceived = received();
-    if (silentSteps < stepsMax) timer = nextStep();
+    if (silentSteps < stepsMax()) timer = nextStep();
     else onSilence();
   }
 

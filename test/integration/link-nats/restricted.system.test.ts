@@ -78,7 +78,7 @@ describe.skipIf(!hasNatsServer)('a NATS user (skipped without nats-server)', () 
     one.link.send(two.region, large);
     await until('the frame arrives', () => two.frames[0]?.bytes.length === large.length);
     await until('it was denied repeatedly', () => one.metric('permission_errors_total') > 3);
-    expect(one.link.error()).toContain('Permissions Violation for Publish to "$JS.API.INFO"');
+    expect(one.link.error()).toMatch(/Permissions Violation for Publish to "\$JS\.API\.(STREAM\.)?INFO/);
     expect(warnings.filter((line) => line.includes('$JS.API.INFO'))).toHaveLength([one, two].length);
     server.write('user.inc', minimal);
     server.reload();

@@ -90,7 +90,8 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     one.publishEach(1, 5);
     one.publishEach(9, 12);
     await until('acknowledged', () => one.metric('log_batches_published_total') === 9);
-    expect(one.published).toBe(5);
+    // The replica skips entries that it has trimmed, and waits for no acknowledgment of them.
+    expect(one.published).toBe(12);
     two.read(one, 7);
     await until('it came', () => two.lastEntry === 12);
     expect(two.entries).toEqual(range(9, 12));

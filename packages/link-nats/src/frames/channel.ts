@@ -3,11 +3,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
 import { isAdmitted, type RegionContacts } from '@skerry/replica';
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node';
+import { Arrivals } from '../arrivals.ts';
 import type { LinkContext } from '../context.ts';
 import { partBytesOf } from '../limits.ts';
 import { token } from '../names.ts';
 import { PartJoiner, splitParts, type Part } from '../parts.ts';
-import { watchSilence } from '../silence.ts';
+import { requestLifetimeMs, watchResponse } from '../response.ts';
 import { needsPing, newContact, parsePong, timeoutOfPing, type Contact, type Pong } from './contact.ts';
 import { callerOf, establishedHeader, headersWith, refusalIn } from './handshake.ts';
 
@@ -29,8 +30,6 @@ const aliveHeader = 'Skerry-Alive';
 const hearingIntervals = 1.5;
 const queueGroup = 'skerry';
 const loggedRefusalsMax = 20;
-/** The library forgets a request after this time, which includes pauses of this process. `pingTimeoutMs` normally ends a ping long before. */
-const requestLifetimeMs = 60_000;
 
 /** The channel's state for one NATS connection. */
 interface Attached {
@@ -47,6 +46,7 @@ interface PingUnderWay {
   readonly contact: Contact;
   readonly era: number;
   readonly pinging: symbol;
+  readonly sentMs: number;
 }
 
 export interface ChannelEvents {
@@ -69,6 +69,7 @@ export class FrameChannel {
   readonly #cut = new Set<RegionId>();
   /** The frames being reassembled, by sending node. Cleared when the connection ends. */
   readonly #joiners = new Map<string, PartJoiner>();
+  readonly #arrivals: Arrivals;
   readonly #timer: NodeJS.Timeout;
   #attached: Attached | null = null;
   #frameNumber = 0;
@@ -77,6 +78,7 @@ export class FrameChannel {
     this.#context = context;
     this.#events = events;
     this.#self = context.names.node(context.region, this.#id);
+    this.#arrivals = new Arrivals((region) => context.events.receiving?.(region));
     this.#timer = setInterval(() => this.#pingSilent(), context.timing.pingMs);
   }
 
@@ -177,6 +179,17 @@ export class FrameChannel {
     return contact === undefined || contact.node === null || !contact.up ? null : contact.name;
   }
 
+  /** Returns how late a response from the region may be because of its distance. */
+  allowanceOf(region: RegionId): number {
+    return Math.max(this.#context.roundTrip.allowanceMs, this.#contacts.get(region)?.roundTrip.allowanceMs ?? 0);
+  }
+
+  /** True if the region is up, and has responded to its last ping. */
+  isResponsive(region: RegionId): boolean {
+    const contact = this.#contacts.get(region);
+    return contact !== undefined && contact.up && contact.pingsMissed === 0;
+  }
+
   /** The regions that refuse this one because it was removed from the cluster. */
   removedBy(): RegionId[] {
     return [...this.#contacts].filter(([, { refusals }]) => refusals.has('REGION_REMOVED')).map(([region]) => region);
@@ -204,7 +217,8 @@ export class FrameChannel {
       return;
     }
     const size = partBytesOf(attached.connection, limits);
-    if (frame.length > limits.bytesMax || (frame.length > size && contact.node === null)) {
+    const node = contact.node ?? (frame.length > size ? contact.lastNode : null);
+    if (frame.length > limits.bytesMax || (frame.length > size && node === null)) {
       counters.frames_dropped_oversized_total++;
       return;
     }
@@ -213,9 +227,11 @@ export class FrameChannel {
       return;
     }
     counters.frames_sent_total++;
-    const subject = contact.node === null ? names.frames(region) : `${contact.node}.frame`;
+    const subject = node === null ? names.frames(region) : `${node}.frame`;
     this.#frameNumber++;
     for (const part of splitParts(frame, size)) {
+      // The pongs show that the server is working while a slow link carries the frame.
+      if (part.offset > 0) attached.connection.flush().catch(() => {});
       attached.connection.publish(subject, part.bytes, {
         headers: this.#headers(part, contact),
         reply: contact.bounceSubject,
@@ -270,6 +286,7 @@ export class FrameChannel {
     }
     contact.heardAtMs = performance.now();
     const [, aliveNode, ageMs] = /^(\w+)\/(\d+)$/.exec(found?.get(aliveHeader) ?? '') ?? [];
+    if (aliveNode !== undefined) contact.audibleAtMs = Math.max(contact.audibleAtMs, contact.heardAtMs - Number(ageMs));
     if (aliveNode !== undefined && contact.node?.endsWith(`.${aliveNode}`) === true) {
       contact.vouchedAtMs = contact.heardAtMs;
       contact.workedAtMs = Math.max(contact.workedAtMs, contact.heardAtMs - Number(ageMs));
@@ -284,6 +301,7 @@ export class FrameChannel {
       if (frame === 'broken') counters.frames_malformed_total++;
       // Remove the joiner when a frame is complete, so that senders that have stopped leave no state behind.
       else if (frame !== 'waiting') this.#joiners.delete(node);
+      this.#arrivals.record(from, { hasMore: frame === 'waiting' });
     }
     if (typeof frame === 'string') return;
     counters.frames_received_total++;
@@ -332,11 +350,21 @@ export class FrameChannel {
     if (contact.isEstablished) made.set(establishedHeader, 'true');
     const asked = contact.node;
     const subject = asked === null ? this.#context.names.ping(region) : `${asked}.ping`;
-    const ping = { region, contact, era: contact.era, pinging };
-    const timeoutMs = timeoutOfPing(contact, contact.pingedAtMs, this.#context.timing);
-    void this.#request(attached.connection, subject, { pingHeaders: made, timeoutMs }).then((response) =>
-      this.#settled(ping, response),
-    );
+    const ping = { region, contact, era: contact.era, pinging, sentMs: contact.pingedAtMs };
+    const { timing } = this.#context;
+    const timeoutMs = timeoutOfPing(contact, ping.sentMs, timing);
+    const cancel = watchResponse(attached.connection, {
+      limitMs: () => Math.max(timeoutMs, this.allowanceOf(region) / timing.pingsMissedMax),
+      onSilence: () => this.#settled(ping, null),
+    });
+    // A pong also counts after the timeout, because the first pong of a distant region is always late.
+    void attached.connection
+      .request(subject, '', { timeout: requestLifetimeMs, headers: made })
+      .catch(() => null)
+      .then((response) => {
+        cancel();
+        this.#settled(ping, response);
+      });
   }
 
   /** Returns the pong if both nodes admit each other. */
@@ -352,21 +380,6 @@ export class FrameChannel {
     if (pong === null || verdict === null || 'code' in verdict) return null;
     contact.pairing = verdict.pairing;
     return pong;
-  }
-
-  /** Resolves to null if no response arrives in time. */
-  #request(
-    connection: NatsConnection,
-    subject: string,
-    { pingHeaders, timeoutMs }: { readonly pingHeaders: MsgHdrs; readonly timeoutMs: number },
-  ): Promise<Msg | null> {
-    return new Promise((resolve) => {
-      const cancel = watchSilence({ limitMs: timeoutMs, onSilence: () => resolve(null) });
-      void connection
-        .request(subject, '', { timeout: requestLifetimeMs, headers: pingHeaders })
-        .then(resolve, () => resolve(null))
-        .finally(cancel);
-    });
   }
 
   /** Sends an empty message, which the receiver discards, to find out whether the permission exists now. */
@@ -389,13 +402,20 @@ export class FrameChannel {
     // A late pong still counts, unless the region was removed or its link was cut in the meantime.
     if (contact.era !== era || this.#contacts.get(region) !== contact) return;
     const pong = response === null ? null : this.#judge(ping, response);
-    if (contact.pinging === pinging) contact.pinging = null;
-    else if (pong === null) return;
-    if (pong === null) return this.#missed(region, contact);
+    const isLate = contact.pinging !== pinging;
+    if (!isLate) contact.pinging = null;
+    if (pong === null) return isLate ? undefined : this.#missed(ping, { isRefused: response !== null });
+    // Pings that waited together for the end of one stall are one sample.
+    if (ping.sentMs >= contact.measuredAtMs) {
+      contact.measuredAtMs = performance.now();
+      contact.roundTrip.record(contact.measuredAtMs - ping.sentMs);
+    }
+    // Another node has responded in the meantime, and a change of the contact would reorder frames.
+    if (isLate && contact.node !== null && contact.node !== pong.node) return;
     const news = !contact.up || contact.domain !== pong.domain;
     contact.pingsMissed = 0;
     contact.heardAtMs = contact.workedAtMs = performance.now();
-    contact.node = pong.node;
+    contact.node = contact.lastNode = pong.node;
     contact.name = pong.name;
     contact.refusals.clear();
     contact.domain = pong.domain;
@@ -406,14 +426,16 @@ export class FrameChannel {
     if (news) this.#events.reached(region);
   }
 
-  #missed(region: RegionId, contact: Contact): void {
+  #missed({ region, contact, sentMs }: PingUnderWay, { isRefused }: { readonly isRefused: boolean }): void {
     const { counters, timing } = this.#context;
     counters.pings_missed_total++;
-    contact.pingsMissed++;
+    // Frames show that the link has worked in both directions since, so the pong may only be queued behind them.
+    if (!isRefused && contact.up && contact.workedAtMs > sentMs) return;
+    if (isRefused || contact.audibleAtMs <= sentMs) contact.pingsMissed++;
     const hadNode = contact.node !== null;
     const hasTimedOut = performance.now() - contact.pingedAtMs >= timing.pingMs;
     contact.node = null;
-    if (contact.pingsMissed >= timing.pingsMissedMax) this.#lose(region, contact);
+    if (contact.up && contact.pingsMissed >= timing.pingsMissedMax) this.#lose(region, contact);
     // The contact is down or hung, so ping the whole region to find another. After a timeout, the next ping is already
     // due.
     else if (hadNode || (contact.up && hasTimedOut)) this.#ping(region);
@@ -421,7 +443,7 @@ export class FrameChannel {
 
   /** Marks the region as down, and ignores the responses to pings that are in flight. */
   #lose(region: RegionId, contact: Contact): void {
-    contact.node = null;
+    contact.node = contact.lastNode = null;
     contact.pinging = null;
     contact.era++;
     contact.pingsMissed = 0;
@@ -436,7 +458,7 @@ export class FrameChannel {
     if (message.headers?.code !== 503) return;
     for (const [region, contact] of this.#contacts) {
       if (contact.bounceSubject !== message.subject || contact.node === null) continue;
-      contact.node = null;
+      contact.node = contact.lastNode = null;
       this.#ping(region);
     }
   }

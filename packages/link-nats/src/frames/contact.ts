@@ -1,4 +1,4 @@
-import { outageRetryMs } from '@skerry/base';
+import { outageRetryMs, RoundTripEstimate } from '@skerry/base';
 import type { LinkAdmission } from '@skerry/replica';
 import type { NatsLinkTiming } from '../limits.ts';
 
@@ -36,6 +36,13 @@ export interface Contact {
   vouchedAtMs: number;
   /** The latest time at which the link is known to have worked in both directions. */
   workedAtMs: number;
+  /** The latest time at which any node of the region is known to have heard this region. */
+  audibleAtMs: number;
+  /** The last contact. It receives split frames while a ping looks for another one. */
+  lastNode: string | null;
+  readonly roundTrip: RoundTripEstimate;
+  /** When the round trip was last measured. */
+  measuredAtMs: number;
   /** When the region was added or last lost. */
   downSinceMs: number;
   /** The reply subject on which the server reports that a frame for this region had no subscriber. */
@@ -61,6 +68,10 @@ export function newContact(bounceSubject: string): Contact {
     heardAtMs: -Infinity,
     vouchedAtMs: -Infinity,
     workedAtMs: -Infinity,
+    audibleAtMs: -Infinity,
+    lastNode: null,
+    roundTrip: new RoundTripEstimate(),
+    measuredAtMs: -Infinity,
     downSinceMs: performance.now(),
     bounceSubject,
     era: 0,

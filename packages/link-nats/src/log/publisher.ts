@@ -1,59 +1,57 @@
-import { jetstream, jetstreamManager, type JetStreamClient, type PubAck } from '@nats-io/jetstream';
-import type { NatsConnection } from '@nats-io/transport-node';
-import type { Backoff } from '@skerry/base';
-import { CongestionWindow, type Flow, type LogBatch } from '@skerry/replica';
+import { jetstream, JetStreamApiError, type JetStreamClient } from '@nats-io/jetstream';
+import { TimeoutError, type NatsConnection } from '@nats-io/transport-node';
+import { RoundTripEstimate, type Backoff } from '@skerry/base';
+import type { LogBatch } from '@skerry/replica';
 import { Pause, retryBackoff } from '../retry.ts';
-import { reasonOf, type LinkContext } from '../context.ts';
-import { partBytesOf } from '../limits.ts';
-import { splitParts, type Part } from '../parts.ts';
+import { reasonOf, requestTimeoutOf, type LinkContext } from '../context.ts';
+import { logPartBytesOf } from '../limits.ts';
+import type { Part } from '../parts.ts';
+import { requestLifetimeMs, watchResponse } from '../response.ts';
+import { DelayWindow } from '../window.ts';
+import { JetStreamApi } from './api.ts';
 import { addressKey, logHeaders, messageId } from './message.ts';
-import { ensureStream, isStreamMissing, isTooLarge } from './stream.ts';
+import { PublishQueue, type QueuedBatch } from './publish-queue.ts';
+import { streamProblemOf, type StreamProblem } from './stream-problem.ts';
+import { ensureStream, isTooLarge } from './stream.ts';
 
-interface PartAddress {
-  readonly subject: string;
-  readonly batch: LogBatch;
-  readonly part: Part;
-}
+const windowBytesMax = 8 * 1024 * 1024;
+/** The subjects and headers of a message, which count toward the window. */
+const overheadBytes = 300;
 
-/** The publisher's state for one NATS connection. */
-interface Attached {
+/** The time from a successful check of the stream to the next failure or the end of the connection. */
+interface Attempt {
   readonly connection: NatsConnection;
   readonly client: JetStreamClient;
-  /**
-   * Limits the bytes in flight. Without it, batches on a slow link would time out before their acknowledgement and be
-   * resent.
-   */
-  readonly flow: Flow;
-}
-
-/** One batch in the publish queue. */
-interface Item {
-  readonly batch: LogBatch;
-  state: 'waiting' | 'sent' | 'acknowledged' | 'refused';
+  /** The messages that await their acknowledgment, and their size. */
+  count: number;
+  bytes: number;
+  responseCount: number;
+  /** Cancels the wait for the next response. Null while nothing is in flight. */
+  stopWaiting: (() => void) | null;
 }
 
 /**
- * Publishes this region's log entries in order, with a bounded number of batches in flight. When a batch fails, the
- * publisher sends nothing new until all other batches have a response. It then checks the stream, which may have been
- * deleted, and resends the unacknowledged batches in order after a delay. The stream deduplicates messages by ID.
+ * Publishes this region's logs. They take turns in one window, part by part, so a large entry delays neither frames nor other
+ * logs. When a part fails, the publisher checks the stream, which may have been deleted, and resends the unconfirmed parts in order
+ * after a delay. The stream deduplicates messages by ID.
  */
 export class LogPublisher {
   readonly #context: LinkContext;
-  readonly #queue: Item[] = [];
+  readonly #queues = new Map<string, PublishQueue>();
+  /** The queues that may have unsent parts, in the order of their turns. */
+  readonly #waiting = new Set<PublishQueue>();
   #queueBytes = 0;
-  /** The number of batches sent on all connections. It provides the sequence numbers for the congestion window. */
-  #sentCount = 0;
-  #inFlight = 0;
-  /** For each log, the last entry that is acknowledged with no gap since this publisher's first batch for that log. */
-  readonly #through = new Map<string, number>();
+  readonly #window = new DelayWindow(() => windowBytesMax);
+  /** The round trip to the stream, which may be far from this node's NATS server. */
+  readonly #roundTrip = new RoundTripEstimate();
   readonly #pause = new Pause();
   readonly #backoff: Backoff;
-  #attached: Attached | null = null;
-  /** True if the stream is known to exist, so that batches may be sent. */
-  #open = false;
-  #opening = false;
-  /** True if the last attempt failed, so that the next one must back off. */
-  #failing = false;
+  #connection: NatsConnection | null = null;
+  /** Null unless the stream is known to exist, so that parts may be sent. */
+  #attempt: Attempt | null = null;
+  /** Why the last check of the stream failed, and why the stream rejected the last part. */
+  #openProblem: StreamProblem | null = null;
+  #writeProblem: StreamProblem | null = null;
   #reported = '';
 
   constructor(context: LinkContext) {
@@ -68,179 +66,189 @@ export class LogPublisher {
 
   /** True if the stream is known to accept entries. */
   get isOpen(): boolean {
-    return this.#open;
+    return this.#attempt !== null;
+  }
+
+  /** Null unless this node is connected, and JetStream refuses the stream or its messages. */
+  get problem(): StreamProblem | null {
+    return this.#openProblem ?? this.#writeProblem;
   }
 
   publish(batch: LogBatch): void {
     const { limits, counters } = this.#context;
+    const key = addressKey(batch);
+    const queue = this.#queues.get(key) ?? new PublishQueue(batch.first);
+    this.#queues.set(key, queue);
+    if (!queue.offer(batch)) return;
     if (batch.bytes.length > limits.bytesMax) {
       counters.log_batches_refused_total++;
-      return;
+      return queue.drop();
     }
     if (this.#queueBytes + batch.bytes.length > limits.publishQueueBytesMax) {
       counters.log_batches_dropped_total++;
-      return;
+      return queue.drop();
     }
-    const key = addressKey(batch);
-    if (!this.#through.has(key)) this.#through.set(key, batch.first - 1);
-    this.#queue.push({ batch, state: 'waiting' });
+    queue.add(batch);
     this.#queueBytes += batch.bytes.length;
+    this.#waiting.add(queue);
     this.#pump();
   }
 
+  /** Checks the stream even if nothing waits. Other regions would otherwise poll for it, and its settings may have changed. */
   attach(connection: NatsConnection): void {
-    this.#failing = false;
-    this.#attached = {
-      connection,
-      client: jetstream(connection, { timeout: this.#context.timing.requestTimeoutMs }),
-      flow: new CongestionWindow().newFlow(),
-    };
-    this.#pause.end();
-    if (this.#queue.length === 0) void this.#createEarly(connection);
-    this.#pump();
+    this.#connection = connection;
+    void this.#open(connection, { isRetry: false });
   }
 
   detach(): void {
-    this.#attached = null;
-    this.#open = false;
+    this.#connection = this.#openProblem = this.#writeProblem = null;
+    this.#endAttempt();
     this.#pause.end();
   }
 
-  #pump(): void {
-    if (this.#attached === null || this.#queue.length === 0) return;
-    if (!this.#open) {
-      if (!this.#opening && this.#inFlight === 0) void this.#prepare(this.#attached);
-      return;
-    }
-    for (const item of this.#queue) {
-      if (this.#inFlight >= this.#context.limits.publishWindowMax || !this.#attached.flow.hasRoom) return;
-      if (item.state === 'waiting') void this.#send(this.#attached, item);
-    }
-  }
-
-  /**
-   * Creates a missing stream before the first write. Otherwise other regions would poll for it, and get that write late. A failure
-   * is ignored, because {@link #prepare} repeats and reports it when there is something to publish.
-   */
-  async #createEarly(connection: NatsConnection): Promise<void> {
-    const { names, region, timing } = this.#context;
-    try {
-      const manager = await jetstreamManager(connection, { checkAPI: false, timeout: timing.requestTimeoutMs });
-      const isMissing = await manager.streams.info(names.stream(region)).then(() => false, isStreamMissing);
-      if (isMissing) await ensureStream(manager, this.#context);
-    } catch {
-      // Ignored, as the comment on this method explains.
-    }
+  get #timeoutMs(): number {
+    return Math.max(requestTimeoutOf(this.#context), this.#roundTrip.allowanceMs);
   }
 
   /** Creates or checks the stream, and retries until that succeeds or the connection ends. */
-  async #prepare(attached: Attached): Promise<void> {
-    const { timing, counters, logger } = this.#context;
-    this.#opening = true;
-    attached.flow.end();
-    for (const item of this.#queue) if (item.state === 'sent') item.state = 'waiting';
-    while (this.#attached === attached && !this.#open) {
-      if (this.#failing) await this.#pause.wait(this.#backoff.nextMs());
-      if (this.#attached !== attached) break;
+  async #open(connection: NatsConnection, { isRetry }: { readonly isRetry: boolean }): Promise<void> {
+    const { counters, logger, names, region } = this.#context;
+    const api = new JetStreamApi(connection, { domain: null, timeoutMs: () => this.#timeoutMs });
+    for (let mustWait = isRetry; ; mustWait = true) {
+      if (mustWait) await this.#pause.wait(this.#backoff.nextMs());
+      if (this.#connection !== connection) return;
       try {
-        const options = { checkAPI: false, timeout: timing.requestTimeoutMs };
-        const manager = await jetstreamManager(attached.connection, options);
-        await ensureStream(manager, this.#context);
-        this.#open = this.#attached === attached;
+        await ensureStream(api, this.#context);
+        break;
       } catch (error) {
+        if (this.#connection !== connection) return;
         counters.log_publish_failures_total++;
-        this.#failing = true;
-        this.#report(error, 'cannot write to the NATS stream; retrying');
+        this.#openProblem = streamProblemOf(error, names.stream(region));
+        this.#report(error, `${this.#openProblem.what} ${this.#openProblem.todo}`);
       }
     }
-    this.#opening = false;
-    if (this.#open) logger.info({ stream: this.#context.names.stream(this.#context.region) }, 'opened the NATS stream');
+    if (this.#connection !== connection) return;
+    if (this.#writeProblem === null) logger.info({ stream: names.stream(region) }, 'opened the NATS stream');
+    this.#openProblem = null;
+    const client = jetstream(connection, { timeout: requestLifetimeMs });
+    this.#attempt = { connection, client, count: 0, bytes: 0, responseCount: 0, stopWaiting: null };
     this.#pump();
   }
 
-  async #send(attached: Attached, item: Item): Promise<void> {
-    const { names, limits } = this.#context;
-    const { batch } = item;
-    item.state = 'sent';
-    this.#inFlight++;
-    const number = ++this.#sentCount;
-    attached.flow.recordSend(number, batch.bytes.length, performance.now());
-    try {
-      const subject = names.log(batch.region, batch.partition, batch.origin);
-      const parts = splitParts(batch.bytes, partBytesOf(attached.connection, limits));
-      const answers = await Promise.all(parts.map((part) => this.#sendPart(attached, { subject, batch, part })));
-      item.state = 'acknowledged';
-      if (answers.every((answer) => answer.duplicate)) this.#context.counters.log_duplicates_total++;
-      this.#reported = '';
-      this.#failing = false;
-      this.#backoff.reset();
-    } catch (error) {
-      this.#failed(attached, item, error);
+  #endAttempt(): void {
+    this.#attempt?.stopWaiting?.();
+    this.#attempt = null;
+    for (const queue of this.#queues.values()) {
+      queue.rewind();
+      this.#waiting.add(queue);
     }
-    // A rejected batch is no longer in flight either, so it frees its share of the window.
-    if (item.state !== 'sent') attached.flow.recordAck(number, performance.now());
-    this.#inFlight--;
-    this.#shift();
-    this.#pump();
   }
 
-  #sendPart(attached: Attached, { subject, batch, part }: PartAddress): Promise<PubAck> {
-    return attached.client.publish(subject, part.bytes, {
-      headers: logHeaders(batch, part),
-      msgID: messageId(batch, part),
-      // Without this, any stream that captures the subject could acknowledge the message in place of ours.
-      expect: { streamName: this.#context.names.stream(batch.region) },
-      timeout: this.#context.timing.requestTimeoutMs,
+  #pump(): void {
+    const attempt = this.#attempt;
+    if (attempt === null) return;
+    const { limits } = this.#context;
+    const windowBytes = this.#window.bytesAt(performance.now());
+    // A queue that has sent a part goes to the end, where this loop reaches it again.
+    for (const queue of this.#waiting) {
+      if (attempt.bytes >= windowBytes || attempt.count >= limits.publishWindowMax) break;
+      this.#waiting.delete(queue);
+      const next = queue.nextPart(logPartBytesOf(attempt.connection, limits));
+      if (next === null) continue;
+      this.#waiting.add(queue);
+      void this.#send(attempt, queue, next);
+    }
+    this.#watch(attempt);
+  }
+
+  /** Acknowledgments that keep arriving show progress, however late each one is. */
+  #watch(attempt: Attempt): void {
+    if (attempt.count === 0) {
+      attempt.stopWaiting?.();
+      attempt.stopWaiting = null;
+      return;
+    }
+    attempt.stopWaiting ??= watchResponse(attempt.connection, {
+      limitMs: () => this.#timeoutMs,
+      received: () => attempt.responseCount,
+      onSilence: () => this.#fail(attempt, new TimeoutError()),
     });
   }
 
-  #failed(attached: Attached, item: Item, error: unknown): void {
+  async #send(
+    attempt: Attempt,
+    queue: PublishQueue,
+    { queued, part }: { readonly queued: QueuedBatch; readonly part: Part },
+  ): Promise<void> {
+    const { names, counters } = this.#context;
+    const { batch } = queued;
+    const [bytes, sentMs] = [part.bytes.length + overheadBytes, performance.now()];
+    attempt.count++;
+    attempt.bytes += bytes;
+    try {
+      const { duplicate } = await attempt.client.publish(
+        names.log(batch.region, batch.partition, batch.origin),
+        part.bytes,
+        {
+          headers: logHeaders(batch, part),
+          msgID: messageId(batch, part),
+          // Without this, any stream that captures the subject could acknowledge the message in place of ours.
+          expect: { streamName: names.stream(batch.region) },
+        },
+      );
+      if (duplicate && part.offset === 0) counters.log_duplicates_total++;
+      this.#onAcknowledged(bytes, sentMs);
+      if (this.#attempt === attempt) queue.confirm(queued, part);
+    } catch (error) {
+      if (!isTooLarge(error)) return this.#fail(attempt, error);
+      if (this.#attempt === attempt && queued.state !== 'refused') this.#refuse(queue, queued, error);
+    }
+    attempt.count--;
+    attempt.bytes -= bytes;
+    attempt.responseCount++;
+    this.#shift(queue, batch);
+    this.#pump();
+  }
+
+  #onAcknowledged(bytes: number, sentMs: number): void {
+    const nowMs = performance.now();
+    this.#roundTrip.record(nowMs - sentMs);
+    this.#window.record({ bytes, delayMs: nowMs - sentMs, isFull: this.#waiting.size > 0 }, nowMs);
+    this.#reported = '';
+    this.#writeProblem = null;
+    this.#backoff.reset();
+  }
+
+  #refuse(queue: PublishQueue, queued: QueuedBatch, error: unknown): void {
     const { counters } = this.#context;
+    queue.refuse(queued);
     counters.log_publish_failures_total++;
-    if (isTooLarge(error)) {
-      item.state = 'refused';
-      counters.log_batches_refused_total++;
-      this.#report(error, 'the NATS stream rejected a batch as too large');
-      return;
-    }
-    // The item stays `sent`, so that it is not resent before the other batches have a response.
-    if (this.#attached === attached) {
-      this.#open = false;
-      this.#failing = true;
-    }
-    this.#report(error, 'failed to publish a batch to the NATS stream; retrying');
+    counters.log_batches_refused_total++;
+    this.#report(error, 'the NATS stream rejected a batch as too large');
   }
 
-  /**
-   * Removes acknowledged and rejected batches from the head of the queue, and reports how far each log is published.
-   */
-  #shift(): void {
-    let told: LogBatch | null = null;
-    for (let item = this.#queue[0]; item !== undefined; item = this.#queue[0]) {
-      if (item.state !== 'acknowledged' && item.state !== 'refused') break;
-      this.#queue.shift();
-      this.#queueBytes -= item.batch.bytes.length;
-      if (item.state === 'refused') continue;
-      this.#context.counters.log_batches_published_total++;
-      if (told !== null && addressKey(told) !== addressKey(item.batch)) this.#tell(told);
-      this.#advance(item.batch);
-      told = item.batch;
-    }
-    if (told !== null) this.#tell(told);
+  #fail(attempt: Attempt, error: unknown): void {
+    if (this.#attempt !== attempt) return;
+    const { counters, names, region } = this.#context;
+    counters.log_publish_failures_total++;
+    const problem = error instanceof JetStreamApiError ? streamProblemOf(error, names.stream(region)) : null;
+    this.#writeProblem = problem;
+    this.#report(
+      error,
+      problem === null ? 'failed to publish a batch to the NATS stream; retrying' : `${problem.what} ${problem.todo}`,
+    );
+    this.#endAttempt();
+    void this.#open(attempt.connection, { isRetry: true });
   }
 
-  #advance(batch: LogBatch): void {
-    const key = addressKey(batch);
-    const through = this.#through.get(key) ?? batch.first - 1;
-    // Do not advance past a batch that was dropped or rejected until it is published again.
-    if (batch.first <= through + 1 && batch.last > through) this.#through.set(key, batch.last);
-  }
-
-  #tell(batch: LogBatch): void {
-    const through = this.#through.get(addressKey(batch));
-    if (through !== undefined && through >= batch.first) {
-      this.#context.events.published(batch.partition, batch.origin, through);
+  /** Removes acknowledged and rejected batches from the head of the queue, and reports how far the log is published. */
+  #shift(queue: PublishQueue, { partition, origin }: LogBatch): void {
+    const { finished, stored } = queue.shift();
+    for (const { batch, state } of finished) {
+      this.#queueBytes -= batch.bytes.length;
+      if (state === 'stored') this.#context.counters.log_batches_published_total++;
     }
+    if (stored !== null) this.#context.events.published(partition, origin, stored);
   }
 
   /** Logs an error, unless it has the same reason as the previous one in this outage. */

@@ -4,10 +4,10 @@ import {
   JetStreamApiError,
   RetentionPolicy,
   StorageType,
-  type JetStreamManager,
   type StreamConfig,
 } from '@nats-io/jetstream';
 import type { LinkContext } from '../context.ts';
+import type { JetStreamApi } from './api.ts';
 
 /**
  * The JetStream error codes for too little storage to reserve the stream's size: on the server (10047, 10023), in the
@@ -21,6 +21,12 @@ const lacksRoom = [10047, 10023, 10002, 10122];
 const noPeers = 10005;
 /** The error code for a message that exceeds the stream's size limit. */
 const messageTooLarge = 10054;
+/** The error code when another node has just created the stream, with other settings. */
+const nameInUse = 10058;
+/** The error code when the stream or the account allows no further consumer. */
+const outOfConsumers = 10026;
+/** From 2.15, a server allows only 1,000 consumers for a stream without a limit of its own. Each region needs one for each partition. */
+const consumersMax = 100_000;
 /** The smallest useful stream size. */
 const streamBytesMin = 1024 * 1024;
 
@@ -28,12 +34,16 @@ function apiCode(error: unknown): number | null {
   return error instanceof JetStreamApiError ? error.code : null;
 }
 
-export function isStreamMissing(error: unknown): boolean {
+function isStreamMissing(error: unknown): boolean {
   return apiCode(error) === JetStreamApiCodes.StreamNotFound;
 }
 
 export function isTooLarge(error: unknown): boolean {
   return apiCode(error) === messageTooLarge || (error instanceof Error && /max.*payload/i.test(error.message));
+}
+
+export function isOutOfConsumers(error: unknown): boolean {
+  return apiCode(error) === outOfConsumers;
 }
 
 export function isLackOfRoom(error: unknown): boolean {
@@ -62,35 +72,59 @@ function streamConfig({ names, region, limits }: LinkContext) {
  * Creates this region's stream, or updates it to the configured limits. If JetStream has too little storage, it halves
  * the size until the stream fits. Other JetStream errors are rethrown.
  */
-export async function ensureStream(manager: JetStreamManager, context: LinkContext): Promise<void> {
+export async function ensureStream(api: JetStreamApi, context: LinkContext): Promise<void> {
   const wanted = streamConfig(context);
-  for (let bytes = wanted.max_bytes; ; bytes = Math.floor(bytes / 2)) {
+  const current = await configOf(api, wanted.name);
+  // A stream that cannot grow keeps its size.
+  const bytesMin = Math.min(wanted.max_bytes, Math.max(streamBytesMin, current?.max_bytes ?? 0));
+  for (let bytes = wanted.max_bytes; ; bytes = Math.max(bytesMin, Math.floor(bytes / 2))) {
     try {
-      await addOrUpdate(manager, { ...wanted, max_bytes: bytes });
+      const config = await addOrUpdate(api, { ...wanted, max_bytes: bytes }, current);
       if (bytes < wanted.max_bytes)
         context.logger.warn(
-          { bytes },
-          'the NATS stream is smaller than requested because JetStream has too little storage',
+          { bytes, natsStreamBytesMax: wanted.max_bytes },
+          "the NATS stream is smaller than requested because JetStream has too little storage; lower natsStreamBytesMax in all regions, or raise JetStream's max_file_store",
         );
+      if (config.max_consumers <= 0) void raiseConsumerLimit(api, wanted.name);
       return;
     } catch (error) {
-      if (!isLackOfRoom(error) || bytes / 2 < streamBytesMin) throw error;
+      if (apiCode(error) === nameInUse && current === null && (await configOf(api, wanted.name)) !== null)
+        return ensureStream(api, context);
+      if (!isLackOfRoom(error) || bytes === bytesMin) throw error;
     }
   }
 }
 
-async function addOrUpdate(manager: JetStreamManager, wanted: ReturnType<typeof streamConfig>): Promise<void> {
+/** Returns null if the stream does not exist. */
+async function configOf(api: JetStreamApi, name: string): Promise<StreamConfig | null> {
   try {
-    const { config } = await manager.streams.info(wanted.name);
-    const { name, storage: _storage, retention: _retention, ...changeable } = wanted;
-    const differs = Object.entries(changeable).some(
-      ([field, value]) => value !== 0 && JSON.stringify(config[field as keyof StreamConfig]) !== JSON.stringify(value),
-    );
-    if (differs) await manager.streams.update(name, changeable);
+    return (await api.call(({ streams }) => streams.info(name))).config;
   } catch (error) {
-    if (!isStreamMissing(error)) throw error;
-    await manager.streams.add(wanted);
+    if (isStreamMissing(error)) return null;
+    throw error;
   }
+}
+
+async function addOrUpdate(
+  api: JetStreamApi,
+  wanted: ReturnType<typeof streamConfig>,
+  current: StreamConfig | null,
+): Promise<StreamConfig> {
+  if (current === null) return (await api.call(({ streams }) => streams.add(wanted))).config;
+  const { name, storage: _storage, retention: _retention, ...changeable } = wanted;
+  const differs = Object.entries(changeable).some(
+    ([field, value]) => value !== 0 && JSON.stringify(current[field as keyof StreamConfig]) !== JSON.stringify(value),
+  );
+  return differs ? (await api.call(({ streams }) => streams.update(name, changeable))).config : current;
+}
+
+/**
+ * A refusal is expected from a server before 2.12.5, which has no default limit, and from an account with a limit of its own.
+ * A reader that reaches a limit reports it.
+ */
+async function raiseConsumerLimit(api: JetStreamApi, name: string): Promise<void> {
+  const change: Partial<StreamConfig> = { max_consumers: consumersMax };
+  await api.call(({ streams }) => streams.update(name, change)).catch(() => {});
 }
 
 function nanos(ms: number): number {

@@ -1,0 +1,33 @@
+import { reasonOf } from '../context.ts';
+import { isLackOfRoom, isOutOfConsumers } from './stream.ts';
+
+/** Why JetStream does not carry a log, in two sentences for an operator. */
+export interface StreamProblem {
+  readonly what: string;
+  readonly todo: string;
+}
+
+const effect = 'Regions fetch these changes from each other instead, which needs both to be up.';
+
+/** Describes why this region cannot create its stream, or write to it. */
+export function streamProblemOf(error: unknown, stream: string): StreamProblem {
+  const reason = reasonOf(error);
+  if (isLackOfRoom(error))
+    return {
+      what: `JetStream has no storage left for the stream ${stream} (${reason}). ${effect}`,
+      todo: "Lower natsStreamBytesMax in all regions, or raise JetStream's max_file_store and the account's limits.",
+    };
+  return {
+    what: `This region cannot write to its NATS stream ${stream} (${reason}). ${effect}`,
+    todo: "Check that JetStream is enabled and has a quorum, and check the account's limits and the NATS server's log.",
+  };
+}
+
+/** Returns null unless the stream has reached its limit of consumers. The region that owns a stream reports its other problems. */
+export function consumerProblemOf(error: unknown, stream: string): StreamProblem | null {
+  if (!isOutOfConsumers(error)) return null;
+  return {
+    what: `The NATS stream ${stream} allows no further consumer, so this node cannot read it. ${effect}`,
+    todo: 'Raise max_consumers of the stream and of the account: each region needs two for each partition.',
+  };
+}
