@@ -187,6 +187,20 @@ tests:
             exp_annotations:
               summary: 'east: this region was removed from its cluster, but is still running'
               runbook_url: docs/operations.md#skerryregionremoved
+  - name: a region without a NATS stream fires one alert, but a short refusal fires none
+    interval: 1m
+    input_series:
+      - { series: 'skerry_link_log_unavailable{region="north",node="a"}', values: '1x5' }
+      - { series: 'skerry_link_log_unavailable{region="north",node="b"}', values: '1x5' }
+      - { series: 'skerry_link_log_unavailable{region="south",node="c"}', values: '0 0 0 1 0 0' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryNatsStreamUnavailable
+        exp_alerts:
+          - exp_labels: { severity: warning, region: north }
+            exp_annotations:
+              summary: 'north: JetStream refuses a stream or a consumer; check its storage and natsStreamBytesMax'
+              runbook_url: docs/operations.md#skerrynatsstreamunavailable
   - name: timestamps in the future fire one alert for each region, but a small lead fires none
     interval: 1m
     input_series:

@@ -119,6 +119,13 @@ groups:
         annotations:
           summary: '{{ $labels.region }}: replication lag behind {{ $labels.remote_region }} is {{ $value | humanizeDuration }}'
           runbook_url: docs/operations.md#skerryregionlag
+      - alert: SkerryNatsStreamUnavailable
+        expr: max by (region) (skerry_link_log_unavailable) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: JetStream refuses a stream or a consumer; check its storage and natsStreamBytesMax'
+          runbook_url: docs/operations.md#skerrynatsstreamunavailable
       - alert: SkerryOverloaded
         expr: >-
           sum by (region, node) (rate(skerry_admission_rejected_total[5m])) > 1

@@ -28,6 +28,8 @@ test('the alerts and the dashboard query only metrics that a node or an agent ex
   known.add('skerry_conflicts_recorded_total');
   // Exported only with TLS.
   known.add('skerry_certificate_expiry_timestamp_seconds');
+  // Exported only with NATS.
+  known.add('skerry_link_log_unavailable');
   for (const name of Object.keys(agentMetricHelp)) known.add(`skerry_${name}`);
   const asked = [read('infra/monitoring/alerts.yaml'), read('infra/monitoring/dashboard.json')].flatMap((text) =>
     Array.from(text.matchAll(/skerry_\w+/g), ([name]) => name),

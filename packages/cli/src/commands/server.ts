@@ -86,7 +86,14 @@ Examples:
     'Identify the node:': ['--node', '--region', '--cluster', '--data-folder'],
     'Create or join a region:': ['--bootstrap', '--join', '--auto-join', '--peers', '--history', '--cluster-version'],
     'Place partitions:': ['--partitions', '--replication', '--zone', '--weight'],
-    'Replicate between regions:': ['--regions', '--voting', '--link', '--nats-servers', '--nats-credentials-file'],
+    'Replicate between regions:': [
+      '--regions',
+      '--voting',
+      '--link',
+      '--nats-servers',
+      '--nats-credentials-file',
+      '--nats-stream-bytes-max',
+    ],
     'Listen for connections:': [
       '--host',
       '--client-port',

@@ -56,6 +56,7 @@ export interface ServerConfig {
   readonly link: LinkKind;
   readonly natsServers: readonly string[];
   readonly natsCredentialsFile: string | null;
+  readonly natsStreamBytesMax: number;
   readonly advertiseClientUrl: string | null;
   readonly advertisePeerUrl: string | null;
   readonly advertiseAdminUrl: string | null;
@@ -305,6 +306,12 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     ),
     null,
     'NATS credentials file (.creds), or a file with an NKey seed. The node reads it again for each connection.',
+  ),
+  natsStreamBytesMax: optional(
+    'number',
+    z.int().min(1_024 * 1_024),
+    1_024 * 1_024 * 1_024,
+    "JetStream storage that this region's stream reserves. Use the same value on all its nodes. A node resizes the stream when it connects.",
   ),
   advertiseClientUrl: optional(
     'text',

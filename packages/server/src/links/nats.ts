@@ -21,6 +21,7 @@ export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
     servers: config.natsServers,
     tls: () => certificates?.current ?? null,
     credentialsFile: config.natsCredentialsFile,
+    limits: { streamBytesMax: config.natsStreamBytesMax },
     events,
     log,
   });
@@ -34,6 +35,7 @@ export const makeNatsLink: MakeLink = (config, events, log, certificates) => {
     via: (region) => link.via(region),
     nats: () => link.status(),
     error: () => link.error(),
+    warnings: () => link.streamProblems(),
     terminate: () => link.terminate(),
   };
 };

@@ -4,6 +4,7 @@ import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
 import type { ServerConfig } from '../config/config.ts';
 import type { Upgrade } from '../peers/listener.ts';
+import type { Warning } from '../runtime/warning.ts';
 
 /** A node's connection to NATS. `servers` contains no credentials. */
 export interface NatsStatus {
@@ -28,6 +29,8 @@ export interface NodeLink {
   readonly nats?: () => NatsStatus;
   /** Why the link does not work fully; null if no cause is known. */
   readonly error: () => string | null;
+  /** Further problems, which {@link error} may cause. */
+  readonly warnings?: () => Warning[];
   /** Closes the link without notifying other regions, as a crash would. */
   readonly terminate: () => void;
 }

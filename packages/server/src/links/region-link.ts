@@ -158,7 +158,7 @@ export class LinkedRegions {
       ...(removal === null ? [] : [removal]),
       ...this.#lives.refused.map((one) => this.#refusalWarning(one)),
     );
-    if (error === null) return rejected;
+    if (error === null) return [...(this.carrier.warnings?.() ?? []), ...rejected];
     return [
       { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },
       ...rejected,

@@ -1,0 +1,69 @@
+import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../../harness/cluster.ts';
+import { inThisProcess } from '../../harness/in-this-process.ts';
+import { Admin, streamName } from './admin.ts';
+import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
+import { closeParties, Party, until } from './party.ts';
+
+afterEach(async () => {
+  await closeParties();
+  await removeServers();
+});
+
+const mib = 1024 * 1024;
+const listen = 'port: $NATS_PORT, host: 127.0.0.1\n';
+const eventually = { timeout: 20_000, interval: 20 };
+
+// Skipped without nats-server.
+describe.skipIf(!hasNatsServer)("JetStream's limits", () => {
+  test('a region without a stream reports the remedy, and gets its stream when another region shrinks its own', async () => {
+    const server = await NatsServer.start({
+      config: `${listen}jetstream { store_dir: $NATS_STORE, max_file_store: 8MB }`,
+    });
+    const other = (streamBytesMax: number): Party =>
+      new Party('region-9', { servers: [server.url], limits: { streamBytesMax } });
+    const greedy = other(8 * mib);
+    await until('all storage is reserved', () => greedy.metric('log_writable') === 1);
+    await greedy.close();
+    const settings = { link: 'nats', natsServers: [server.url], natsStreamBytesMax: 3 * mib };
+    const cluster = await Cluster.start({ sizes: [1], settings, launcher: inThisProcess });
+    onTestFinished(async () => {
+      await cluster.stop();
+      cluster.remove();
+    });
+    const node = cluster.nodes[0]!;
+    const status = async (): Promise<string> => JSON.stringify(await node.status());
+    await expect.poll(status, eventually).toMatch(/no storage left for the stream SKERRY_.*Lower natsStreamBytesMax/);
+    expect(await node.metric('skerry_link_log_unavailable')).toBe(1);
+
+    other(4 * mib);
+    await expect.poll(status, eventually).not.toContain('no storage left');
+    const admin = await Admin.connect(server);
+    const streams = await admin.streams.list().next();
+    await admin.close();
+    expect(streams.map(({ config }) => config.max_bytes).sort()).toEqual([3 * mib, 4 * mib]);
+  });
+
+  test("the server's default limit of consumers does not apply, and a reader reports an operator's limit", async (context) => {
+    const server = await NatsServer.start({ config: 'single.conf' });
+    context.skip(!/Version: +2\.(1[5-9]|[2-9]\d)\./.test(server.log), 'nats-server has the default limit from 2.15');
+    const [one, two] = [
+      new Party('region-1', { servers: [server.url] }),
+      new Party('region-2', { servers: [server.url] }),
+    ];
+    const admin = await Admin.connect(server);
+    onTestFinished(() => admin.close());
+    const limit = async (): Promise<number> => (await admin.streams.info(streamName)).config.max_consumers;
+    await expect.poll(limit, eventually).toBeGreaterThan(1_000);
+
+    await admin.streams.update(streamName, { max_consumers: 1 } as object);
+    await admin.consumers.add(streamName, { name: 'other' });
+    one.publish(1);
+    two.read(one, 1);
+    await until('the reader is refused', () => two.metric('log_unavailable') === 1);
+    expect(two.link.streamProblems()).toMatchObject([{ todo: expect.stringContaining('Raise max_consumers') }]);
+    await admin.streams.update(streamName, { max_consumers: 10 } as object);
+    await until('the entry arrives', () => two.lastEntry === 1);
+    expect(two.link.streamProblems()).toEqual([]);
+  });
+});
