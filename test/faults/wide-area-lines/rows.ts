@@ -87,6 +87,7 @@ async function planCatchUp(row: Row): Promise<Run> {
   /** Plain TCP sends as many bytes as the catch-up needs without breaks. */
   const references = async (): Promise<[Transfer, Transfer]> => {
     const needed = await catchUp(unbroken, { ...row, breaks: false });
+    if (needed.ms === Infinity) return [needed, needed];
     return [
       needed,
       await sendOverPlainTcp(plainLine, { ...row, bytes: needed.wireBytes, timeoutMs: catchUpMsMax / 2 }),

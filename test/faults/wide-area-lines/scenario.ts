@@ -25,7 +25,7 @@ export const wideAreaLines: Scenario = {
   run: async ({ trials, link = 'direct', only = '', say }) => {
     const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : PacketLine.whyUnavailable();
     if (skipped !== null) return { figures: [], violations: [], skipped };
-    const rows = rowsOf(link).filter(({ name }) => name.includes(only));
+    const rows = rowsOf(link).filter(({ name }) => only.split(',').some((text) => name.includes(text)));
     if (rows.length === 0) return { figures: [], violations: [`no line has "${only}" in its name`] };
     const kept: Result[] = [];
     let missing = rows.flatMap((row) => Array.from({ length: trials }, () => row));

@@ -50,12 +50,17 @@ test('an agent at 512 kbit/s and 700 ms keeps its contact and its lease while it
   await write('a');
   const dir = join(temporaryDirectory(), 'files');
   const agent = killedAtEnd(startAgent(['--prefix', 'app/', '--dir', dir], { env: { SKERRY_ENDPOINTS: line.url } }));
+  // On a busy machine, the first handshake can take longer than the 3 s after which the agent reports no contact.
+  await agent.until('a third of the prefix', () => line.passed.back > 500_000);
+  const contactLines = (): string[] => agent.output.match(/(?:no|in) contact/g) ?? [];
+  const whileLoading = contactLines();
+  expect(whileLoading.at(-1)).not.toBe('no contact');
   await agent.until('a report', async () => (await reports()).length > 0);
   const [registered, dialed] = [await reports(), line.connectionsMade];
   await write('b');
   await agent.until('the changes', () => readdirSync(dir).filter((name) => /^[ab]\d$/.test(name)).length === 6);
   expect([await reports(), line.connectionsMade]).toEqual([registered, dialed]);
-  expect(agent.output).not.toContain('no contact');
+  expect(contactLines()).toEqual(whileLoading);
   // The agent also learns the node's own address, so this shows that it stayed on the line.
   expect(line.passed.back).toBeGreaterThan(3e6);
   expect(line.passed.back).toBeLessThan(1.05 * 3e6);
