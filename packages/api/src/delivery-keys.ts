@@ -70,3 +70,14 @@ const valueTrace = /^(?:events\/[^/]*\/abort$|controller\/(?:undo|record)\/|fail
 export function isPurgeable(key: string): boolean {
   return key.charCodeAt(0) === 0 && (holdsValues(key) || valueTrace.test(parseRecordKey(key)?.name ?? ''));
 }
+
+/** True for the names that belong to the records of a controller. No report may have such a name. */
+export function isControllerName(name: string): boolean {
+  return /^(?:controller|events|selection|stage)(?:\/|$)/.test(name);
+}
+
+/** True for the key of an instance's report, under any prefix. */
+export function isInstanceReport(key: string): boolean {
+  const record = parseRecordKey(key);
+  return record?.kind === 'report' && record.name.startsWith('instance/');
+}

@@ -30,6 +30,7 @@ export { skippingSchemas } from './skip-schemas.ts';
 export * from './delivery-keys.ts';
 export * from './schema-records.ts';
 export * from './rollouts.ts';
+export * from './rollout-archive.ts';
 export * from './rollout-values.ts';
 export * from './rollout-effect.ts';
 export * from './rollout-presence.ts';

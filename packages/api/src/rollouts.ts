@@ -25,8 +25,14 @@ export interface RolloutKeys {
   rollCall(id: string, controller: string): string;
   /** A {@link RolloutSelection}. Each instance watches only its own. */
   selection(processId: string): string;
-  /** A record that only controllers read, such as a stage or a summary. */
+  /** A record that only controllers read, such as a stage. */
   controller(name: string): string;
+  /** What the rollout was about. It is written with the start, and outlasts it. */
+  summary(id: string): string;
+  /** The apply record that the promotion writes. */
+  applyRecord(id: string): string;
+  /** Takes the place of `applyRecord` if the rollout changes schemas, so that a controller of 0.4 cannot promote the files alone. */
+  applyRecordWithSchemas(id: string): string;
   /** Exists once the last stage of a held rollout has passed, including its gate. */
   held(id: string): string;
   /** A {@link RolloutAttendance}. A controller writes it after its heartbeat. */
@@ -65,6 +71,9 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     rollCall: (id, controller) => key(`events/${id}/call/${controller}`),
     selection: (processId) => key(`selection/${processId}`),
     controller: (name) => key(`controller/${name}`),
+    summary: (id) => key(`controller/summary/${id}`),
+    applyRecord: (id) => key(`controller/record/${id}`),
+    applyRecordWithSchemas: (id) => key(`controller/record/${id}/with-schemas`),
     held: (id) => key(`controller/held/${id}`),
     attendance: (id) => key(`controller/attendance/${id}`),
     heartbeat: (id, controller) => recordKey('report', prefix, `heartbeat/${id}/${controller}`),
@@ -80,6 +89,8 @@ export function rolloutKeys(prefix: string): RolloutKeys {
 }
 
 export const reportLeaseMs = 15_000;
+/** The longest TTL that a node allows for the lease of an instance's report. It limits how long a report outlasts its token. */
+export const reportLeaseMsMax = 3_600_000;
 /** The TTL of a stop notice that belongs to no rollout. See {@link StopNotice.rollout}. */
 export const noticeLeaseMs = 60_000;
 /** The limit on the stored size of a report or a failure. */
@@ -117,8 +128,13 @@ export interface RolloutStart {
 
 /** The changes of an ended rollout, in the order of its start. They are kept only to be shown. */
 export interface ArchivedChanges {
-  /** A change with `omitted` has a null value, which does not mean a delete: the value is secret, or was purged. */
-  readonly changes: readonly (CandidateChange & { readonly omitted?: true })[];
+  readonly changes: readonly ArchivedChange[];
+}
+
+export interface ArchivedChange extends CandidateChange {
+  readonly secret?: true;
+  /** The value is null, which does not mean a delete: it is secret, or was purged. */
+  readonly omitted?: true;
 }
 
 /** Asks each instance that runs the candidate to confirm that it is healthy now. See {@link InstanceReport.confirms}. */

@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { utf8Decode, utf8Encode, utf8Length } from '@skerry/base';
-import { prefixProblem, recordKey } from '@skerry/protocol';
+import { prefixProblem, recordKey, valueHash, valueHashLength } from '@skerry/protocol';
 import { DeliveryError } from './errors.ts';
 
 /** Who made a change, when and why. */
@@ -54,7 +54,6 @@ export function lastApplyOf({
 }
 
 const formatVersion = 1;
-const hashLength = 22;
 
 /** Throws if no record can be about this prefix. */
 export function applyRecordKey(prefix: string): string {
@@ -65,12 +64,12 @@ export function applyRecordKey(prefix: string): string {
 
 /** The bytes that one file adds to a record. */
 export function recordEntryBytes(path: string): number {
-  return utf8Length(JSON.stringify(path)) + hashLength + ':"",'.length;
+  return utf8Length(JSON.stringify(path)) + valueHashLength + ':"",'.length;
 }
 
-/** The first 128 bits of SHA-256, as 22 characters of base64. Web Crypto is missing on pages that are served over plain HTTP. */
+/** The {@link valueHash}. Web Crypto is missing on pages that are served over plain HTTP. */
 export function hashOf(value: Uint8Array): string {
-  return btoa(String.fromCharCode(...sha256(value).subarray(0, 16))).slice(0, hashLength);
+  return valueHash(value, sha256);
 }
 
 export function encodeRecord(record: ApplyRecord): Uint8Array {

@@ -28,6 +28,7 @@ import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, ReplicaOptions, RequestHandle, Seen, TimeSlice } from './turn/replica-api.ts';
 import type { ClientRequest, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
 import { leasedKeys } from './admin/eviction-preview.ts';
+import { lastingKeys, type LastingKey, type LastingKeysQuery } from './admin/lasting-keys.ts';
 import { startRecording, type OpenRecording } from './stored-values.ts';
 import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
@@ -462,6 +463,11 @@ export class Replica {
   /** The keys that the region's eviction would delete, a few milliseconds of work per step. */
   leasedKeys(region: RegionId): Iterable<readonly string[]> {
     return leasedKeys(this.#places.hosted, region);
+  }
+
+  /** The keys under a prefix that no lease will delete in time, in the partitions that this node leads. */
+  lastingKeys(query: LastingKeysQuery): Iterable<readonly LastingKey[]> {
+    return lastingKeys(this.#places.hosted, query);
   }
 
   /** An operator declares that no other region has data that this one lacks. */

@@ -1,6 +1,7 @@
 import { utf8Encode } from '@skerry/base';
+import { archiveOf } from '@skerry/protocol';
 import { superseded, writeAbort } from './endings.ts';
-import { readArchive, type Change } from './formats.ts';
+import { readArchive } from './formats.ts';
 import type { RolloutRecords } from './records.ts';
 import type { RolloutStore } from './store.ts';
 
@@ -48,10 +49,7 @@ export async function dropValues(store: RolloutStore): Promise<void> {
 async function archive(store: RolloutStore, records: RolloutRecords, id: string): Promise<void> {
   const [start, key] = [records.start(id), store.keys.start(id)];
   if (start === null) return;
-  const changes = start.changes.map((change): Change =>
-    change.secret === true && change.value !== null ? { ...change, value: null, omitted: true } : change,
-  );
-  const value = utf8Encode(JSON.stringify({ changes }));
+  const value = utf8Encode(JSON.stringify(archiveOf(start.changes)));
   const then = [{ set: store.keys.archive(id), value }, { delete: key }];
   if (!(await store.write({ if: [{ key, version: records.version(key) }], then }))) return;
   records.take(key, null);

@@ -6,6 +6,7 @@ import {
   readRolloutStart,
   readSelection,
   rolloutKeys,
+  type ArchivedChange,
   type CandidateChange,
   type RolloutAbort,
   type RolloutKeys,
@@ -20,14 +21,8 @@ import type { RolloutSettings } from './settings.ts';
 /* The records that only controllers read, and the fields that they add to the shared ones. A malformed record reads as null. */
 
 export interface ControllerKeys extends RolloutKeys {
-  /** A {@link SummaryRecord}. It is written with the start, and outlasts it. */
-  summary(id: string): string;
   /** A {@link StageRecord}. */
   stage(id: string, number: number): string;
-  /** The apply record that the promotion writes. */
-  applyRecord(id: string): string;
-  /** Takes the place of `applyRecord` if the rollout changes schemas, so that a controller of 0.4 cannot promote the files alone. */
-  applyRecordWithSchemas(id: string): string;
   /** Exists once the promotion was undone. */
   undone(id: string): string;
   /**
@@ -41,20 +36,14 @@ export function controllerKeys(prefix: string): ControllerKeys {
   const keys = rolloutKeys(prefix);
   return {
     ...keys,
-    summary: (id) => keys.controller(`summary/${id}`),
     stage: (id, number) => keys.controller(`stage/${id}/${number}`),
-    applyRecord: (id) => keys.controller(`record/${id}`),
-    applyRecordWithSchemas: (id) => keys.controller(`record/${id}/with-schemas`),
     undone: (id) => keys.controller(`undone/${id}`),
     probe: keys.controller('ping'),
   };
 }
 
-export interface Change extends CandidateChange {
+export interface Change extends ArchivedChange {
   readonly flags?: string;
-  readonly secret?: true;
-  /** Only in an archive: the value was not kept. */
-  readonly omitted?: true;
 }
 
 export interface StartRecord extends RolloutStart, RolloutSettings {

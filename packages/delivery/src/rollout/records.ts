@@ -1,4 +1,5 @@
 import {
+  isControllerName,
   parseRecordKey,
   readCurrentRollout,
   readInstanceFailure,
@@ -200,7 +201,11 @@ export class RolloutRecords {
   }
 
   #segments(key: string): string[] {
-    return (parseRecordKey(key)?.name ?? '').replace(/^controller\//, '').split('/');
+    const record = parseRecordKey(key);
+    const name = record?.name ?? '';
+    // The right to report must not reach the records of a controller, so a name counts only under its own kind.
+    if (record?.kind === 'report') return isControllerName(name) ? [] : name.split('/');
+    return name.replace(/^controller\//, '').split('/');
   }
 }
 

@@ -5,6 +5,7 @@ import { namesRecord } from './delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { filterOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
+import { reportRefusal } from './reports.ts';
 import { allRights, isSystemKey, systemPrefix, type KeyAction, type Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
@@ -42,8 +43,11 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   // Delivery records are the only system keys that clients may use. A call that names one has extended rights.
   if (!namesRecord(operation)) return decideByRules(request, rights);
   const decision = decideByRules(request, rights.withRecords);
-  const responseFilter = decision.kind === 'pass' ? decision.responseFilter : null;
-  if (decision.kind !== 'pass' || responseFilter === null) return decision;
+  if (decision.kind !== 'pass') return decision;
+  const why = reportRefusal(operation, rights);
+  if (why !== null) return { kind: 'refuse', why, action: 'read' };
+  const { responseFilter } = decision;
+  if (responseFilter === null) return decision;
   return { ...decision, responseFilter: (answer, current) => responseFilter(answer, current.withRecords) };
 }
 

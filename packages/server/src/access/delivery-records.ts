@@ -1,13 +1,6 @@
-import {
-  deliveryPrefix,
-  parseRecordKey,
-  prefixesAbove,
-  recordKey,
-  recordsUnder,
-  reportBytesMax,
-  rolloutKeys,
-} from '@skerry/protocol';
+import { deliveryPrefix, parseRecordKey, prefixesAbove, recordKey, recordsUnder, rolloutKeys } from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
+import { reportProblem } from './reports.ts';
 import type { Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
@@ -57,8 +50,10 @@ export interface RecordCheck {
   readonly refusal: (answers: readonly Answer[]) => Answer | null;
 }
 
-/** Rejects malformed keys, large reports and nested prefixes. Returns null if the request needs no check. */
+/** Rejects malformed keys, invalid reports and nested prefixes. Returns null if the request needs no check. */
 export function recordCheck({ operation, timeoutMs }: ClientRequest): RecordCheck | null {
+  const problem = reportProblem(operation);
+  if (problem !== null) return rejectingCheck(problem);
   const steps = operation.kind === 'txn' ? [...operation.then, ...operation.otherwise] : [operation];
   const appliedPrefixes = new Set<string>();
   for (const step of steps) {
@@ -66,8 +61,6 @@ export function recordCheck({ operation, timeoutMs }: ClientRequest): RecordChec
     const record = parseRecordKey(step.key);
     if (record === null)
       return rejectingCheck('the key of a record must name its kind and a prefix that ends with "/"');
-    if (record.kind === 'report' && step.value.length > reportBytesMax)
-      return rejectingCheck(`the report has ${step.value.length} bytes, the limit is ${reportBytesMax}`);
     if (record.kind === 'apply' || step.key === rolloutKeys(record.prefix).current) appliedPrefixes.add(record.prefix);
   }
   const [prefix] = appliedPrefixes;

@@ -44,6 +44,7 @@ import type { PeerAcceptor, PeerListener, Upgrade } from '../peers/listener.ts';
 import { PeerMesh } from '../peers/mesh.ts';
 import type { BootstrapCheck } from '../peers/bootstrap-check.ts';
 import { RecordPurges } from '../purge/record-purges.ts';
+import { ReportSweep } from '../purge/report-sweep.ts';
 import { cryptoRandom } from '../runtime/random.ts';
 import { LinkedRegions } from '../links/region-link.ts';
 import { nodeWarnings } from './node-warnings.ts';
@@ -66,6 +67,7 @@ export class NodeServer {
   readonly #parts: NodeServerParts;
   readonly #requests: OpenRequests;
   readonly #purges: RecordPurges;
+  readonly #reportSweep: ReportSweep;
   readonly access: NodeAccess;
   readonly origins: Origins;
   readonly maintenance: Maintenance;
@@ -128,15 +130,19 @@ export class NodeServer {
     // No client is accepted or served before the loop exists, so the fallback is never visible.
     const clusterNowMs = (): number => this.#loop?.clusterNowMs() ?? 0;
     const { partitions: partitionCount, clientLimits } = config;
-    this.#purges = new RecordPurges({
+    const records = {
       requests: this.#requests,
       region: regionId(config.region),
       partitionCount,
       timing: config.timing,
       clusterNowMs,
+      log,
+    };
+    this.#reportSweep = new ReportSweep({ ...records, replica: () => this.#replica });
+    this.#purges = new RecordPurges({
+      ...records,
       hasRecords: () => this.access.clusterVersion() >= 4,
       isLeader: () => this.status().partitions.some(({ partition, role }) => partition === 0 && role === 'leader'),
-      log,
     });
     const origins = new Origins(config.allowedOrigins, {
       onForeign: (why) => log.warn(`rejected a request: ${why}`),
@@ -432,6 +438,7 @@ export class NodeServer {
   async #serve(): Promise<void> {
     await this.access.load(this.#requests, this.#parts.storage);
     this.#purges.start();
+    this.#reportSweep.start();
     const exposed = this.#exposureWarning();
     if (exposed !== null) this.#parts.log.warn(`INSECURE: ${exposed}`);
     if (this.#stopped === null) this.#readiness.serve();
@@ -480,6 +487,7 @@ export class NodeServer {
     this.#parts.certificates?.stop();
     this.access.stop();
     this.#purges.stop();
+    this.#reportSweep.stop();
     this.#peerListener?.close();
     this.#bootstrapCheck?.stop();
   }

@@ -1,14 +1,17 @@
 import { createHash } from 'node:crypto';
 import { utf8Encode } from '@skerry/base';
 import {
+  archiveOf,
   candidateLimits,
+  erasedHash,
   prefixesAbove,
   prefixProblem,
   readArchivedChanges,
   readInstanceFailure,
   readRolloutAbort,
   rolloutKeys,
-  type ArchivedChanges,
+  valueHash,
+  type ArchivedChange,
   type Compare,
   type RolloutAbort,
   type RolloutKeys,
@@ -36,7 +39,6 @@ export interface Coverage {
 
 /** The records of one rollout that name its keys, or that decide whether it is open. */
 type Records = Readonly<Record<'start' | 'archive' | 'undo' | 'abort' | 'promotion', Stored | null>>;
-type Change = ArchivedChanges['changes'][number] & { readonly secret?: unknown };
 
 interface Rollout {
   readonly keys: RolloutKeys;
@@ -44,15 +46,12 @@ interface Rollout {
 }
 
 const undoSchema = z.array(z.looseObject({ key: z.string(), hash: z.string().nullable() }));
-/** Takes the place of a hash in an undo list. No value matches it, so the undo is refused. */
-const erasedHash = 'purged';
 const erasedReason = 'the reason was erased by a purge';
 /** How often a rollout is read again because a controller changed its records meanwhile. */
 const attemptsMax = 10;
 
-/** The hash that apply records and undo lists use: the first 128 bits of SHA-256, in base64. */
 export function hashOf(value: Uint8Array): string {
-  return createHash('sha256').update(value).digest().toString('base64', 0, 16).slice(0, 22);
+  return valueHash(value, (bytes) => createHash('sha256').update(bytes).digest());
 }
 
 /** Returns true if it found anything to erase. */
@@ -105,7 +104,7 @@ async function eraseFromRollout(store: RecordStore, rollout: Rollout, coverage: 
 function candidateErasure({ keys, id }: Rollout, records: Records, coverage: Coverage): TxnOperation[] {
   const { key, author, kept, bounds } = coverage;
   if (bounds !== null && startVersion(records) >= bounds.startedBefore) return [];
-  const isPurged = (change: Change): boolean => {
+  const isPurged = (change: ArchivedChange): boolean => {
     const bytes = change.key === key ? bytesOfChange(change) : null;
     return bytes !== null && !kept.includes(hashOf(bytes));
   };
@@ -114,21 +113,17 @@ function candidateErasure({ keys, id }: Rollout, records: Records, coverage: Cov
   const endsStart = started.some(isPurged);
   if (endsStart) {
     // An instance would take a change without its value for a delete, so the start is archived, as the cleanup does it.
-    const applyRecords = [`record/${id}`, `record/${id}/with-schemas`].map((name) => keys.controller(name));
-    writes.push(...[keys.start(id), ...applyRecords].map((name) => ({ kind: 'delete', key: name }) as const));
+    for (const name of ['start', 'applyRecord', 'applyRecordWithSchemas'] as const)
+      writes.push({ kind: 'delete', key: keys[name](id) });
     const reason = `the candidate's value of ${key} was purged`;
     const abort: RolloutAbort & { readonly code: string } = { code: 'purged', reason, author, timeMs: Date.now() };
     if (records.abort === null && records.promotion === null) writes.push(setJson(keys.abort(id), abort));
   }
   if (endsStart || archived.some(isPurged)) {
-    const changes = (endsStart ? started : archived).map((change) =>
-      isPurged(change) || (change.secret === true && change.value !== null) ? withoutValue(change) : change,
-    );
-    const archive = setJson(keys.archive(id), { changes });
+    const archive = setJson(keys.archive(id), archiveOf(endsStart ? started : archived, isPurged));
     // The marks of omitted values can make an archive larger than its start.
     writes.push(archive.value.length <= candidateLimits.bytesMax ? archive : { kind: 'delete', key: archive.key });
   }
-  // The hash of a short secret can be reversed by guessing.
   const undo = undoOf(records.undo);
   const hasPurgedHash = ({ key: changed, hash }: (typeof undo)[number]): boolean =>
     changed === key && hash !== null && hash !== erasedHash && !kept.includes(hash);
@@ -192,11 +187,7 @@ function startVersion({ start, undo, abort, promotion, archive }: Records): stri
   return [start, undo, abort, promotion, archive].flatMap((record) => record?.version ?? []).toSorted()[0] ?? '';
 }
 
-function withoutValue({ encoding: _, ...change }: Change): Change {
-  return { ...change, value: null, omitted: true };
-}
-
-function changesOf(stored: Stored | null): readonly Change[] {
+function changesOf(stored: Stored | null): readonly ArchivedChange[] {
   return readArchivedChanges(stored?.value ?? null)?.changes ?? [];
 }
 

@@ -171,6 +171,10 @@ export class FakeReplica implements ReplicaLike {
     throw new Error('a fake replica has no partitions to record');
   }
 
+  lastingKeys(): Iterable<never> {
+    return [];
+  }
+
   leasedKeys(): Iterable<readonly string[]> {
     return [['skerry/lock/a', '\0internal'], ['service']];
   }
