@@ -10,6 +10,18 @@ Every error has a \`code\`, and usually a \`detail\` that names the value or lim
 \`retry\` field: \`later\` means retry after a backoff, and \`otherNode\` means retry on a different node. For all other codes, the field is \`no\`,
 because repeating the request will not help.
 
+## Details
+
+The wording of \`detail\` can change between releases. A program should read the object \`details\` of a \`SkerryError\` or of an HTTP error instead. Every field is optional.
+
+| Field | Codes | Meaning |
+| --- | --- | --- |
+| \`action\` | \`FORBIDDEN\` | The action that the token lacks, such as \`write\` |
+| \`type\` | \`WRONG_TYPE\` | The type of the key's value, such as \`counter\` |
+| \`bytesMax\`, \`setting\` | \`KEY_TOO_LONG\`, \`VALUE_TOO_LARGE\`, \`TXN_TOO_LARGE\`, \`LIMIT_EXCEEDED\` | The size limit, and the setting that raises it |
+| \`count\`, \`countMin\` | \`SCHEMA_VIOLATION\` | How many stored values violate a new schema: exactly, or at least |
+| \`route\` | \`NOT_FOUND\` | The path, if the HTTP API has no such route |
+
 ## Indefinite errors
 
 After an indefinite error, a write may or may not have been applied. Any error that carries a ticket is indefinite,

@@ -1,5 +1,6 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import type { ChangesAnswer, CompactAnswer, CompactedAnswer } from './changes.ts';
+import type { ErrorDetails } from './error-details.ts';
 import type { ErrorCode } from './errors.ts';
 import type { HistoryAnswer, HistoryStatusAnswer, RangeAnswer } from './history.ts';
 import type { LockRegionsAnswer } from './lock-regions.ts';
@@ -64,6 +65,8 @@ export interface VotersAnswer {
   readonly lockTtlMsMax: number;
   /** Why the voters differ from the cluster's regions, or null if they do not. */
   readonly pending: string | null;
+  /** Set if a pending change waits only for the minimum interval between two changes. */
+  readonly waitsForTurn?: true;
 }
 
 export type Answer =
@@ -135,7 +138,13 @@ export type Answer =
   | { readonly kind: 'regions'; readonly regions: readonly RegionStatus[] }
   | { readonly kind: 'status'; readonly status: NodeStatus }
   | { readonly kind: 'done' }
-  | { readonly kind: 'error'; readonly code: ErrorCode; readonly detail: string; readonly ticket?: string }
+  | {
+      readonly kind: 'error';
+      readonly code: ErrorCode;
+      readonly detail: string;
+      readonly ticket?: string;
+      readonly details?: ErrorDetails;
+    }
   /** A page of watch events. The request stays open after it. */
   | WatchAnswer;
 

@@ -8,6 +8,7 @@ export {
   type ReplicaErrorCode,
   type RetryAdvice,
 } from './errors.ts';
+export * from './error-details.ts';
 export type * from './operations.ts';
 export type * from './answers.ts';
 export type * from './sessions.ts';

@@ -35,6 +35,8 @@ export interface Violation {
   readonly rule: string;
   /** What is wrong, such as `/timeoutMs must be an integer`. It never quotes a secret value. */
   readonly message: string;
+  /** With the rule `encryption`: the format that the schema requires. */
+  readonly encryption?: EncryptionFormat;
 }
 
 /** The result of validating one value. */

@@ -240,7 +240,7 @@ export async function runCli(
   } catch (error) {
     const code = await report(error, terminal);
     if (ran !== null && isTypedError(error) && error.code === 'WRONG_TYPE')
-      terminal.err(wrongTypeHint(ran, error.detail ?? ''));
+      terminal.err(wrongTypeHint(ran, error.details.type));
     return code;
   }
 }

@@ -1,9 +1,10 @@
-import { errorEntry, type ErrorCode, type RetryAdvice } from '@skerry/protocol';
+import { errorEntry, type ErrorCode, type ErrorDetails, type RetryAdvice } from '@skerry/protocol';
 
 /** Options for constructing a {@link SkerryError}. */
 export interface SkerryErrorOptions {
   readonly code: ErrorCode;
   readonly detail?: string;
+  readonly details?: ErrorDetails | undefined;
   /** The ticket of a write that may have been applied. A ticket makes the error indefinite. */
   readonly ticket?: string;
   /** Overrides whether the error is definite. The default depends on the code. */
@@ -19,6 +20,8 @@ export class SkerryError extends Error {
   readonly code: ErrorCode;
   /** The specific cause, such as the value or limit involved. It may be empty. */
   readonly detail: string;
+  /** Facts from `detail`, for programs. The wording of `detail` can change between releases. */
+  readonly details: ErrorDetails;
   /** True if the call has had no effect and never will. If false, a write may have been applied. */
   readonly definite: boolean;
   /** Whether and where a retry can succeed. */
@@ -28,11 +31,12 @@ export class SkerryError extends Error {
   /** The region that returned the error, or null if the client itself raised it. */
   readonly region: string | null;
 
-  constructor({ code, detail = '', ticket, definite, region }: SkerryErrorOptions) {
+  constructor({ code, detail = '', details = {}, ticket, definite, region }: SkerryErrorOptions) {
     const entry = errorEntry(code);
     super(detail === '' ? `${code}: ${entry.text}` : `${code}: ${entry.text} (${detail})`);
     this.code = code;
     this.detail = detail;
+    this.details = details;
     this.ticket = ticket ?? null;
     this.region = region ?? null;
     this.definite = ticket === undefined && (definite ?? entry.definite);

@@ -48,7 +48,15 @@ export type {
 } from './types.ts';
 export type * from './operations/history-types.ts';
 export type { ValueToValidate } from './operations/validate.ts';
-export type { ClientLimits, HistoryStatus, LockRegionRule, SkippedKey, Validation, Violation } from '@skerry/protocol';
+export type {
+  ClientLimits,
+  ErrorDetails,
+  HistoryStatus,
+  LockRegionRule,
+  SkippedKey,
+  Validation,
+  Violation,
+} from '@skerry/protocol';
 export type { AccessTokenSource } from './connection/access-token.ts';
 export type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
 export type { KnownRegion } from './connection-types.ts';

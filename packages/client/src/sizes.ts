@@ -1,9 +1,17 @@
 import { utf8Length } from '@skerry/base';
-import { bytesIn, type ClientLimits, type ControlOperation, type ErrorCode, type Operation } from '@skerry/protocol';
+import {
+  bytesIn,
+  type ClientLimits,
+  type ControlOperation,
+  type ErrorCode,
+  type ErrorDetails,
+  type Operation,
+} from '@skerry/protocol';
 
 export interface SizeRefusal {
   readonly code: ErrorCode;
   readonly detail: string;
+  readonly details: ErrorDetails;
 }
 
 /** The limits of a node on the size of one request. No limit applies until the client has connected to a node. */
@@ -26,25 +34,21 @@ export function refusalOfSize(
   const { keyBytesMax, valueBytesMax, frameBytesMax } = limits ?? unlimited;
   const name = 'key' in operation ? operation.key : operation.kind === 'list' ? operation.prefix : '';
   if (name.length > keyBytesMax && 3 * name.length > frameBytesMax)
-    return { code: 'KEY_TOO_LONG', detail: beyond('the key has', utf8Length(name), keyBytesMax, nodes('keyBytesMax')) };
+    return { code: 'KEY_TOO_LONG', ...beyond(`the key has ${utf8Length(name)}`, keyBytesMax, 'limits.keyBytesMax') };
   if (bytes <= frameBytesMax && bytes <= inFlightBytesMax) return null;
   const code = operation.kind === 'txn' ? 'TXN_TOO_LARGE' : 'VALUE_TOO_LARGE';
   const largest = Math.max(0, ...valuesOf(operation).map((value) => value.length));
   if (largest > valueBytesMax)
-    return { code, detail: beyond('the value has', largest, valueBytesMax, nodes('valueBytesMax')) };
-  const detail =
-    frameBytesMax <= inFlightBytesMax
-      ? beyond('the request has about', bytes, frameBytesMax, 'clientLimits.frameBytesMax on the nodes')
-      : beyond('the request has about', bytes, inFlightBytesMax, 'inFlightBytesMax on this client');
-  return { code, detail };
+    return { code, ...beyond(`the value has ${largest}`, valueBytesMax, 'limits.valueBytesMax') };
+  const what = `the request has about ${bytes}`;
+  if (frameBytesMax <= inFlightBytesMax) return { code, ...beyond(what, frameBytesMax, 'clientLimits.frameBytesMax') };
+  return { code, ...beyond(what, inFlightBytesMax, 'inFlightBytesMax') };
 }
 
-function beyond(what: string, bytes: number, bytesMax: number, setting: string): string {
-  return `${what} ${bytes} bytes, the limit is ${bytesMax}; to allow more, raise ${setting}`;
-}
-
-function nodes(limit: string): string {
-  return `limits.${limit} on the nodes`;
+function beyond(what: string, bytesMax: number, setting: string): Omit<SizeRefusal, 'code'> {
+  const where = setting === 'inFlightBytesMax' ? 'this client' : 'the nodes';
+  const detail = `${what} bytes, the limit is ${bytesMax}; to allow more, raise ${setting} on ${where}`;
+  return { detail, details: { bytesMax, setting } };
 }
 
 function valuesOf(operation: Operation | ControlOperation): readonly Uint8Array[] {

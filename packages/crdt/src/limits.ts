@@ -47,10 +47,12 @@ const limitUnits: Readonly<Record<keyof ValueLimits, string>> = {
 export class LimitError extends Error {
   override readonly name = 'LimitError';
   readonly limit: keyof ValueLimits;
+  readonly max: number;
 
   constructor(limit: keyof ValueLimits, actual: number, max: number) {
     super(`the value would have ${actual} ${limitUnits[limit]}, the limit is ${max}`);
     this.limit = limit;
+    this.max = max;
   }
 }
 

@@ -43,7 +43,7 @@ export function inTime<Read extends { readonly timeout: boolean }>(
 export function explainForbidden(error: unknown, right: 'read' | 'write', prefix: string): never {
   if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN' || !error.definite) throw error;
   // Skipping or changing schemas needs a right of its own, which the node has named.
-  if (/"(?:operate|schema)"/.test(error.detail)) throw error;
+  if (error.details.action === 'operate' || error.details.action === 'schema') throw error;
   const detail = `the token needs "${right}" on all of ${JSON.stringify(prefix)}; ${error.detail}`;
-  throw new SkerryError({ code: 'FORBIDDEN', detail, region: error.region });
+  throw new SkerryError({ code: 'FORBIDDEN', detail, details: { action: right }, region: error.region });
 }

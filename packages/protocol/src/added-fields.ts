@@ -24,7 +24,7 @@ export const wholeFeature = 'whole';
 /** The node refuses a change of members that would cost a quorum, and accepts `force` to override that. */
 export const forceFeature = 'force';
 
-/** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write, so that a client that only reads sends nothing. */
+/** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write. */
 export const schemasFeature = 'schemas';
 
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */

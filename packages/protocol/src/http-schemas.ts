@@ -1,4 +1,4 @@
-import { valueFormats, type Validation, type ValueFormat, type Violation } from '@skerry/api';
+import { encryptionFormats, valueFormats, type Validation, type ValueFormat, type Violation } from '@skerry/api';
 import { z } from 'zod';
 
 /* The HTTP bodies with which the schemas of keys are managed. */
@@ -56,6 +56,7 @@ const violation = {
   line: z.int().min(1).nullable(),
   rule: z.string(),
   message: z.string(),
+  encryption: z.enum(encryptionFormats).exactOptional(),
 };
 const validation = {
   schemas: z.array(z.string()),

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { errorCodes, type ErrorCode } from '@skerry/api';
+import { errorCodes, type ErrorCode, type ErrorDetails } from '@skerry/api';
 import { httpViewSchema, type HttpView } from './http-values.ts';
 import { httpTxnResultSchema, type HttpTxnResult } from './http-transactions.ts';
 import type { Outcome, ReceiptState } from '@skerry/api';
@@ -96,6 +96,8 @@ export interface HttpProblem {
   readonly title: string;
   readonly status: number;
   readonly detail: string;
+  /** Facts from `detail`, for programs. */
+  readonly details?: ErrorDetails;
   readonly code: ErrorCode;
   readonly definite: boolean;
   readonly retry: string;
@@ -182,11 +184,22 @@ export const httpReceiptResponseSchema: z.ZodType<HttpReceiptResponse> = z.stric
   replicatedTo,
   region: z.string(),
 });
+/** Later releases can add fields. */
+export const errorDetailsSchema: z.ZodType<ErrorDetails> = z.looseObject({
+  action: z.string().exactOptional(),
+  type: z.string().exactOptional(),
+  bytesMax: z.number().exactOptional(),
+  setting: z.string().exactOptional(),
+  count: z.number().exactOptional(),
+  countMin: z.number().exactOptional(),
+  route: z.string().exactOptional(),
+});
 export const httpProblemSchema: z.ZodType<HttpProblem> = z.strictObject({
   type: z.string(),
   title: z.string(),
   status: z.int(),
   detail: z.string(),
+  details: errorDetailsSchema.exactOptional(),
   code: errorCode,
   definite: z.boolean(),
   retry: z.enum(['no', 'sameNode', 'otherNode', 'later']),

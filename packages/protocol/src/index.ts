@@ -68,6 +68,7 @@ export {
   sendsSecretInHeader,
   standardResponse,
 } from './login-providers.ts';
+export { detailsFeature, inferredDetails, withInferredDetails, withoutDetails } from './error-details.ts';
 export { lifeField, lifeIn } from './announced-life.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';

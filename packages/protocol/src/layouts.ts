@@ -1,5 +1,6 @@
 import { isClientId, type ClientId, type NodeId, type RegionId } from '@skerry/base';
 import { changeFields, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
+import { errorDetailsLayout } from './error-details.ts';
 import { historyAnswers, historyOperations, historyRecords } from './history-layouts.ts';
 import { lockRegionAnswers, lockRegionOperations, lockRegionRule } from './lock-region-layouts.ts';
 import { intervalAnswers, intervalOperations, intervalRecords } from './interval-layouts.ts';
@@ -348,7 +349,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   conflicts: [5, { entries: list(conflictEntry), next: textOrNil, behind }],
   status: [6, { status: nodeStatus }],
   done: [7, {}],
-  error: [8, { code: errorCode, detail: text, ticket: optional(text) }],
+  error: [8, { code: errorCode, detail: text, ticket: optional(text), details: added(errorDetailsLayout) }],
   watch: [
     9,
     {
@@ -363,7 +364,15 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   renewed: [11, { ended: list(lease), timeout: bool }],
   voters: [
     20,
-    { version: uint, voters: list(voter), mayVote: bool, incarnation: uint, lockTtlMsMax: uint, pending: textOrNil },
+    {
+      version: uint,
+      voters: list(voter),
+      mayVote: bool,
+      incarnation: uint,
+      lockTtlMsMax: uint,
+      pending: textOrNil,
+      waitsForTurn: added(yes),
+    },
   ],
   replicated: [21, { replicatedTo: list(regionName), timeout: bool }],
   ...historyAnswers,

@@ -1,11 +1,13 @@
 import type { ValidateOperation, Validation, ValidationAnswer, Violation } from '@skerry/api';
 import {
+  added,
   binary,
   bool,
   integer,
   keyText,
   list,
   nullable,
+  oneOf,
   record,
   text,
   type KindAlternatives,
@@ -22,6 +24,7 @@ const violation = record<Violation>('violation', {
   line: nullable(integer(1)),
   rule: text,
   message: text,
+  encryption: added(oneOf('age', 'sops')),
 });
 const validation = record<Validation>('validation', { schemas: list(text), secret: bool, violations: list(violation) });
 

@@ -112,7 +112,7 @@ function parseFormats({ key, bytes, checks, secret }: JobValue): Parsed {
     if (parsed.has(format)) continue;
     if (isEncryptionFormat(format)) {
       const problem = encryptionProblem(bytes, format, key);
-      parsed.set(format, problem === null ? [] : encryptionViolation(problem, name));
+      parsed.set(format, problem === null ? [] : encryptionViolation(problem, name, format));
       continue;
     }
     try {

@@ -1,4 +1,4 @@
-import type { Violation } from '@skerry/protocol';
+import type { EncryptionFormat, Violation } from '@skerry/protocol';
 import type { EncryptionProblem } from './encrypted/index.ts';
 import type { Compilation } from './json-schema/compile.ts';
 import { findingsMax, findingsOf } from './json-schema/explain.ts';
@@ -21,8 +21,12 @@ export function parseViolation(error: ParseError, { name, secret }: Subject): Vi
   };
 }
 
-export function encryptionViolation({ line, message }: EncryptionProblem, name: string): Violation {
-  return { schema: name, path: '', line, rule: 'encryption', message: `the value ${message}` };
+export function encryptionViolation(
+  { line, message }: EncryptionProblem,
+  name: string,
+  encryption: EncryptionFormat,
+): Violation {
+  return { schema: name, path: '', line, rule: 'encryption', message: `the value ${message}`, encryption };
 }
 
 /**

@@ -40,14 +40,10 @@ function suggestCommand(command: Command, args: readonly string[], error: string
   return [...pathOf(command), ...words.map(quoted)].join(' ');
 }
 
-/**
- * After a `WRONG_TYPE` error, suggests the command that reads the key or shows its type. `detail` is the node's error
- * detail.
- */
-export function wrongTypeHint(command: Command, detail: string): string {
+/** After a `WRONG_TYPE` error, suggests the command that reads the key, or that shows its type if the error does not name it. */
+export function wrongTypeHint(command: Command, type: string | undefined): string {
   const [key] = command.args;
   if (key === undefined) return '';
-  const [, type] = /^the key is a (\w+)/.exec(detail) ?? [];
   const group = cliTypes.find((one) => one.type === type)?.command;
   const reader = group === undefined ? 'get' : `${group} ${group === 'set' ? 'values' : 'get'}`;
   return type === undefined

@@ -128,8 +128,10 @@ async function showingTime<Result>(terminal: Terminal, request: Promise<Result>)
 
 function printRefusal({ terminal, output }: SchemaSession, problem: ApiError['problem']): ExitCode {
   const { code, detail = '', violations = [] } = problem;
+  const { countMin, count = countMin } = problem.details ?? {};
   // The detail ends with the first violation, which the list repeats.
-  const [summary = ''] = detail.split('. The first is ', 1);
+  const values = `${countMin === undefined ? '' : 'at least '}${count} stored ${count === 1 ? 'value violates' : 'values violate'}`;
+  const summary = count === undefined ? detail : `${values} the schema, so it was not set`;
   if (output === 'json') terminal.out(formatJson({ code, detail, violations }));
   else
     terminal.err(

@@ -151,7 +151,7 @@ test.each([
   ['sops', ageFile, 'SOPS'],
 ] as const)("a file that an operator's schema of the format %s refuses is never shown", (format, to, name) => {
   const message = `the value is not encrypted with ${name}: it is something else`;
-  const violation = { schema: format, path: '', line: null, rule: 'encryption', message };
+  const violation = { schema: format, path: '', line: null, rule: 'encryption', message, encryption: format };
   const problems = [{ key: 'p/db', message: 'invalid', violation }];
   const { plan } = targetPlan('p/', [{ path: 'db', to, secret: true }], { plan: { problems } });
   const text = planText(plan, 'table', { showSecrets: true });

@@ -22,9 +22,12 @@ export function refusalOf(error: unknown): { readonly reason: string; readonly k
     return { reason, kind: reason };
   }
   if (!isTypedError(error) || !perKeyErrorCodes.has(error.code)) return null;
-  const { message } = error;
+  const { code, message } = error;
+  const { bytesMax, setting } = error.details;
+  if (bytesMax === undefined) return { reason: message, kind: message };
   // Drop the size, so that all oversized values are counted under one reason, which names the limit and its setting.
-  return { reason: message, kind: message.replace(/ \d+ bytes, the limit/, ' more bytes, the limit') };
+  const remedy = setting === undefined ? '' : `; to allow more, raise ${setting}`;
+  return { reason: message, kind: `${code}: too large, the limit is ${bytesMax} bytes${remedy}` };
 }
 
 /** False if the write that failed with `error` is known to have had no effect. */

@@ -58,9 +58,8 @@ export async function reportVoterChange(session: Session, change: VoterChange): 
   if (missing === null) terminal.err(`The voting regions are ${names} (version ${voters.version}).\n`);
   else {
     // A change that only waits for its turn needs no force.
-    const isWaitingForTurn = voters.pending?.includes('timing.globalLockTtlMsMax apart') === true;
     const force =
-      change.voting === false && !isWaitingForTurn
+      change.voting === false && voters.waitsForTurn !== true
         ? ' If a majority is lost for good, repeat the command with --force.'
         : '';
     const reason = voters.pending === null ? '' : `: ${visible(voters.pending)}`;

@@ -1,4 +1,4 @@
-import { loginPath, type HttpViolation, type LoginOptions } from '@skerry/protocol';
+import { inferredDetails, loginPath, type ErrorDetails, type HttpViolation, type LoginOptions } from '@skerry/protocol';
 import { currentToken, request, urlUnder } from '@skerry/sockets';
 import { CliError, exitCode } from '../base/exit-code.ts';
 import { visible } from '../output/format.ts';
@@ -20,6 +20,7 @@ export interface ApiRequest {
 interface CommonResponseFields {
   readonly code?: string;
   readonly detail?: string;
+  readonly details?: ErrorDetails;
   readonly warnings?: readonly string[];
   readonly violations?: readonly HttpViolation[];
 }
@@ -34,9 +35,8 @@ export class ApiError extends CliError {
 
   constructor(status: number, problem: CommonResponseFields) {
     const isRefusal = [403, 404].includes(status) || refusalCodes.includes(problem.code);
-    // The detail of an unknown route is its path.
-    const isUnknown =
-      problem.code === 'UNKNOWN_FIELD' || (status === 404 && problem.detail?.startsWith('/v1/') === true);
+    const details = problem.details ?? inferredDetails(problem);
+    const isUnknown = problem.code === 'UNKNOWN_FIELD' || details?.route !== undefined;
     const hint = isUnknown ? '. If the node runs Skerry 0.4 or earlier, upgrade it, or use the CLI of its release' : '';
     super(
       `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}${hint}`,

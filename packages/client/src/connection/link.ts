@@ -2,6 +2,7 @@ import {
   decodeServerFrame,
   encodeFrame,
   ProtocolError,
+  detailsFeature,
   forceFeature,
   indirectFeature,
   isPacingMessage,
@@ -242,7 +243,7 @@ export class Link {
   send(original: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
     const message = this.#acceptsForce ? original : withoutForce(original);
-    if (!this.#hasSentFeatures && needsClientFeatures(message, this.#pacer !== null)) this.#sendFeatures();
+    if (!this.#hasSentFeatures && message.kind === 'request') this.#sendFeatures();
     if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
     // A single request may be as large as the frame limit, so send the earlier messages in a separate frame.
     if (this.#queueBytes + estimateBytes > frameTargetBytes) this.#flush();
@@ -261,7 +262,7 @@ export class Link {
 
   #sendFeatures(): void {
     this.#hasSentFeatures = true;
-    const features = [schemasFeature, indirectFeature];
+    const features = [schemasFeature, indirectFeature, detailsFeature];
     if (this.#pacer !== null) features.push(pacingFeature, ...(this.isShortSighted ? [smallPiecesFeature] : []));
     this.#queue.push({ kind: 'features', features });
   }
@@ -487,14 +488,6 @@ function isRenewalRequest(message: ClientMessage): boolean {
 /** The connection or a lease is lost if one of these is late, and none depends on an earlier message. */
 function isUrgent(message: ClientMessage): boolean {
   return message.kind === 'ping' || message.kind === 'token' || isRenewalRequest(message);
-}
-
-/**
- * True if the response can depend on the client's features: any response can be paced, a write can violate a schema, and a
- * region can be indirect.
- */
-function needsClientFeatures(message: ClientMessage, isPaced: boolean): boolean {
-  return message.kind === 'request' && (isPaced || message.id !== undefined || message.operation.kind === 'regions');
 }
 
 /** A node of 0.5 rejects the field `force`, and makes every change of members as if it were set. */

@@ -1,5 +1,5 @@
 import { assert, backoffMs, type Random } from '@skerry/base';
-import { errorEntry, type Answer, type ErrorCode } from '@skerry/protocol';
+import { errorEntry, withInferredDetails, type Answer, type ErrorCode, type ErrorDetails } from '@skerry/protocol';
 import type { RetryBudget } from './retry-budget.ts';
 
 /**
@@ -54,8 +54,9 @@ export class Call {
     return timeoutMs === null && !retry ? sendBlocking : { kind: 'send', timeoutMs, retry };
   }
 
-  answered(answer: Answer, nowMs: number): CallAction {
+  answered(received: Answer, nowMs: number): CallAction {
     if (this.#phase !== 'inFlight') return this.tick(nowMs);
+    const answer = withInferredDetails(received);
     if (answer.kind !== 'error') return this.#settle({ kind: 'answer', answer });
     this.#phase = 'waiting';
     if (this.#options.write && (answer.ticket !== undefined || answer.code === 'STOPPING')) this.#mayBeApplied = true;
@@ -66,13 +67,13 @@ export class Call {
       if (greeting !== undefined) return { kind: 'renew', greeting };
       return this.#fail(answer.code, `the session was renewed ${greetings.length} times`);
     }
-    if (!aboutAttemptOnly.has(answer.code)) return this.#fail(answer.code, answer.detail);
+    if (!aboutAttemptOnly.has(answer.code)) return this.#fail(answer.code, answer.detail, answer.details);
     // The region no longer remembers this write, so no retry can learn its outcome.
     if (answer.code === 'SESSION_EXPIRED' || answer.code === 'SEQUENCE_ANSWERED') {
       return this.#settle({ kind: 'expired', outcome: this.#options.write ? 'undecided' : null });
     }
     if (!this.#options.repeatable || !(this.#mayBeApplied || this.#retriesByItself(answer.code)))
-      return this.#fail(answer.code, answer.detail);
+      return this.#fail(answer.code, answer.detail, answer.details);
     this.#wasOverloaded = answer.code === 'OVERLOADED';
     return this.#backOff(nowMs);
   }
@@ -141,8 +142,8 @@ export class Call {
   }
 
   /** Fails the call, because the attempt that `ready` requested cannot be sent. */
-  refuse(code: ErrorCode, detail: string): CallAction {
-    return this.#settle({ kind: 'failed', code, detail, definite: !this.#mayBeApplied });
+  refuse(code: ErrorCode, detail: string, details?: ErrorDetails): CallAction {
+    return this.#settle({ kind: 'failed', code, detail, definite: !this.#mayBeApplied, ...(details && { details }) });
   }
 
   #backOff(nowMs: number): CallAction {
@@ -155,11 +156,11 @@ export class Call {
     return (code === 'OVERLOADED' || code === 'RATE_LIMITED') && this.#options.timeoutMs === null;
   }
 
-  #fail(code: ErrorCode, detail: string): CallAction {
+  #fail(code: ErrorCode, detail: string, details?: ErrorDetails): CallAction {
     const definite = ofClient.has(code)
       ? !this.mayBeApplied && (this.#options.repeatable || !this.#wasSent)
       : errorEntry(code).definite && (!this.mayBeApplied || ofEveryAttempt.has(code));
-    return this.#settle({ kind: 'failed', code, detail, definite });
+    return this.#settle({ kind: 'failed', code, detail, definite, ...(details && { details }) });
   }
 
   #settle(settlement: Settlement): CallAction {
@@ -196,7 +197,13 @@ export type Settlement =
   | { readonly kind: 'answer'; readonly answer: Exclude<Answer, { readonly kind: 'error' }> }
   /** The call timed out. `outcome` is null if the call is not a write. */
   | { readonly kind: 'expired'; readonly outcome: 'notApplied' | 'undecided' | null }
-  | { readonly kind: 'failed'; readonly code: ErrorCode; readonly detail: string; readonly definite: boolean };
+  | {
+      readonly kind: 'failed';
+      readonly code: ErrorCode;
+      readonly detail: string;
+      readonly details?: ErrorDetails;
+      readonly definite: boolean;
+    };
 
 /** Whether a node's response settled the call. Otherwise, the client determined the result itself. */
 export function isOfNode(settlement: Settlement): boolean {

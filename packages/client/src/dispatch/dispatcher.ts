@@ -333,7 +333,7 @@ export class Dispatcher {
     const link = route.link as Link;
     const { request } = entry;
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
-    if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail));
+    if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
     // In a cluster of one region, a write ends with the life that got it, so a later life may apply it.
     const isOnlyRegion = this.welcome?.regions.length === 1;

@@ -121,11 +121,12 @@ async function deleteRemoteWrites({ db, calls }: Parts, key: string, options: ()
 
 /** Adds the number of deleted keys to the error. The caller can repeat the call to delete the remaining keys. */
 function afterSome(error: SkerryError, deleted: number): SkerryError {
-  const { code, detail, ticket, region } = error;
+  const { code, detail, details, ticket, region } = error;
   const done = `${deleted} keys were deleted before the error`;
   return new SkerryError({
     code,
     detail: detail === '' ? done : `${detail}; ${done}`,
+    details,
     ...(ticket === null ? {} : { ticket }),
     definite: error.definite && deleted === 0,
     region,

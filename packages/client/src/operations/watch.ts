@@ -226,12 +226,12 @@ export class WatchSource {
     }
   }
 
-  #retryAfter({ code, detail }: Extract<Answer, { readonly kind: 'error' }>): void {
+  #retryAfter({ code, detail, details }: Extract<Answer, { readonly kind: 'error' }>): void {
     const nowMs = this.#host.nowMs();
     this.#overloadedSinceMs = code === 'OVERLOADED' ? (this.#overloadedSinceMs ?? nowMs) : null;
     const isFull = this.#overloadedSinceMs !== null && nowMs >= this.#overloadedSinceMs + overloadedMsMax;
     if (isFull || errorEntry(code).retry === 'no') {
-      this.fail(new SkerryError({ code, detail }));
+      this.fail(new SkerryError({ code, detail, details }));
       return;
     }
     this.#cancelRetry = this.#host.setTimer(retryDelayMs(this.#failures++, this.#host.random), () => {

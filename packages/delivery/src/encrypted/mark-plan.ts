@@ -1,6 +1,5 @@
 import { isEncryptionFormat, type EncryptionFormat, type PrefixSchema } from '@skerry/protocol';
 import { KeyPatterns } from '@skerry/schemas';
-import { requiredEncryptionOf } from '@skerry/schemas/encrypted';
 import type { Plan } from '../plan-types.ts';
 import { plaintextIn } from './findings.ts';
 import { encryptionOfValues, plainTwinsOf } from './names.ts';
@@ -40,10 +39,8 @@ function baseNameOf(key: string): string {
 /** A plan does not know the operators' schemas, but a node's refusal of a file names the format that they require. */
 function refusedFormats({ problems }: Plan): Map<string, EncryptionFormat> {
   const formats = new Map<string, EncryptionFormat>();
-  for (const { key, violation } of problems) {
-    const format = violation === undefined ? null : requiredEncryptionOf(violation);
-    if (format !== null) formats.set(key, format);
-  }
+  for (const { key, violation } of problems)
+    if (violation?.encryption !== undefined) formats.set(key, violation.encryption);
   return formats;
 }
 

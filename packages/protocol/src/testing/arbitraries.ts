@@ -124,7 +124,10 @@ const sessionSettings = {
   description: text,
 };
 const skipSchema = fc.constant(true as const);
-const violation = fc.record({ schema: text, path: text, line: nullable(positive), rule: text, message: text });
+const violation = record(
+  { schema: text, path: text, line: nullable(positive), rule: text, message: text },
+  { encryption: fc.constantFrom('age' as const, 'sops' as const) },
+);
 const historyQuery = { key: text, prefix: fc.boolean(), limit: positive, consistent: fc.boolean() };
 
 export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
@@ -415,7 +418,10 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
     lockTtlMsMax: uint,
     pending: nullable(text),
   }),
-  record({ kind: kind('error'), code: fc.constantFrom(...errorCodes), detail: text }, { ticket: text }),
+  record(
+    { kind: kind('error'), code: fc.constantFrom(...errorCodes), detail: text },
+    { ticket: text, details: record({}, { action: text, bytesMax: uint }) },
+  ),
   record(
     { kind: kind('watch'), events: few(entry), cursor: text },
     { reset: fc.constantFrom('more' as const, 'last' as const), whole: wholeProgress },

@@ -21,6 +21,7 @@ import { changeFields, errorCodes, isErrorCode, valueTypes, type ErrorCode } fro
 import { leaseAnswerSchemas, leaseOperationSchemas } from './lease-schemas.ts';
 import type { ClientMessage, ServerMessage } from '../messages.ts';
 import type { ControlOperation, FieldKinds, Operation, ValueChange, ValueType, ValueView } from '@skerry/api';
+import { errorDetailsSchema } from '../http.ts';
 import { validationSchema } from '../http-schemas.ts';
 import { statusAnswerSchema } from '../status-schema.ts';
 
@@ -398,6 +399,7 @@ const answer = z.discriminatedUnion('kind', [
     incarnation: uint,
     lockTtlMsMax: uint,
     pending: text.nullable(),
+    waitsForTurn: z.literal(true).exactOptional(),
   }),
   z.strictObject({ kind: z.literal('replicated'), replicatedTo: z.array(region), timeout: z.boolean() }),
   z.strictObject({
@@ -413,7 +415,7 @@ const answer = z.discriminatedUnion('kind', [
   }),
   z.strictObject({ kind: z.literal('validation'), results: z.array(validationSchema) }),
   z.strictObject({ kind: z.literal('done') }),
-  z.strictObject({ kind: z.literal('error'), code, detail: text, ticket }),
+  z.strictObject({ kind: z.literal('error'), code, detail: text, ticket, details: errorDetailsSchema.exactOptional() }),
   z.strictObject({
     kind: z.literal('watch'),
     events: z.array(entry),

@@ -18,7 +18,7 @@ import {
 } from '@skerry/crdt';
 import { errorAnswer, keyReusedError, reusedIdError, writeAnswer } from '../writes/answers.ts';
 import { nodeRecordKey } from '../store/keys.ts';
-import { limitDetail } from '../writes/limit-detail.ts';
+import { limitRefusal } from '../writes/limit-detail.ts';
 import { formatReceipt, versionOf } from '../state/public-ids.ts';
 import type { OfflineCore } from './core.ts';
 import type { IssuedDots } from './issued-dots.ts';
@@ -155,8 +155,9 @@ export class QuorumlessWrites {
         limits: this.#limits,
       });
     } catch (error) {
-      if (error instanceof WrongTypeError) return { kind: 'error', code: 'WRONG_TYPE', detail: error.message };
-      if (error instanceof LimitError) return { kind: 'error', code: 'LIMIT_EXCEEDED', detail: limitDetail(error) };
+      if (error instanceof WrongTypeError)
+        return { kind: 'error', code: 'WRONG_TYPE', detail: error.message, details: { type: error.actual } };
+      if (error instanceof LimitError) return { kind: 'error', ...limitRefusal(error) };
       if (error instanceof RangeError) return { kind: 'error', code: 'LIMIT_EXCEEDED', detail: error.message };
       throw error;
     }

@@ -153,7 +153,7 @@ export class RequestRouter {
       refusalOf(open.request.operation, this.#turn.options.limits) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
-    if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
+    if (refusal !== null) return this.#serveStage.refuse(open, refusal);
     if (call === null || !this.#regionStage.parkIfReadsFirst(open, call)) this.#route(open);
   }
 
@@ -222,9 +222,12 @@ export class RequestRouter {
     const { cursor } = operation;
     const isLimited = scope === null && open.request.followsRules !== true;
     if (isLimited && (route === 'serve' ? watches.count : this.#joinedWatches.size) >= options.limits.watchersMax)
-      return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
+      return this.#serveStage.refuse(open, { code: 'OVERLOADED', detail: tooManyWatches });
     if (cursor !== null && cursor !== '' && parseCursor(cursor, options.region, slices) === null)
-      return this.#serveStage.refuse(open, 'CURSOR_INVALID', 'the cursor is not valid for this cluster');
+      return this.#serveStage.refuse(open, {
+        code: 'CURSOR_INVALID',
+        detail: 'the cursor is not valid for this cluster',
+      });
     this.#close(open);
     if (open.behind) this.#laggingWatches.add(open);
     if (route === 'serve') watches.start(handle, operation, scope && new Set(scope));
@@ -241,11 +244,14 @@ export class RequestRouter {
   #startChanges(open: OpenRequest, operation: ChangesOperation): void {
     const { watches } = this.#parts;
     const refusal = refusalOfRevisions(this.#firstPartition);
-    if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
+    if (refusal !== null) return this.#serveStage.refuse(open, refusal);
     if (watches.count >= this.#turn.options.limits.watchersMax)
-      return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
+      return this.#serveStage.refuse(open, { code: 'OVERLOADED', detail: tooManyWatches });
     if (open.behind)
-      return this.#serveStage.refuse(open, 'NO_LEADER', 'the node has not applied what the session has seen');
+      return this.#serveStage.refuse(open, {
+        code: 'NO_LEADER',
+        detail: 'the node has not applied what the session has seen',
+      });
     this.#close(open);
     watches.startChanges(open.handle, operation);
   }

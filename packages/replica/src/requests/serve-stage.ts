@@ -1,13 +1,6 @@
 import { assertPresent, type PartitionId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
-import {
-  ticketText,
-  type Answer,
-  type ClientRequest,
-  type Idempotency,
-  type ReplicaErrorCode,
-  type WriteOperation,
-} from '@skerry/api';
+import { ticketText, type Answer, type ClientRequest, type Idempotency, type WriteOperation } from '@skerry/api';
 import type { Admin } from '../admin/admin.ts';
 import type { SplitPolicy } from '../admin/split-policy.ts';
 import { switchHistory } from '../admin/history-switch.ts';
@@ -33,7 +26,7 @@ import type { Transactions } from '../transactions/transactions.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
-import { errorAnswer, isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
+import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimitDetail } from '../writes/limit-detail.ts';
@@ -88,16 +81,16 @@ export class ServeStage {
   }
 
   /** Rejects a request that has not reached this stage. */
-  refuse(open: OpenRequest, code: ReplicaErrorCode, detail: string): void {
+  refuse(open: OpenRequest, refusal: Refusal): void {
     this.#requestCount++;
     this.#errorCount++;
-    open.answer(errorAnswer(code, detail));
+    open.answer({ kind: 'error', ...refusal });
   }
 
   serve(open: OpenRequest, request: ClientRequest): void {
     const refusal = this.#dispatch(open, request);
     if (refusal === null) this.#requestCount++;
-    else this.refuse(open, refusal.code, refusal.detail);
+    else this.refuse(open, refusal);
   }
 
   /** The response to a consistent write, or to the resolution of its ticket. */
@@ -201,7 +194,7 @@ export class ServeStage {
 
   #query(open: OpenRequest, operation: ClientRequest['operation'], request: ClientRequest): void {
     const refusal = refusalOfKeyless(operation, this.#turn);
-    if (refusal !== null) return this.refuse(open, refusal.code, refusal.detail);
+    if (refusal !== null) return this.refuse(open, refusal);
     switch (operation.kind) {
       case 'leases': {
         const query = {
@@ -231,7 +224,10 @@ export class ServeStage {
         return;
       }
       default:
-        return this.refuse(open, 'BAD_REQUEST', `${operation.kind} is served only by the node that received it`);
+        return this.refuse(open, {
+          code: 'BAD_REQUEST',
+          detail: `${operation.kind} is served only by the node that received it`,
+        });
     }
   }
 

@@ -1,11 +1,12 @@
 import { isWellFormed, utf8Length } from '@skerry/base';
-import type { ReplicaErrorCode } from '@skerry/api';
+import type { ErrorDetails, ReplicaErrorCode } from '@skerry/api';
 import type { ReplicaLimits } from './replica-api.ts';
 
 /** The error with which validation rejects a request. */
 export interface Refusal {
   readonly code: ReplicaErrorCode;
   readonly detail: string;
+  readonly details?: ErrorDetails;
 }
 
 export function badRequest(detail: string | null): Refusal | null {
@@ -16,16 +17,22 @@ export function refusalOfKey(key: string, limits: ReplicaLimits): Refusal | null
   if (key.length === 0) return { code: 'KEY_EMPTY', detail: 'a key must have at least 1 byte' };
   const bytes = key.length * 3 <= limits.keyBytesMax ? key.length : utf8Length(key);
   if (bytes > limits.keyBytesMax)
-    return { code: 'KEY_TOO_LONG', detail: limitExceededMessage(`the key has ${bytes} bytes`, 'keyBytesMax', limits) };
+    return { code: 'KEY_TOO_LONG', ...sizeExceeded(`the key has ${bytes} bytes`, 'keyBytesMax', limits) };
   return isWellFormed(key) ? null : { code: 'KEY_NOT_UTF8', detail: 'the key contains a lone surrogate' };
 }
 
 export function refusalOfValue(value: Uint8Array | null, limits: ReplicaLimits): Refusal | null {
   if (value === null || value.length <= limits.valueBytesMax) return null;
-  return {
-    code: 'VALUE_TOO_LARGE',
-    detail: limitExceededMessage(`the value has ${value.length} bytes`, 'valueBytesMax', limits),
-  };
+  return { code: 'VALUE_TOO_LARGE', ...sizeExceeded(`the value has ${value.length} bytes`, 'valueBytesMax', limits) };
+}
+
+function sizeExceeded(
+  what: string,
+  limit: 'keyBytesMax' | 'valueBytesMax',
+  limits: ReplicaLimits,
+): Omit<Refusal, 'code'> {
+  const details = { bytesMax: limits[limit], setting: `limits.${limit}` };
+  return { detail: limitExceededMessage(what, limit, limits), details };
 }
 
 /** Formats the message for an exceeded limit: the actual value, the limit, and the node setting that raises it. */

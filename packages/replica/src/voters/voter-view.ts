@@ -249,15 +249,17 @@ export class VoterView {
       mayVote: mayVote(self, own),
       incarnation: own.incarnation,
       lockTtlMsMax: timing.globalLockTtlMsMax,
-      pending: isAlone ? null : this.#pendingReason(voters),
+      ...(isAlone ? { pending: null } : this.#pending(voters)),
     };
   }
 
-  #pendingReason(voters: VotersAnswer['voters']): string | null {
+  #pending(voters: VotersAnswer['voters']): Pick<VotersAnswer, 'pending' | 'waitsForTurn'> {
     const { set } = this;
-    if (this.isWithoutVoters) return noVoterText;
-    if (set.version === 0)
-      return `all regions must agree on the first voters; waiting for ${this.dissenters(this.founders()).join(', ') || 'a commit'}`;
+    if (this.isWithoutVoters) return { pending: noVoterText };
+    if (set.version === 0) {
+      const awaited = this.dissenters(this.founders()).join(', ') || 'a commit';
+      return { pending: `all regions must agree on the first voters; waiting for ${awaited}` };
+    }
     const reachable = this.#workingCount(set.voters);
     const noMajority =
       reachable < majorityOf(set)
@@ -269,17 +271,22 @@ export class VoterView {
       const rest = withVoter(set.voters, region, null);
       const isViable = this.#workingCount(rest) >= majorityOf({ ...set, voters: rest });
       const obstacle = noMajority ?? (isViable ? interval : 'the other voters would have no working majority');
-      return { region, text: `is ${this.#isEvicted(region) ? 'evicted' : 'a non-voter'} but still votes: ${obstacle}` };
+      return { region, text: `is ${this.#isEvicted(region) ? 'evicted' : 'a non-voter'} but still votes: `, obstacle };
     });
     if (lagging !== undefined && !reasons.some(({ region }) => region === lagging))
-      reasons.push({ region: lagging, text: 'does not count until it has been admitted and has caught up' });
+      reasons.push({
+        region: lagging,
+        text: 'does not count until it has been admitted and has caught up',
+        obstacle: '',
+      });
     for (const region of this.#activeRegions()) {
       if (voterIn(set, region) !== undefined || !this.roles.shouldVote(region)) continue;
       const isConnected = region === this.#turn.options.region || this.#recentOf(region) !== undefined;
       const obstacle = noMajority ?? (lagging === undefined ? interval : `${lagging} must catch up first`);
-      reasons.push({ region, text: `does not vote yet: ${isConnected ? obstacle : 'it is not connected'}` });
+      reasons.push({ region, text: 'does not vote yet: ', obstacle: isConnected ? obstacle : 'it is not connected' });
     }
-    return reasons.map(({ region, text }) => `${region} ${text}`).join('; ') || null;
+    const pending = reasons.map(({ region, text, obstacle }) => `${region} ${text}${obstacle}`).join('; ') || null;
+    return reasons.some(({ obstacle }) => obstacle === interval) ? { pending, waitsForTurn: true } : { pending };
   }
 
   /** True if the voter is known to have caught up. It need not be reachable. */

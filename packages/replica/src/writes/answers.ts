@@ -37,7 +37,8 @@ export function readAnswer(value: Value | null, type: ValueType | null): Answer 
   const actual = valueType(value);
   if (value === null || actual === null)
     return { kind: 'key', valid: true, timeout: false, value: null, version: null };
-  if (actual !== (type ?? 'register')) return errorAnswer('WRONG_TYPE', `the key is a ${actual}`);
+  if (actual !== (type ?? 'register'))
+    return { kind: 'error', code: 'WRONG_TYPE', detail: `the key is a ${actual}`, details: { type: actual } };
   const version = versionOf(valueStamp(value));
   if (type === null) return { kind: 'key', valid: true, timeout: false, value: registerValue(value), version };
   return { kind: 'key', valid: true, timeout: false, value: null, version, ...viewField(value) };

@@ -1,14 +1,22 @@
 import { defaultLimits, LimitError, prepareOperation, stampZero, type Value } from '@skerry/crdt';
+import type { Refusal } from '../turn/refusals.ts';
 import type { ReplicaLimits, ReplicaOptions } from '../turn/replica-api.ts';
 import type { Answer, WriteOperation } from '@skerry/api';
 import { updateRequestOf } from '../state/values/write-request.ts';
 
 /**
- * The error detail for a write that exceeds a limit of its type. It names the setting to raise if there is one; the
+ * The error for a write that exceeds a limit of its type. It names the setting to raise if there is one; the
  * other limits are fixed.
  */
-export function limitDetail({ message, limit }: LimitError): string {
-  return limit === 'valueBytesMax' ? `${message}; to allow more, raise limits.valueBytesMax on the nodes` : message;
+export function limitRefusal({ message, limit, max }: LimitError): Refusal {
+  const code = 'LIMIT_EXCEEDED';
+  if (limit !== 'valueBytesMax') return { code, detail: message };
+  const setting = `limits.${limit}`;
+  return {
+    code,
+    detail: `${message}; to allow more, raise ${setting} on the nodes`,
+    details: { bytesMax: max, setting },
+  };
 }
 
 /**
@@ -31,7 +39,7 @@ export function withLimitDetail(
       limits: { ...defaultLimits, valueBytesMax: limits.valueBytesMax },
     });
   } catch (error) {
-    if (error instanceof LimitError) return { ...answer, detail: limitDetail(error) };
+    if (error instanceof LimitError) return { ...answer, ...limitRefusal(error) };
   }
   return answer;
 }

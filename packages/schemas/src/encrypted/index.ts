@@ -1,5 +1,5 @@
 /* Recognizes the files that age and SOPS write, without a key. It decrypts nothing, and also runs in a browser. */
-import { encryptionOf, sopsTypeOf, type EncryptionFormat, type SopsType, type Violation } from '@skerry/protocol';
+import { encryptionOf, sopsTypeOf, type EncryptionFormat, type SopsType } from '@skerry/protocol';
 import { ParseError } from '../parsing/document.ts';
 import { checkAge } from './age.ts';
 import { PlaintextError, readSops, type Plaintext, type SopsDescription } from './sops.ts';
@@ -78,15 +78,6 @@ export function recognizeEncrypted(bytes: Uint8Array, key: string): Recognized |
   // An edit by hand can also break the syntax, which must not hide the value that it added. A name with `.sops.` has its own check.
   const isDamaged = others.length > 0 && own !== 'binary' && sopsMetadata.test(text);
   return isDamaged && damage ? { format: 'sops', type: own, problem: { ...damage, plaintext: 'rule' } } : null;
-}
-
-/**
- * The format that a violation demands, or null if it is about something else. Only the message carries the format, because clients of
- * earlier releases refuse a violation with another field.
- */
-export function requiredEncryptionOf({ rule, message }: Violation): EncryptionFormat | null {
-  if (rule !== 'encryption') return null;
-  return message.includes(`${subjects.age}:`) ? 'age' : 'sops';
 }
 
 /** Returns the field paths and the recipients of a SOPS file, or null if {@link encryptionProblem} refuses it. */

@@ -6,7 +6,7 @@ import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { filterOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
 import { reportRefusal } from './reports.ts';
-import { allRights, isSystemKey, systemPrefix, type KeyAction, type Rights } from './rights.ts';
+import { allRights, isSystemKey, systemPrefix, type AccessAction, type KeyAction, type Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
 type ListOperation = Extract<Operation, { kind: 'list' }>;
@@ -24,8 +24,8 @@ export type Decision =
   | { readonly kind: 'pass'; readonly request: ClientRequest; readonly responseFilter: ResponseFilter | null }
   /** Respond directly, without the replica. */
   | { readonly kind: 'answer'; readonly answer: Answer }
-  /** Reject the request. `why` is shown to the caller. */
-  | { readonly kind: 'refuse'; readonly why: string };
+  /** Reject the request. `why` is shown to the caller, and `action` is the right that it lacks. */
+  | { readonly kind: 'refuse'; readonly why: string; readonly action?: AccessAction };
 
 /**
  * Authorizes a request. All APIs go through this function. A request that names a key needs the right to that key,
@@ -38,7 +38,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   if ('skipSchema' in operation) {
     const { skipSchema: _, ...plain } = operation;
     if (rights.mayOperate) return decide({ ...request, operation: plain }, rights);
-    return { kind: 'refuse', why: skipNeedsOperate };
+    return { kind: 'refuse', why: skipNeedsOperate, action: 'operate' };
   }
   // Delivery records are the only system keys that clients may use. A call that names one has extended rights.
   if (!namesRecord(operation)) return decideByRules(request, rights);
@@ -145,7 +145,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'setHistory':
     case 'setLockRegion':
       if (rights.mayOperate) return { kind: 'pass', request, responseFilter: null };
-      return { kind: 'refuse', why: needsOperate };
+      return { kind: 'refuse', why: needsOperate, action: 'operate' };
   }
 }
 
@@ -186,17 +186,15 @@ function refuse(action: KeyAction, key: string): Decision {
   const record = parseRecordKey(key);
   if (record?.kind === 'schema' && action === 'write') {
     const why = `changing the schemas of ${JSON.stringify(record.prefix)} requires a role that allows "schema" on that prefix`;
-    return { kind: 'refuse', why };
+    return { kind: 'refuse', why, action: 'schema' };
   }
   if (record !== null) {
-    const verb = record.kind === 'report' && action === 'write' ? 'report on' : action;
-    const why = `no access rule allows this caller to ${verb} all keys under ${JSON.stringify(record.prefix)}`;
-    return { kind: 'refuse', why };
+    const isReport = record.kind === 'report' && action === 'write';
+    const why = `no access rule allows this caller to ${isReport ? 'report on' : action} all keys under ${JSON.stringify(record.prefix)}`;
+    return { kind: 'refuse', why, action: isReport ? 'report' : action };
   }
-  const why = isSystemKey(key)
-    ? 'system keys can be changed only with `skerry access`'
-    : `no access rule allows this caller to ${action} ${JSON.stringify(key)}`;
-  return { kind: 'refuse', why };
+  if (isSystemKey(key)) return { kind: 'refuse', why: 'system keys can be changed only with `skerry access`' };
+  return { kind: 'refuse', why: `no access rule allows this caller to ${action} ${JSON.stringify(key)}`, action };
 }
 
 function withoutValue(answer: NodeAnswer): NodeAnswer {

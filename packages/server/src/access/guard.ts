@@ -178,7 +178,15 @@ interface AuditedRequest {
 function auditDecision(decision: Decision, { request, caller, audit }: AuditedRequest): AccessResult {
   audit?.recordDecision(caller.name, request, decision.kind === 'refuse' ? decision.why : null);
   if (decision.kind !== 'refuse') return decision;
-  return { answer: { kind: 'error', code: 'FORBIDDEN', detail: `${caller.name}: ${decision.why}` } };
+  const { why, action } = decision;
+  return {
+    answer: {
+      kind: 'error',
+      code: 'FORBIDDEN',
+      detail: `${caller.name}: ${why}`,
+      ...(action && { details: { action } }),
+    },
+  };
 }
 
 /** Counts the request against its caller's rate limit. Returns the reason for a refusal, or null. */

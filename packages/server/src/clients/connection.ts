@@ -1,5 +1,6 @@
 import {
   decodeClientFrame,
+  detailsFeature,
   type ClientMessage,
   type ErrorCode,
   type FeaturesMessage,
@@ -22,6 +23,7 @@ import {
   type SeenMessage,
   type ServerMessage,
   withoutAddedFields,
+  withoutDetails,
   withoutIndirect,
 } from '@skerry/protocol';
 import { closeReason } from '@skerry/sockets';
@@ -101,6 +103,7 @@ export class ClientConnection implements RequestOwner {
   #knowsAddedFields = false;
   #knowsSchemas = false;
   #knowsIndirect = false;
+  #knowsDetails = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
@@ -175,7 +178,8 @@ export class ClientConnection implements RequestOwner {
   }
 
   /** The response in a form that the client's version can decode. */
-  #forClientVersion(answer: NodeAnswer): NodeAnswer {
+  #forClientVersion(full: NodeAnswer): NodeAnswer {
+    const answer = this.#knowsDetails ? full : withoutDetails(full);
     if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && !this.#knowsSchemas)
       return { ...answer, code: 'BAD_REQUEST', detail: `${answer.code}: ${answer.detail}` };
     const known = this.#knowsIndirect ? answer : withoutIndirect(answer);
@@ -350,6 +354,7 @@ export class ClientConnection implements RequestOwner {
         // capabilities.
         this.#knowsSchemas = message.features.includes(schemasFeature);
         this.#knowsIndirect = message.features.includes(indirectFeature);
+        this.#knowsDetails = message.features.includes(detailsFeature);
         this.#outbox.isLegacyClient = false;
         if (message.features.includes(pacingFeature))
           this.#outbox.startPacing(message.features.includes(smallPiecesFeature));

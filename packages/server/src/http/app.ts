@@ -115,7 +115,7 @@ function requireAuthenticated({ raw, routeOptions }: FastifyRequest, caller: Cal
 function handleUnrouted({ method, url }: FastifyRequest, reply: FastifyReply, methods: AllowedMethods): FastifyReply {
   const path = pathOf(url);
   const allowed = methods.at(path);
-  if (allowed.length === 0) throw new HttpError('NOT_FOUND', path);
+  if (allowed.length === 0) throw new HttpError('NOT_FOUND', path, { details: { route: path } });
   if (method !== 'OPTIONS') throw new HttpError('METHOD_NOT_ALLOWED', `${method} ${path}`);
   return answerPreflight(reply, allowed);
 }

@@ -15,8 +15,8 @@ import { HttpError, receiptAddress, ticketAddress } from './problem.ts';
 
 type Of<Kind extends Answer['kind']> = Extract<Answer, { kind: Kind }>;
 
-export function problemOf({ code, detail, ticket }: Of<'error'>): HttpError {
-  return new HttpError(code, detail, ticket === undefined ? {} : { ticket });
+export function problemOf({ code, detail, details, ticket }: Of<'error'>): HttpError {
+  return new HttpError(code, detail, ticket === undefined ? { details } : { details, ticket });
 }
 
 /** Narrows a response to `kind`. Throws an error response as an {@link HttpError}. */

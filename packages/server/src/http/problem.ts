@@ -1,4 +1,4 @@
-import { errorEntry, type ErrorCode, type HttpProblem, type HttpViolation } from '@skerry/protocol';
+import { errorEntry, type ErrorCode, type ErrorDetails, type HttpProblem, type HttpViolation } from '@skerry/protocol';
 
 /** The response header that names the responding region. */
 export const regionHeader = 'skerry-region';
@@ -12,6 +12,7 @@ export class HttpError extends Error {
     code: ErrorCode,
     detail: string,
     options: {
+      readonly details?: ErrorDetails | undefined;
       readonly definite?: boolean;
       readonly ticket?: string;
       readonly deleted?: number;
@@ -26,6 +27,7 @@ export class HttpError extends Error {
       title: entry.text,
       status: entry.httpStatus,
       detail,
+      ...(options.details && { details: options.details }),
       code,
       // An error that carries a ticket is always indefinite, regardless of the error table.
       definite: options.ticket === undefined && (options.definite ?? entry.definite),

@@ -151,7 +151,11 @@ export class SchemaRoutes {
     const values = `${after === null ? '' : 'at least '}${count} stored ${count === 1 ? 'value violates' : 'values violate'}`;
     const example =
       violations[0] === undefined ? '' : `. The first is ${violationText(violations[0].key, violations[0])}`;
-    throw new HttpError('SCHEMA_VIOLATION', `${values} the schema, so it was not set${example}`, { violations });
+    const details = after === null ? { count } : { countMin: count };
+    throw new HttpError('SCHEMA_VIOLATION', `${values} the schema, so it was not set${example}`, {
+      violations,
+      details,
+    });
   }
 
   async #delete(reply: FastifyReply): Promise<HttpSchemaResponse> {

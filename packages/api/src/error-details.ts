@@ -1,0 +1,28 @@
+/** Facts about an error, for programs. Each field belongs to certain codes, and can be absent even with those. */
+export interface ErrorDetails {
+  /** `FORBIDDEN`: the action that the token lacks, such as `write` or `operate`. */
+  readonly action?: string;
+  /** `WRONG_TYPE`: the type of the key's value, such as `register` or `counter`. */
+  readonly type?: string;
+  /** `KEY_TOO_LONG`, `VALUE_TOO_LARGE`, `TXN_TOO_LARGE`, `LIMIT_EXCEEDED`: the size limit that was exceeded. */
+  readonly bytesMax?: number;
+  /** With `bytesMax`: the setting or option that raises it, such as `limits.valueBytesMax`. Absent if the limit is fixed. */
+  readonly setting?: string;
+  /** `SCHEMA_VIOLATION` of a schema that is being set: the number of stored values that violate it. */
+  readonly count?: number;
+  /** Takes the place of `count` if the node has stopped counting. */
+  readonly countMin?: number;
+  /** `NOT_FOUND`: the path, if the HTTP API has no such route. */
+  readonly route?: string;
+}
+
+/** The type of each field. A reader skips the fields that it does not know, so adding one needs no new feature of the protocol. */
+export const errorDetailTypes: Readonly<Record<keyof ErrorDetails, 'string' | 'number'>> = {
+  action: 'string',
+  type: 'string',
+  bytesMax: 'number',
+  setting: 'string',
+  count: 'number',
+  countMin: 'number',
+  route: 'string',
+};
