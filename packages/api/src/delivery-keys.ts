@@ -64,7 +64,7 @@ export function holdsValues(key: string): boolean {
   return record?.kind === 'rollout' && valueHolder.test(record.name);
 }
 
-const valueTrace = /^(?:events\/[^/]*\/abort$|controller\/(?:undo|record)\/|failure\/)/;
+const valueTrace = /^(?:events\/[^/]*\/abort$|controller\/(?:undo|record|summary)\/|failure\/)/;
 
 /** True for the records that a purge can change. They contain values, hashes of values, or the output of a failed check. */
 export function isPurgeable(key: string): boolean {

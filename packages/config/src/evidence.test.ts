@@ -86,7 +86,7 @@ describe('the status report of an instance', () => {
     await follow({ health: undefined });
     const first = cluster.entries.get(keys.report(cluster.report?.process ?? ''))?.version ?? '';
     await pass(10_000);
-    expect([cluster.writes.length, cluster.report?.hasCheck, cluster.report?.sinceMs]).toEqual([1, false, undefined]);
+    expect([cluster.reports.length, cluster.report?.hasCheck, cluster.report?.sinceMs]).toEqual([1, false, undefined]);
     cluster.loseLease();
     await pass(2_000);
     expect(cluster.report?.sinceMs).toBe(timeOfVersion(first));

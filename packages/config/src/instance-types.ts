@@ -3,7 +3,10 @@ import type { EncryptionFormat } from '@skerry/protocol';
 import type { Decrypt } from './secrets.ts';
 
 /** The parts of a client that an instance uses. */
-export type InstanceClient = Pick<Client, 'watch' | 'close' | 'home' | 'lease' | 'set' | 'runtime' | 'connection'> &
+export type InstanceClient = Pick<
+  Client,
+  'watch' | 'close' | 'home' | 'lease' | 'get' | 'list' | 'set' | 'runtime' | 'connection'
+> &
   Partial<Pick<Client, 'watchWhole' | 'inRegion' | 'failover' | 'cluster' | 'onWrongCluster'>>;
 
 /** Makes a binding an instance, which reports its state and takes part in staged rollouts. */

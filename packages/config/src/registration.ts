@@ -12,6 +12,7 @@ import type { Candidates } from './candidates.ts';
 import { farewellMs, revokeWithin, storeNotice } from './farewell.ts';
 import type { InstanceClient } from './instance-types.ts';
 import { watchRecord, watchRollout } from './record-watches.ts';
+import { markSeen } from './seen.ts';
 import { backoffMs, passed } from './timing.ts';
 
 /** The instance, as its registration sees it. */
@@ -28,10 +29,12 @@ export interface Registrant {
   readonly onError: (error: unknown) => void;
 }
 
-/** The report fields that carry over from one registration of an instance to the next. */
+/** The state that carries over from one registration of an instance to the next. */
 export interface Lineage {
   sinceMs: number | null;
   earlier: readonly string[];
+  /** The prefix is known to have the record that an instance has been seen. */
+  isSeen: boolean;
 }
 
 /**
@@ -56,7 +59,7 @@ export class Registration {
   readonly #via: string | null;
   readonly #client: InstanceClient;
   /** The client of the region that holds the lease. */
-  readonly #served: Pick<Client, 'watch' | 'lease' | 'set' | 'connection'>;
+  readonly #served: Pick<Client, 'watch' | 'lease' | 'get' | 'list' | 'set' | 'connection'>;
   readonly #owner: Registrant;
   readonly #lineage: Lineage;
   readonly #ended = new AbortController();
@@ -71,6 +74,7 @@ export class Registration {
   /** The stop notice to store, and what must be stored before it. */
   #notice: { readonly rollout: string | null; readonly after: Promise<void> } | null = null;
   #hasMoved = false;
+  #hasBegunMarking = false;
 
   constructor(client: InstanceClient, owner: Registrant, lineage: Lineage) {
     this.#client = client;
@@ -195,6 +199,7 @@ export class Registration {
         const value = sinceMs === null ? text : JSON.stringify({ ...report, sinceMs } satisfies InstanceReport);
         const response = await this.#served.set(lease.key, value, { lease: lease.id, failover: false, signal });
         if (response.valid) this.#written = text;
+        if (response.valid) void this.#markSeen();
         if (response.valid && response.version) this.#lineage.sinceMs ??= timeOfVersion(response.version);
       } catch (error) {
         if (signal.aborted || (error instanceof SkerryError && error.code === 'LEASE_NOT_FOUND')) throw error;
@@ -203,6 +208,19 @@ export class Registration {
       if (this.#written === null) await passed(runtime, backoffMs(retries++), signal);
     }
     this.#isWriting = false;
+  }
+
+  /** A failure does not end the registration, because a controller that sees the report writes the same record. */
+  async #markSeen(): Promise<void> {
+    if (this.#lineage.isSeen || this.#hasBegunMarking) return;
+    this.#hasBegunMarking = true;
+    const { keys, runtime, onError } = this.#owner;
+    const { signal } = this.#ended;
+    try {
+      this.#lineage.isSeen = await markSeen(this.#served, { keys, process: this.process, runtime, signal });
+    } catch (error) {
+      if (!signal.aborted) onError(error);
+    }
   }
 
   #report(): InstanceReport {

@@ -13,7 +13,7 @@ const spreadMs = 20_000;
 /** Keeps an instance registered, and stores its failures, which outlast registrations and clients. */
 export class Reporter {
   readonly #owner: Registrant;
-  readonly #lineage: Lineage = { sinceMs: null, earlier: [] };
+  readonly #lineage: Lineage = { sinceMs: null, earlier: [], isSeen: false };
   #registration: Registration | null = null;
   /** The failures that are not stored yet, by key. */
   readonly #failures = new Map<string, InstanceFailure>();

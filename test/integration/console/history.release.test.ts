@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { DevProcess } from '../../harness/dev.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
+import { putRecords } from '../../lib/reports.ts';
 import { runOn } from '../cli/dev-commands.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { settingsOf, startFleet } from './fleet.ts';
@@ -322,7 +323,7 @@ describe.skipIf(chromiumPath === null)(
       });
       await open('rollouts', 'large/');
       await page.getByText('No instance is registered').waitFor();
-      for (let at = 0; at < writes.length; at += 250) await root.txn({ then: writes.slice(at, at + 250) });
+      await putRecords(root, writes);
       await page.getByRole('heading', { name: '2,000 instances', exact: true }).waitFor();
       expect(await page.locator('.fleet li').first().textContent()).toBe('web-1999: <b>diskU+202E full');
       expect(await page.locator('main *').count()).toBeLessThan(400);

@@ -2,6 +2,7 @@ import { connect, type Client } from '@skerry/client';
 import { followOverview, readOverview, type PrefixOverview, type RolloutClient } from '@skerry/delivery';
 import { recordKey, rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { putRecords } from '../../lib/reports.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { bootstrapToken, clientWith, counted, expectBoundedCost } from './overview-cost.ts';
 import { commitOf, putApplied, putEnded, putReports, putRole } from './records.ts';
@@ -61,7 +62,7 @@ test('the overview ignores superseded instance reports, and counts the instances
     { name: 'web-5', region: 'lost', via: 'region-1', earlier: ['p5'] },
     { state: 'baking' },
   ]);
-  await root.set(rolloutKeys('count/').report('broken'), '{');
+  await putRecords(root, [{ set: rolloutKeys('count/').report('broken'), value: '{' }]);
   const counts = { instances: 7, baking: 1, unhealthy: 2, unknown: 2 };
   expect((await readOverview(root)).prefixes).toEqual([
     { prefix: 'count/', applied: null, ...counts, expected: 1, rollout: { state: 'none' } },

@@ -2,8 +2,9 @@ import type { Client } from '@skerry/client';
 import type { Commit } from '@skerry/delivery';
 import { recordKey, rolloutKeys, type InstanceReport } from '@skerry/protocol';
 import { encodeRecord } from '../../../packages/delivery/src/record.ts';
+import { putRecords } from '../../lib/reports.ts';
 
-/** Stores reports without a lease. By default, the one at index N is that of the healthy instance `web-N` with the process ID `pN`. */
+/** Stores reports. By default, the one at index N is that of the healthy instance `web-N` with the process ID `pN`. */
 export async function putReports(
   db: Client,
   prefix: string,
@@ -23,7 +24,7 @@ export async function putReports(
     };
     return { set: rolloutKeys(prefix).report(report.process), value: JSON.stringify(report) };
   });
-  for (let at = 0; at < writes.length; at += 250) await db.txn({ then: writes.slice(at, at + 250) });
+  await putRecords(db, writes);
 }
 
 /** A commit whose hash repeats `digits`. */

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { TestRegion } from '../../../packages/server/src/testing/region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { putRecords } from '../../lib/reports.ts';
 
 let north: HttpRegion;
 let south: TestRegion;
@@ -42,7 +43,7 @@ async function expectStates(metric: string, prefix: string, states: Record<strin
 }
 
 async function put(key: string, record: unknown = {}): Promise<void> {
-  await db.set(key, JSON.stringify(record));
+  await putRecords(db, [{ set: key, value: JSON.stringify(record) }]);
 }
 
 function report(prefix: string, process: string, fields: Partial<InstanceReport> = {}): Promise<void> {

@@ -3,6 +3,7 @@ import { earlierVerdicts, plan, rolloutChanges, rolloutStatus } from '@skerry/de
 import { recordKey } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { endpointOf, startRegion } from '../../harness/in-process.ts';
+import { putRecords } from '../../lib/reports.ts';
 import { readJson } from './folders.ts';
 
 /*
@@ -18,7 +19,7 @@ test('the rollout records of version 0.5 keep their meaning', async () => {
   const writes = (['rollout', 'report'] as const).flatMap((kind) =>
     Object.entries(records[kind]).map(([name, value]) => ({ set: recordKey(kind, 'shop/', name), value })),
   );
-  await db.txn({ then: writes });
+  await putRecords(db, writes);
 
   const { open, summaries, regions } = await rolloutStatus(db, 'shop/');
   expect(summaries).toMatchObject([

@@ -63,6 +63,15 @@ export class FakeCluster {
       },
       close: () => Promise.resolve(),
       watch: (key: string, options: { prefix: boolean; signal: AbortSignal }) => this.#watch(key, options),
+      get: async (key: string) => {
+        await reach(home);
+        return { valid: true, version: this.entries.get(key)?.version ?? null };
+      },
+      list: async (prefix: string, { limit }: { limit: number }) => {
+        await reach(home);
+        const keys = [...this.entries.keys()].filter((key) => key.startsWith(prefix)).sort();
+        return { entries: keys.slice(0, limit).map((key) => ({ key })) };
+      },
       lease: async (ttlMs: number, { key, signal }: { key: string; signal?: AbortSignal }) => {
         await reach(home, signal);
         const record = { region: home, ttlMs, isRenewed: true };

@@ -1,13 +1,16 @@
 import { regionId, utf8Encode } from '@skerry/base';
 import {
   deliveryPrefix,
+  detailsFeature,
   partitionOf,
   recordKey,
   recordsUnder,
   reportBytesMax,
+  reportLeaseMsMax,
   rolloutKeys,
   ticketText,
   type Answer,
+  type InstanceReport,
 } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
@@ -123,9 +126,64 @@ describe('the records of a rollout', () => {
     const large = { kind: 'set', key: report, value: new Uint8Array(reportBytesMax + 1) } as const;
     const txn = { kind: 'txn', compares: [], then: [], otherwise: [large] } as const;
     expect(await outcomes(instance, [{ ...large, consistent: false }, txn])).toEqual(['BAD_REQUEST']);
-    expect(await outcomes(await clientWith('owner', 'shop/', ['write']), [setOf(keys.report('p2'), '')])).toEqual([
+    expect(await outcomes(await clientWith('owner', 'shop/', ['write']), [setOf(report, '', 'mine')])).toEqual(['key']);
+    expect(await outcomes(instance, [setOf(keys.seen, '{}')])).toEqual(['key']);
+  });
+
+  /** Every form of request that can write the value. */
+  function formsOf(key: string, value: string, lease?: string): Parameters<TokenClient['ask']>[0][] {
+    const step = { kind: 'set', key, value: utf8Encode(value), ...(lease !== undefined && { lease }) } as const;
+    return [
+      { ...step, consistent: true },
+      { ...step, consistent: false },
+      { kind: 'txn', compares: [], then: [step], otherwise: [] },
+      { kind: 'txn', compares: [], then: [], otherwise: [step] },
+    ];
+  }
+
+  function reading(...reads: InstanceReport['reads']): string {
+    const fields = { name: 'web', process: 'p1', region: 'r', version: null, rollout: null, reason: null };
+    return JSON.stringify({ ...fields, reads, state: 'healthy' } satisfies InstanceReport);
+  }
+
+  it("an instance's report needs a lease of at most an hour, whatever the token and the form of the write", async () => {
+    const value = reading({ key: 'shop/', prefix: true });
+    const long = { ...grant('long', report), ttlMs: reportLeaseMsMax + 1 };
+    const quorumless = formsOf(report, value, 'mine').slice(1, 2);
+    const refused = [...formsOf(report, value), ...formsOf(keys.report('p1/x'), value), ...quorumless, long];
+    for (const client of [instance, admin]) expect(await outcomes(client, refused)).toEqual(['BAD_REQUEST']);
+  });
+
+  it("a report cannot have the name of a controller's record", async () => {
+    const names = ['events/r1/start', 'selection/p1', 'stage/r1/1', 'controller/instance/p1'];
+    const writes = names.flatMap((name) => formsOf(recordKey('report', 'shop/', name), '{}'));
+    expect(await outcomes(instance, writes)).toEqual(['BAD_REQUEST']);
+  });
+
+  it('a report can claim to read only the keys that its token can read or watch', async () => {
+    const own = { key: 'shop/eu/', prefix: true };
+    const claims = [
+      ...['bank/', '', 'shop'].map((key) => ({ key, prefix: true })),
+      { key: 'bank/rate', prefix: false },
+    ];
+    const writes = claims.flatMap((claim) => formsOf(report, reading(own, claim), 'mine'));
+    expect(await outcomes(instance, writes)).toEqual(['FORBIDDEN']);
+    const rules = [
+      { prefix: 'shop/', allow: ['read', 'report'] },
+      { prefix: 'bank/', allow: ['watch'] },
+    ];
+    const client = await secure.connect(await secure.token('layered', rules));
+    expect(await outcomes(client, [setOf(report, reading(own, { key: 'bank/', prefix: true }), 'mine')])).toEqual([
       'key',
     ]);
+  });
+
+  it('only a client that has announced the feature receives the details of an error', async () => {
+    const client = await clientWith('detailed', 'shop/', ['read']);
+    const refusal = await client.ask(setOf(report, '{}', 'mine'));
+    expect(refusal).toEqual({ kind: 'error', code: 'FORBIDDEN', detail: expect.any(String) as string });
+    client.socket.send({ kind: 'features', features: [detailsFeature] });
+    expect(await client.ask(setOf(report, '{}', 'mine'))).toEqual({ ...refusal, details: { action: 'report' } });
   });
 
   it('a token without "report" or "write" changes nothing', async () => {
@@ -187,7 +245,7 @@ describe('the records of a rollout', () => {
 
   it('a prefix nested in a managed prefix accepts reports and aborts but cannot start a rollout, and malformed record keys are refused', async () => {
     const nested = rolloutKeys('shop/eu/');
-    expect(await outcomes(admin, [setOf(nested.report('p1'), ''), setOf(nested.abort('r1'), '')])).toEqual(['key']);
+    expect(await outcomes(admin, [setOf(nested.seen, ''), setOf(nested.abort('r1'), '')])).toEqual(['key']);
     const refused = [nested.current, rolloutKeys('shop').abort('r1'), `${deliveryPrefix}other/shop/\0`];
     expect(
       await outcomes(

@@ -38,14 +38,17 @@ export interface Coverage {
 }
 
 /** The records of one rollout that name its keys, or that decide whether it is open. */
-type Records = Readonly<Record<'start' | 'archive' | 'undo' | 'abort' | 'promotion', Stored | null>>;
+type Records = Readonly<Record<'start' | 'archive' | 'undo' | 'summary' | 'abort' | 'promotion', Stored | null>>;
 
 interface Rollout {
   readonly keys: RolloutKeys;
   readonly id: string;
 }
 
-const undoSchema = z.array(z.looseObject({ key: z.string(), hash: z.string().nullable() }));
+const hashesSchema = z.array(z.looseObject({ key: z.string(), hash: z.string().nullable() }));
+type Hashes = z.infer<typeof hashesSchema>;
+/** `firstVersion` is the version that the summary had before a purge rewrote it. Controllers order rollouts by it. */
+const summarySchema = z.looseObject({ hashes: hashesSchema.optional(), firstVersion: z.string().optional() });
 const erasedReason = 'the reason was erased by a purge';
 /** How often a rollout is read again because a controller changed its records meanwhile. */
 const attemptsMax = 10;
@@ -62,7 +65,7 @@ export async function eraseFromRecords(store: RecordStore, coverage: Coverage): 
     const keys = rolloutKeys(prefix);
     const ids = new Set<string>();
     // The cleanup turns a start into an archive, so this order cannot miss both.
-    for (const under of [keys.events('').slice(0, -1), keys.undo(''), keys.archive('')])
+    for (const under of [keys.events('').slice(0, -1), keys.undo(''), keys.archive(''), keys.summary('')])
       for (const key of await store.keys(under)) ids.add(key.slice(under.length).split('/', 1)[0] ?? '');
     for (const id of ids) if (await eraseFromRollout(store, { keys, id }, coverage)) hasErased = true;
   }
@@ -77,6 +80,7 @@ async function eraseFromRollout(store: RecordStore, rollout: Rollout, coverage: 
       start: await read('start'),
       archive: await read('archive'),
       undo: await read('undo'),
+      summary: await read('summary'),
       abort: await read('abort'),
       promotion: await read('promotion'),
     };
@@ -124,17 +128,21 @@ function candidateErasure({ keys, id }: Rollout, records: Records, coverage: Cov
     // The marks of omitted values can make an archive larger than its start.
     writes.push(archive.value.length <= candidateLimits.bytesMax ? archive : { kind: 'delete', key: archive.key });
   }
-  const undo = undoOf(records.undo);
-  const hasPurgedHash = ({ key: changed, hash }: (typeof undo)[number]): boolean =>
-    changed === key && hash !== null && hash !== erasedHash && !kept.includes(hash);
-  if (undo.some(hasPurgedHash))
-    writes.push(
-      setJson(
-        keys.undo(id),
-        undo.map((entry) => (hasPurgedHash(entry) ? { ...entry, hash: erasedHash } : entry)),
-      ),
-    );
+  const undo = withoutPurgedHash(undoOf(records.undo), coverage);
+  if (undo !== null) writes.push(setJson(keys.undo(id), undo));
+  const summary = summaryOf(records.summary);
+  const hashes = withoutPurgedHash(summary?.hashes ?? [], coverage);
+  if (hashes !== null) writes.push(setJson(keys.summary(id), { ...summary, hashes }));
   return writes;
+}
+
+/** Returns null if the list has no hash to erase. */
+function withoutPurgedHash(hashes: Hashes, { key, kept }: Coverage): Hashes | null {
+  const isPurged = ({ key: changed, hash }: Hashes[number]): boolean =>
+    changed === key && hash !== null && hash !== erasedHash && !kept.includes(hash);
+  return hashes.some(isPurged)
+    ? hashes.map((entry) => (isPurged(entry) ? { ...entry, hash: erasedHash } : entry))
+    : null;
 }
 
 /** True if the records no longer tell which value of the key an aborted candidate had: it was secret, or its archive is gone. */
@@ -182,17 +190,24 @@ function abortErasure(key: string, stored: Stored | null): TxnOperation[] {
   return [setJson(key, { ...abort, reason, instance: { ...instance, reason: erasedReason } })];
 }
 
-/** The undo list is written with the start, and outlasts it. */
-function startVersion({ start, undo, abort, promotion, archive }: Records): string {
-  return [start, undo, abort, promotion, archive].flatMap((record) => record?.version ?? []).toSorted()[0] ?? '';
+/** The undo list and the summary are written with the start, and outlast it. */
+function startVersion({ start, undo, summary, abort, promotion, archive }: Records): string {
+  const versions = [start, undo, abort, promotion, archive].map((record) => record?.version);
+  return [...versions, summaryOf(summary)?.firstVersion].filter((version) => version !== undefined).toSorted()[0] ?? '';
 }
 
 function changesOf(stored: Stored | null): readonly ArchivedChange[] {
   return readArchivedChanges(stored?.value ?? null)?.changes ?? [];
 }
 
-function undoOf(stored: Stored | null): z.infer<typeof undoSchema> {
-  return stored?.value == null ? [] : (undoSchema.safeParse(parseJson(stored.value)).data ?? []);
+function undoOf(stored: Stored | null): Hashes {
+  return stored?.value == null ? [] : (hashesSchema.safeParse(parseJson(stored.value)).data ?? []);
+}
+
+function summaryOf(stored: Stored | null): z.infer<typeof summarySchema> | undefined {
+  if (stored?.value == null) return undefined;
+  const summary = summarySchema.safeParse(parseJson(stored.value)).data;
+  return summary && { ...summary, firstVersion: summary.firstVersion ?? stored.version };
 }
 
 function setJson(key: string, record: object): Extract<TxnOperation, { kind: 'set' }> {

@@ -111,6 +111,18 @@ it("a purge by a token that may write only one key erases that key's old values 
   expect(await recordsOf(prefix)).toEqual(after);
 });
 
+it('a purge erases a hash from a summary that has outlasted its rollout, and keeps the version that orders the summary', async () => {
+  const key = rolloutKeys('verdict/').summary('r1');
+  const hashes = ['pw', 'pin', 'port'].map((name) => ({ key: `verdict/${name}`, hash: hashOf(utf8Encode(name)) }));
+  const written = await admin.ask(setOf(key, JSON.stringify({ message: 'rotate', hashes })));
+  for (const name of ['pw', 'pin']) await purge(`verdict/${name}`);
+  expect(JSON.parse((await admin.value(key)) ?? '')).toEqual({
+    message: 'rotate',
+    hashes: [{ key: 'verdict/pw', hash: 'purged' }, { key: 'verdict/pin', hash: 'purged' }, hashes[2]],
+    firstVersion: written.kind === 'key' ? written.version : 'unknown',
+  });
+});
+
 it('a purge erases the value of a key that a rollout deleted, from the records of every prefix that contains the key', async () => {
   for (const prefix of ['pruned/', 'pruned/db/']) {
     const name = 'pruned/db/pw'.slice(prefix.length);

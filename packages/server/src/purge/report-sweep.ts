@@ -41,7 +41,7 @@ export class ReportSweep {
     if (this.#isStopped) return;
     const run = async (): Promise<void> => {
       try {
-        await this.#sweep();
+        await this.sweep();
       } catch (error) {
         if (!this.#isStopped)
           this.#options.log.warn(`cannot delete the reports that do not expire yet: ${(error as Error).message}`);
@@ -51,7 +51,8 @@ export class ReportSweep {
     this.#timer = setTimeout(() => void run(), delayMs).unref();
   }
 
-  async #sweep(): Promise<void> {
+  /** One pass over the partitions that this node leads. */
+  async sweep(): Promise<void> {
     const { replica, log } = this.#options;
     const query = { prefix: recordsUnder('report', ''), ttlMsMax: reportLeaseMsMax };
     for (const found of replica()?.lastingKeys(query) ?? []) {

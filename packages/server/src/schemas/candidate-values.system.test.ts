@@ -125,7 +125,7 @@ describe('with an audited prefix, a read of a rollout record', () => {
     const operations = Array.from({ length: 20 }, (_, at) => [
       watch(keys.current, false),
       watch(keys.selection(`p${at}`), false),
-      setOf(keys.report(`p${at}`), '{}'),
+      setOf(keys.stopped(`p${at}`), '{}'),
     ]);
     expect(await audited(instance, operations.flat())).toMatchObject([
       { who: expect.stringContaining('instance'), keys: ['shop/'] },
