@@ -255,7 +255,7 @@ describe('a connection', () => {
     for (let i = 0; i < 100; i++) void db.get(`k${i}`);
     await cluster.host.settle();
     expect(cluster.frames.length).toBe(1);
-    expect(cluster.frames[0]?.length).toBe(100);
+    expect(cluster.frames[0]?.filter(({ kind }) => kind === 'request').length).toBe(100);
     expect(new Set(cluster.requests.map(({ request }) => request.requestId)).size).toBe(100);
   });
 
@@ -265,7 +265,8 @@ describe('a connection', () => {
     cluster.frames.length = 0;
     for (let i = 0; i < 300; i++) void db.get(`k${i}`, { consistent: false });
     await cluster.host.settle();
-    expect(cluster.frames.map((frame) => frame.length)).toEqual([64, 64, 64, 64, 44]);
+    // The client's features precede its first request.
+    expect(cluster.frames.map((frame) => frame.length)).toEqual([1 + 64, 64, 64, 64, 44]);
     cluster.frames.length = 0;
     void db.get('k');
     for (let i = 0; i < 300; i++) void db.get(`k${i}`, { consistent: false });

@@ -250,7 +250,9 @@ export class Link {
     this.#queue.push(message);
     this.#queueBytes += estimateBytes;
     if (isLocalRead(message)) this.#localReads++;
-    const isEnough = this.#localReads >= localReadsPerFrame && this.#localReads === this.#queue.length;
+    const isEnough =
+      this.#localReads >= localReadsPerFrame &&
+      this.#localReads + Number(this.#queue[0]?.kind === 'features') === this.#queue.length;
     if (isEnough || this.#queueBytes >= frameTargetBytes) {
       this.#flush();
       return;

@@ -59,6 +59,7 @@ describe('authorization of a named key', () => {
     expect(ask({ kind: 'txn', compares: [], then, otherwise: [] }, app)).toEqual({
       kind: 'refuse',
       why: 'no access rule allows this caller to write "shared/a"',
+      action: 'write',
     });
   });
 

@@ -17,7 +17,7 @@ test('a node deletes the stored reports of instances that would not expire, and 
   const opened = vi.spyOn(OpenRequests.prototype, 'open');
   const started = vi.spyOn(ReportSweep.prototype, 'start');
   onTestFinished(() => void vi.restoreAllMocks());
-  const north = await HttpRegion.start(['a'], { partitions: 2, region: 'north', regions: 'south' });
+  const north = await HttpRegion.start(['a'], { partitions: 1, region: 'north', regions: 'south' });
   onTestFinished(() => north.stop());
   const requests = opened.mock.contexts[0] as OpenRequests;
   const regions = `north=${north.secure.server.peerUrl}`;
