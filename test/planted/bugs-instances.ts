@@ -52,9 +52,9 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'Under a candidate, the version to return to does not follow the stored values.',
     edits: [
       {
-        file: 'packages/config/src/instance.ts',
-        find: 'this.#stepToStandby() ?? this.#stepToWanted()',
-        replace: 'this.#stepToWanted()',
+        file: 'packages/config/src/next-step.ts',
+        find: 'stepToStandby(state, situation) ??',
+        replace: '',
       },
     ],
     caughtBy: seed(19, '--instances'),

@@ -4,41 +4,29 @@ import type { Runtime } from '@skerry/client';
 import { prefixProblem, rolloutKeys } from '@skerry/protocol';
 import { Bake } from './bake.ts';
 import { Candidates } from './candidates.ts';
-import { DamageWatch, type VerifyOptions } from './damage-watch.ts';
+import { DamageWatch } from './damage-watch.ts';
 import { Health } from './health.ts';
+import {
+  activeOf,
+  announcedOf,
+  failureOf,
+  initialState,
+  isSettled,
+  mayRunCandidate,
+  type InstanceState,
+} from './instance-state.ts';
 import { evidenceOf, shorten, statusOf, type Facts } from './instance-status.ts';
-import type { InstanceClient, InstanceProblem, InstanceStatus, RolloutOptions } from './instance-types.ts';
+import { transition, type InstanceEvent } from './instance-transition.ts';
+import type { InstanceClient, InstanceStatus, RolloutOptions } from './instance-types.ts';
+import { nextStep, type Goal } from './next-step.ts';
 import { Reporter } from './reporter.ts';
-import { Retries, type Step } from './retries.ts';
-import { causeOf, messageOf } from './source.ts';
+import { Retries } from './retries.ts';
+import { causeOf } from './source.ts';
+import { StepRunner, type Steps } from './step-runner.ts';
 import { readsOf, type Layered } from './stored-versions.ts';
 import { overridden, type Version } from './version.ts';
 
-/** The application's side. The steps run one at a time, and fail by throwing. `T` is the result of a check. */
-export interface Steps<T> extends VerifyOptions {
-  /** `known` has the results of the versions that the instance still holds. */
-  readonly check: (version: Version, known: readonly T[], signal: AbortSignal) => Promise<T>;
-  readonly activate: (version: Version, checked: T, signal: AbortSignal) => void | Promise<void>;
-  /** Saves a stored version that has passed its check: the active one, or the one to return to from a candidate. */
-  readonly keep: (version: Version, checked: T) => void | Promise<void>;
-  /** Removes the active candidate from the application when there is no good stored version to return to. */
-  readonly withdraw?: (() => void | Promise<void>) | undefined;
-  /** Returns true if this error of `check` depends only on the values, so that a retry would fail too. */
-  readonly isCheckFinal: (error: unknown) => boolean;
-  /** Only the application itself closes the instance, so a stop is clean whatever the health checks say. */
-  readonly isStopAlwaysClean: boolean;
-  readonly onStatus?: ((status: InstanceStatus) => void) | undefined;
-  readonly onProblem: (problem: InstanceProblem) => void;
-}
-
-interface Checked<T> {
-  readonly version: Version;
-  readonly value: T;
-}
-
 const nameBytesMax = 255;
-/** If the activation of a candidate takes longer than this, the report names the candidate before the activation ends. */
-const slowActivationMs = 1_000;
 
 /**
  * A reconciliation loop: it compares the version that the application should run with the version that it does run, and
@@ -53,33 +41,19 @@ export class Instance<T> {
   readonly #closed = new AbortController();
   readonly #retries: Retries;
   readonly #damage: DamageWatch;
+  readonly #runner: StepRunner<T>;
+  /** Changes only through {@link transition}. */
+  #state: InstanceState<T> = initialState;
+  /** The latest state of the stored keys. Null until it has arrived, as is the goal. */
   #stored: Layered | null = null;
-  /** The stored version, while a candidate that is not promoted hides it. */
-  #hidden: Version | null = null;
-  /** The stored version, or a candidate over it. */
-  #wanted: Version | null = null;
-  /** The last version that passed its check. */
-  #checked: Checked<T> | null = null;
-  /** Null before the first activation, and after one that failed. */
-  #active: Checked<T> | null = null;
-  /** The version to return to: the last stored or promoted one that was active, or was kept while a candidate ran. */
-  #good: Checked<T> | null = null;
-  /** The application may be running a candidate: its activation began, and no other has succeeded since. */
-  #isOnCandidate = false;
-  #isActivating = false;
-  /** The candidate that is being activated, once that has taken {@link slowActivationMs}. */
-  #slow: Version | null = null;
+  #goal: Goal | null = null;
   /** The bake of the latest trial. It outlasts the trial, because the report names a candidate until the application has left it. */
   #bake: Bake | null = null;
-  /** Why the last activation outside a trial failed. Null once one has succeeded. */
-  #stuck: string | null = null;
-  /** The revision of the stored version that was last kept. */
-  #kept: string | null = null;
-  /** After `close()`, the return from a candidate has been attempted. */
-  #hasLeft = false;
-  #checking: { readonly version: Version; readonly stop: AbortController } | null = null;
+  /** The loop that runs the steps. Null while no step is due. */
   #working: Promise<void> | null = null;
+  /** Cancels the timer of the next retry, or of the next deadline of a candidate. */
   #cancelTimer: () => void = () => {};
+  /** The status, the health and the registration error that were last passed on, so that only changes are. */
   #published = '';
   #publishedHealth = '';
   #lastError = '';
@@ -119,6 +93,23 @@ export class Instance<T> {
       },
     });
     this.#damage = new DamageWatch(steps, runtime, () => this.#update());
+    this.#runner = new StepRunner(steps, {
+      runtime,
+      health: this.#health,
+      retries: this.#retries,
+      damage: this.#damage,
+      closed: this.#closed.signal,
+      state: () => this.#state,
+      goal: () => this.#goal,
+      apply: (event) => this.#apply(event),
+      isOnTrial: ({ rollout }) => rollout === this.#candidates.trial?.id,
+      isBaking: () => this.#running !== null,
+      onSlowActivation: () => this.#publish(),
+      onDamage: () => {
+        if (this.#bake !== null) this.#bake.effect = null;
+      },
+      onTrialFailure: (reason) => this.#fail(reason),
+    });
   }
 
   get status(): InstanceStatus {
@@ -127,13 +118,14 @@ export class Instance<T> {
 
   /** Why the wanted version is not active: its check or an activation failed. */
   get failure(): string | null {
-    const digest = this.#wanted?.digest;
-    return this.#retries.reasonOf('check', digest) ?? this.#retries.reasonOf('activate', digest) ?? this.#stuck;
+    const digest = this.#goal?.wanted.digest;
+    const retried = this.#retries.reasonOf('check', digest) ?? this.#retries.reasonOf('activate', digest);
+    return retried ?? failureOf(this.#state.application);
   }
 
   /** Offers the last good stored version of an earlier process. */
   seed(version: Version, value: T): void {
-    this.#good ??= { version, value };
+    this.#apply({ kind: 'seeded', target: { version, value } });
     this.#update();
   }
 
@@ -184,8 +176,9 @@ export class Instance<T> {
    */
   async close(isHealthy = true): Promise<void> {
     if (this.#steps.isStopAlwaysClean || (isHealthy && !this.#isSuspect)) this.#reporter.leave();
+    this.#apply({ kind: 'closeRequested' });
     this.#closed.abort();
-    this.#checking?.stop.abort();
+    this.#runner.abortCheck();
     this.#health.stop();
     this.#damage.stop();
     this.#candidates.unregister();
@@ -204,14 +197,27 @@ export class Instance<T> {
     return this.#bake?.trial === this.#candidates.trial && this.#bake.effect !== null ? this.#bake : null;
   }
 
+  get #isOnCandidate(): boolean {
+    return mayRunCandidate(this.#state.application);
+  }
+
+  get #isActivating(): boolean {
+    return !isSettled(this.#state.application);
+  }
+
+  #apply(event: InstanceEvent<T>): void {
+    this.#state = transition(this.#state, event);
+  }
+
   #facts(): Facts {
-    const version = this.#slow ?? this.#active?.version ?? null;
+    const { application, good } = this.#state;
+    const [active, announced] = [activeOf(application), announcedOf(application)];
+    const version = announced ?? active?.version ?? null;
     const rollout = version?.rollout ?? null;
-    const isPromoted =
-      rollout !== null && (this.#candidates.isPromoted(rollout) || rollout === this.#good?.version.rollout);
+    const isPromoted = rollout !== null && (this.#candidates.isPromoted(rollout) || rollout === good?.version.rollout);
     const running = this.#running;
     // A dropped candidate is active until the return is complete, and must not look healthy meanwhile.
-    const isLoaded = this.#active !== null && this.#slow === null && (running !== null || !this.#isOnCandidate);
+    const isLoaded = active !== null && announced === null && (running !== null || !this.#isOnCandidate);
     return {
       version,
       bake: this.#bake,
@@ -231,7 +237,7 @@ export class Instance<T> {
   }
 
   async #work(): Promise<void> {
-    for (let step = this.#nextStep(); step !== null; step = this.#nextStep()) {
+    for (let step = this.#startStep(); step !== null; step = this.#startStep()) {
       await step;
       this.#decide();
     }
@@ -241,18 +247,18 @@ export class Instance<T> {
   /** Updates all state that can change without running one of the application's steps. */
   #decide(): void {
     this.#reporter.verify();
-    const wanted = this.#choose();
+    const goal = this.#choose();
     const { trial } = this.#candidates;
     // `status` still describes the version from before the trial, so it tells whether the trial begins unhealthy.
     if (trial !== null && trial !== this.#bake?.trial)
       this.#bake = new Bake(trial, this.#health, this.status.state !== 'healthy');
-    this.#wanted = wanted;
-    this.#retries.retain([this.#wanted?.digest, this.#stored?.version.digest, this.#good?.version.digest]);
+    this.#goal = goal;
+    this.#retries.retain([goal?.wanted.digest, this.#stored?.version.digest, this.#state.good?.version.digest]);
     const failure = this.#bake?.trial === trial ? this.#whyNot(this.#bake) : null;
     if (failure !== null) return this.#fail(failure);
-    const checking = this.#checking?.version.rollout ?? null;
+    const checking = this.#runner.checking?.rollout ?? null;
     if (checking !== null && checking !== trial?.id && !this.#candidates.isPromoted(checking))
-      this.#checking?.stop.abort();
+      this.#runner.abortCheck();
     this.#recognize();
     const nowMs = this.#runtime.nowMs();
     this.#running?.hear(this.#candidates.nonces, nowMs);
@@ -263,209 +269,50 @@ export class Instance<T> {
     this.#publish();
   }
 
-  #choose(): Version | null {
+  #choose(): Goal | null {
     if (this.#stored === null) return null;
     const { version } = this.#stored;
     const overrides = this.#candidates.step(this.#stored, this.#runtime.nowMs());
     const candidate = overrides === null ? version : overridden(this.#stored, overrides);
-    const isCandidate = candidate.digest !== version.digest;
-    this.#hidden = isCandidate && overrides?.hasPromoted === false ? version : null;
-    return isCandidate ? candidate : version;
+    if (candidate.digest === version.digest) return { wanted: version, hidden: null };
+    return { wanted: candidate, hidden: overrides?.hasPromoted === false ? version : null };
   }
 
   /** Returns the reason why the trial cannot continue, or null if it can. */
   #whyNot({ trial: { foreignKey, effect }, beganSick }: Bake): string | null {
     if (foreignKey !== null) return `the candidate changes ${JSON.stringify(foreignKey)}, outside its prefix`;
-    if (this.#good === null && !beganSick) return 'the instance has no good stored version to return to';
+    if (this.#state.good === null && !beganSick) return 'the instance has no good stored version to return to';
     // The candidate changes no value of this instance, so a failure comes from the stored values and does not count.
     if (beganSick && effect.indexes.length === 0) return null;
-    return this.#running === null ? this.#retries.reasonOf('check', this.#wanted?.digest) : this.failure;
+    return this.#running === null ? this.#retries.reasonOf('check', this.#goal?.wanted.digest) : this.failure;
   }
 
   /** Records the current role of the active version: a candidate that is baking, or the good version to return to. */
   #recognize(): void {
     if (this.#isActivating) return;
     const { trial } = this.#candidates;
-    const [wanted, good] = [this.#wanted, this.#good];
-    const isWanted = wanted !== null && wanted.digest === this.#active?.version.digest;
-    if (this.#active !== null) {
-      if (isWanted) this.#active = { version: wanted, value: this.#active.value };
-      // A candidate can equal the last good version, and then needs no return.
-      else if (trial === null && good?.version.digest === this.#active.version.digest) this.#active = good;
-      const { rollout } = this.#active.version;
-      this.#isOnCandidate = rollout !== null && !this.#candidates.isPromoted(rollout);
-      // An outdated stored version that is still active must not replace a newer one that was kept for a candidate.
-      if (!this.#isOnCandidate && (isWanted || rollout !== null)) this.#good = this.#active;
-    }
+    const wanted = this.#goal?.wanted ?? null;
+    const isPromoted = (rollout: string): boolean => this.#candidates.isPromoted(rollout);
+    this.#apply({ kind: 'reviewed', wanted, hasTrial: trial !== null, isPromoted });
     if (trial === null) return;
+    const active = activeOf(this.#state.application)?.version;
+    const isWanted = wanted !== null && wanted.digest === active?.digest;
     const isUnaffected = trial.effect.indexes.length === 0 && !this.#isOnCandidate;
-    const active = this.#active?.version;
     const effect = isWanted || isUnaffected ? trial.effect : active?.rollout === trial.id ? active.effect : undefined;
     if (effect !== undefined) this.#bake?.run(effect, this.#runtime.nowMs());
   }
 
   /** Starts the next step; null if there is nothing to do now. */
-  #nextStep(): Promise<void> | null {
-    const good = this.#good;
-    if (this.#closed.signal.aborted) {
-      if (!this.#isOnCandidate || this.#hasLeft) return null;
-      this.#hasLeft = true;
-      return good === null ? this.#withdraw() : this.#activate(good, new AbortController().signal);
-    }
-    // An earlier process may have left a candidate behind, which must not wait for the check of newer values.
-    const isFirst = good !== null && this.#active === null && this.#checked === null && this.#stuck === null;
-    if (isFirst) return this.#activate(good, this.#closed.signal);
-    return this.#stepToStandby() ?? this.#stepToWanted() ?? this.#stepToKeep() ?? this.#stepToVerify();
-  }
-
-  /**
-   * While a candidate runs, checks and keeps each new stored version as the version to return to. This happens before
-   * the application sees any of the new values.
-   */
-  #stepToStandby(): Promise<void> | null {
-    const version = this.#hidden;
-    if (version === null || this.#good === null || !this.#mayKeep(version)) return null;
-    const known = this.#checkedAs(version);
-    if (known !== null) return this.#keep(known);
-    return this.#retries.isPaused('check', version.digest) ? null : this.#check(version);
-  }
-
-  #stepToWanted(): Promise<void> | null {
-    const wanted = this.#wanted;
-    const known = wanted && this.#checkedAs(wanted);
-    const isRefused = this.#retries.reasonOf('check', wanted?.digest) !== null;
-    const isStuck = this.#retries.reasonOf('activate', wanted?.digest) !== null;
-    // While the wanted version is being retried, the application must not stay on a dropped or half-activated candidate.
-    const needsGood = known === null ? wanted === null || isRefused : isStuck && this.#isOnCandidate;
-    const fallback = needsGood ? this.#stepBack() : null;
-    if (fallback !== null || wanted === null) return fallback;
-    if (known !== null) return this.#stepTo(known);
-    return this.#retries.isPaused('check', wanted.digest) ? null : this.#check(wanted);
-  }
-
-  #stepBack(): Promise<void> | null {
-    if (this.#good !== null) return this.#stepTo(this.#good);
-    const isDue = this.#isOnCandidate && !this.#retries.isPaused('withdraw', this.#wanted?.digest ?? '');
-    return isDue ? this.#withdraw() : null;
-  }
-
-  #stepTo(target: Checked<T>): Promise<void> | null {
-    const { digest } = target.version;
-    if (digest === this.#active?.version.digest || this.#retries.isPaused('activate', digest)) return null;
-    return this.#activate(target, this.#closed.signal);
-  }
-
-  #stepToKeep(): Promise<void> | null {
-    const active = this.#active;
-    const isStored = active !== null && active.version === this.#stored?.version;
-    return isStored && this.#mayKeep(active.version) ? this.#keep(active) : null;
-  }
-
-  #stepToVerify(): Promise<void> | null {
-    return this.#damage.isDue ? this.#verify(this.#active) : null;
-  }
-
-  #mayKeep({ digest }: Version): boolean {
-    return this.#stored?.revision !== this.#kept && !this.#retries.isPaused('keep', digest);
-  }
-
-  /** The version with the result of its check, if the same values have passed one. */
-  #checkedAs(version: Version): Checked<T> | null {
-    const known = [this.#active, this.#good, this.#checked].find((one) => one?.version.digest === version.digest);
-    return known ? { version, value: known.value } : null;
-  }
-
-  async #check(version: Version): Promise<void> {
-    const stop = new AbortController();
-    this.#checking = { version, stop };
-    const known = [this.#active, this.#good, this.#checked].flatMap((one) => (one === null ? [] : [one.value]));
-    try {
-      this.#checked = { version, value: await this.#steps.check(version, known, stop.signal) };
-      this.#retries.passed('check', version.digest);
-    } catch (error) {
-      if (!stop.signal.aborted) this.#onFailure('check', version, error);
-    } finally {
-      this.#checking = null;
-    }
-  }
-
-  async #activate(target: Checked<T>, signal: AbortSignal): Promise<void> {
-    const { version, value } = target;
-    const isCandidate = version.rollout === this.#candidates.trial?.id;
-    const isFresh = this.#active === null || (this.#isOnCandidate && this.#running === null);
-    this.#isOnCandidate ||= isCandidate;
-    this.#isActivating = true;
-    const cancelSlow = this.#runtime.setTimer(slowActivationMs, () => {
-      if (isCandidate) this.#slow = version;
-      this.#publish();
+  #startStep(): Promise<void> | null {
+    const step = nextStep(this.#state, {
+      stored: this.#stored,
+      goal: this.#goal,
+      retries: this.#retries,
+      isVerifyDue: this.#damage.isDue,
     });
-    try {
-      await this.#steps.activate(version, value, signal);
-      this.#active = target;
-      this.#isOnCandidate = isCandidate;
-      if (!isCandidate) this.#good = target;
-      this.#stuck = null;
-      this.#retries.passed('activate', version.digest);
-      this.#damage.onActivated(version);
-      if (isFresh && !this.#closed.signal.aborted) this.#health.restart();
-    } catch (error) {
-      this.#active = null;
-      if (signal.aborted) return;
-      if (version.rollout !== this.#candidates.trial?.id) this.#stuck = messageOf(error);
-      this.#onFailure('activate', version, error);
-    } finally {
-      cancelSlow();
-      this.#slow = null;
-      this.#isActivating = false;
-    }
-  }
-
-  /** Leaves the application without any version. */
-  async #withdraw(): Promise<void> {
-    this.#health.stop();
-    try {
-      await this.#steps.withdraw?.();
-      this.#isOnCandidate = false;
-    } catch (error) {
-      const reason = `cannot withdraw the candidate: ${messageOf(error)}`;
-      if (this.#retries.failed('withdraw', this.#wanted?.digest ?? '', { reason, isFinal: false }))
-        this.#steps.onProblem({ kind: 'activate', message: reason });
-    }
-    this.#active = null;
-  }
-
-  async #keep(target: Checked<T>): Promise<void> {
-    const { version } = target;
-    const revision = this.#stored?.revision ?? null;
-    try {
-      await this.#steps.keep(version, target.value);
-      this.#kept = revision;
-      this.#good = target;
-      this.#retries.passed('keep', version.digest);
-    } catch (error) {
-      this.#onFailure('keep', version, error);
-    }
-  }
-
-  /** After damage the version counts as inactive, so it is activated again, and a candidate's bake starts over. */
-  async #verify(active: Checked<T> | null): Promise<void> {
-    const description = await this.#damage.inspect(active?.version);
-    if (description === null) return;
-    this.#checked = active;
-    this.#active = null;
-    if (this.#bake !== null) this.#bake.effect = null;
-    this.#steps.onProblem({ kind: 'repair', message: description });
-  }
-
-  /**
-   * Handles a failed step. A failure of the candidate ends its trial. A step on stored values is retried unless the
-   * failure is final, and is reported only when its reason changes.
-   */
-  #onFailure(step: Exclude<Step, 'withdraw'>, { digest, rollout }: Version, error: unknown): void {
-    const reason = messageOf(error);
-    if (rollout === this.#candidates.trial?.id) return this.#fail(reason);
-    const isFinal = step === 'check' && this.#steps.isCheckFinal(error);
-    if (this.#retries.failed(step, digest, { reason, isFinal })) this.#steps.onProblem({ kind: step, message: reason });
+    if (step === null) return null;
+    if (this.#state.lifecycle === 'closing') this.#apply({ kind: 'lastStepBegan' });
+    return this.#runner.run(step);
   }
 
   #onHealth(): void {
