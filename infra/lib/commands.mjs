@@ -2,10 +2,11 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
+import { packArchive } from './archive.mjs';
 import { compileTestProgram, installAndBuild } from './build.mjs';
 import { compat } from './compat.mjs';
 import { install } from './install.mjs';
-import { pack } from './pack.mjs';
+import { packTarballs } from './pack.mjs';
 import { CommandError, printError, root, run, runTool } from './process.mjs';
 import { releaseTier } from './release.mjs';
 import { extendPath } from './system-programs.mjs';
@@ -32,7 +33,7 @@ const commands = {
   screenshots,
   build,
   prepare: build,
-  pack: async () => (await build()) || pack(),
+  pack,
 };
 
 /**
@@ -92,6 +93,14 @@ async function sim(args) {
   // A simulation makes much short-lived garbage. A larger young generation saves a sixth of its time.
   const flags = ['--min-semi-space-size=32', '--max-semi-space-size=64'];
   return run(process.execPath, [...flags, join(root, 'packages', 'simulator', 'bin', 'sim.mjs'), ...args]);
+}
+
+/** @type {Command} */
+async function pack(args) {
+  const [, only] = /^--only[ =](packages|archive)$/.exec(args.join(' ')) ?? [];
+  if (args.length > 0 && only === undefined) throw new CommandError('usage: npm run pack -- [--only packages|archive]');
+  const code = (await build()) || (only === 'archive' ? 0 : await packTarballs());
+  return code || only === 'packages' ? code : packArchive({ isRequired: only === 'archive' });
 }
 
 const fuzzUsage = 'usage: npm run fuzz -- [--time 60s] [--seed N] [--only NAME]';

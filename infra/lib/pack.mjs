@@ -5,7 +5,7 @@ import { root, run } from './process.mjs';
 const dist = join(root, 'dist');
 
 /** Makes a tarball of each package that people install, for npm and pnpm; resolves to the exit code. */
-export async function pack() {
+export async function packTarballs() {
   const folder = join(dist, 'packages');
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });

@@ -1,4 +1,4 @@
-// Lays out the container image's files in the directory that the argument names. It needs a built checkout, and no network.
+// Lays out the files of the container image and of the archive in the directory that the argument names. It needs a built checkout, and no network.
 import { cpSync, existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -44,7 +44,7 @@ export class Project {
 
   /** Packs the packages of this checkout, and installs all of them with npm. */
   async installPacked(): Promise<void> {
-    await this.run(process.execPath, join(repository, 'infra', 'run.mjs'), 'pack');
+    await this.run(process.execPath, join(repository, 'infra', 'run.mjs'), 'pack', '--only', 'packages');
     await this.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...tarballs());
   }
 
