@@ -46,6 +46,7 @@ describe.skipIf(!hasNatsServer)("JetStream's limits", () => {
 
   test("the server's default limit of consumers does not apply, and a reader reports an operator's limit", async (context) => {
     const server = await NatsServer.start({ config: 'single.conf' });
+    // Earlier servers have no default limit, and cannot change the limit of a stream.
     context.skip(!/Version: +2\.(1[5-9]|[2-9]\d)\./.test(server.log), 'nats-server has the default limit from 2.15');
     const [one, two] = [
       new Party('region-1', { servers: [server.url] }),
