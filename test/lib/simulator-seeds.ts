@@ -89,6 +89,12 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       flags: '--identity',
       reaches: ['removed region added again with its disks', 'duplicate region refused'],
     },
+    {
+      seed: 10,
+      flags: '--slow-links',
+      reaches: ['line broken during large values', 'large values crossed a slow line'],
+    },
+    { seed: 12, flags: '--slow-links', reaches: ['line broken during anti-entropy', 'caught up over a slow line'] },
     { seed: 1_021_156_981, flags: '--front-ends' },
     {
       seed: 157,

@@ -12,6 +12,7 @@ import { raftBugs } from './bugs-raft.ts';
 import { regionBugs } from './bugs-regions.ts';
 import { replicaBugs } from './bugs-replica.ts';
 import { rolloutBugs } from './bugs-rollouts.ts';
+import { slowLinkBugs } from './bugs-slow-links.ts';
 import { storageBugs } from './bugs-storage.ts';
 import { topologyBugs } from './bugs-topologies.ts';
 import { transactionBugs } from './bugs-transactions.ts';
@@ -35,4 +36,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...identityBugs,
   ...storageBugs,
   ...loadBugs,
+  ...slowLinkBugs,
 ];

@@ -22,6 +22,7 @@ const simulatorModes = [
   '--age',
   '--topologies',
   '--identity',
+  '--slow-links',
   '--placement',
   '--splits',
   '--lasting',

@@ -1,5 +1,6 @@
 import { assertPresent, randomChance, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
 import { decodeLinkFrame, type LinkEffects } from '@skerry/replica';
+import type { Line } from './line.ts';
 import { LinkLogs } from './link-logs.ts';
 import type { Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -27,6 +28,8 @@ interface Direction {
   readonly lastArrivalMs: Map<string, number>;
   /** The time at which the link will have transmitted everything sent so far. */
   freeAtMs: number;
+  /** If set, it replaces the plan's delay and bandwidth. */
+  line: Line | null;
 }
 
 export interface LinksOptions {
@@ -75,6 +78,7 @@ export class Links {
             last: [],
             lastArrivalMs: new Map(),
             freeAtMs: 0,
+            line: null,
           });
       }
     }
@@ -131,6 +135,10 @@ export class Links {
     const wasOpen = this.#seemsOpen(from, to);
     direction.broken = broken;
     if (this.#seemsOpen(from, to) !== wasOpen) this.#tellBoth(direction, !wasOpen);
+  }
+
+  setLine(from: RegionId, to: RegionId, line: Line): void {
+    this.#direction(from, to).line = line;
   }
 
   /** True if frames pass in both directions. */
@@ -209,6 +217,11 @@ export class Links {
       plan,
       shared: { queue, sometimes },
     } = this.#options;
+    const { line } = direction;
+    if (line !== null) {
+      if (line.queuedBytes > unsentBytesMax) return sometimes.saw('link full');
+      return line.send(frame.length, () => this.#deliver(direction, machine, frame));
+    }
     const { bytesPerMs = Number.POSITIVE_INFINITY } = plan.link;
     direction.freeAtMs = Math.max(direction.freeAtMs, queue.nowMs);
     if ((direction.freeAtMs - queue.nowMs) * bytesPerMs > unsentBytesMax) return sometimes.saw('link full');
@@ -329,7 +342,7 @@ function isBlocked({ cut, broken }: Direction): boolean {
 function hasData(frame: Uint8Array): boolean {
   const message = decodeLinkFrame(frame);
   if (message.kind === 'parcels') return message.parcels.some((parcel) => hasData(parcel.frame));
-  return message.kind === 'entries' || message.kind === 'digests';
+  return ['entries', 'entryPart', 'digests', 'pagePart'].includes(message.kind);
 }
 
 function describe(frame: Uint8Array): string {

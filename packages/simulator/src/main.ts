@@ -68,13 +68,14 @@ interface Settings {
   readonly topologies: boolean;
   readonly identity: boolean;
   readonly load: boolean;
+  readonly 'slow-links': boolean;
   readonly upgrade: boolean;
   readonly 'older-disks': boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--identity] [--load] [--older-disks] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--identity] [--load] [--slow-links] [--older-disks] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
 
@@ -110,6 +111,7 @@ Modes:
   --topologies  up to eight regions run with permanently broken links, non-voters, evictions, rebuilds, removals and reused names
   --identity    a second cluster has the same names, removed regions return, and two regions share a name; links exchange introductions
   --load        nodes pay for CPU time and syncs, while a fleet keeps leases and locks through pauses, CPU quotas and slow disks
+  --slow-links  large values and anti-entropy cross slow, pausing and intermittent lines; no region may seem down, and little may be sent twice
   --upgrade     every run starts as an upgraded cluster that an operator finalizes at a random time; combines with any mode`;
 
 /**
@@ -287,6 +289,7 @@ function parse(argv: readonly string[]): Settings | null {
     topologies: false,
     identity: false,
     load: false,
+    'slow-links': false,
     upgrade: false,
     'older-disks': false,
     shrink: false,

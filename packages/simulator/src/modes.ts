@@ -13,6 +13,7 @@ import type { Plan } from './plan.ts';
 import { withReturns, withSoleSurvivor } from './returns/plan.ts';
 import { withRollouts } from './rollouts/plan.ts';
 import { withSessions } from './sessions/plan.ts';
+import { withSlowLinks } from './slow-links/plan.ts';
 import { withSplits } from './splits.ts';
 import { withTopologies } from './topologies/plan.ts';
 import { withVoters } from './voters/plan.ts';
@@ -38,6 +39,7 @@ export const modeNames = [
   'topologies',
   'identity',
   'load',
+  'slow-links',
   'upgrade',
   'older-disks',
 ] as const;
@@ -78,10 +80,12 @@ function shapeOf({
   topologies,
   identity,
   load,
+  'slow-links': slowLinks,
 }: Modes): (plan: Plan) => Plan {
   if (age) return withAge;
   if (identity) return withIdentity;
   if (load) return withLoad;
+  if (slowLinks) return withSlowLinks;
   if (topologies) return withTopologies;
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;

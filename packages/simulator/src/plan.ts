@@ -2,6 +2,7 @@ import { randomChance, randomFloat, randomInt, randomPick, SeededRandom } from '
 import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/replica';
 import type { AgePlan } from './plan-age.ts';
 import type { LoadPlan } from './plan-load.ts';
+import type { SlowLinksPlan } from './plan-slow-links.ts';
 import { drawRegions, type RegionsPlan } from './plan-regions.ts';
 import type { UsersPlan } from './plan-users.ts';
 import type { Range } from './range.ts';
@@ -134,6 +135,8 @@ export interface Plan extends RegionsPlan {
   readonly age?: AgePlan;
   /** Present in the `--load` mode, in which the work of nodes takes virtual time. */
   readonly load?: LoadPlan;
+  /** Present in the `--slow-links` mode, which has its own workload and checkers. */
+  readonly slowLinks?: SlowLinksPlan;
   /** The plan for real clients, or null if the run uses simulated clients. */
   readonly users: UsersPlan | null;
 }

@@ -125,7 +125,8 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 type OwnWorkload = Pick<FrontEndsRun, 'run' | 'violations' | 'callCount'>;
 
 async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnWorkload | null> {
-  const { voters, rollouts, instances, frontEnds, topologies, identity, load } = system.plan;
+  const { voters, rollouts, instances, frontEnds, topologies, identity, load, slowLinks } = system.plan;
+  if (slowLinks !== undefined) return new (await import('./slow-links/run.ts')).SlowLinksRun(system, slowLinks, random);
   if (load !== undefined) return new (await import('./load/run.ts')).LoadRun(system, load, random);
   if (identity !== undefined) return new (await import('./identity/run.ts')).IdentityRun(system, identity, random);
   if (topologies !== undefined)

@@ -18,6 +18,7 @@ testSeeds([
     '--bank --splits': [108],
     '--history --splits': [250_372_311],
   }),
+  { seed: 13, flags: '--slow-links', reaches: ['region restarted during a transfer'] },
   { seed: 11, flags: '--topologies', reaches: [...topologies, 'region removed'] },
   { seed: 58, flags: '--topologies', reaches: [...topologies, 'region name reused'] },
   { seed: 127, flags: '--topologies', reaches: [...topologies, 'region name reused', 'finalized under faults'] },

@@ -217,6 +217,13 @@ export const sometimesNames = [
   'renewal forwarded by a follower',
   'keyless lease renewed',
   'regional lock acquired under load',
+  'slow line paused',
+  'line broken during large values',
+  'line broken during anti-entropy',
+  'region restarted during a transfer',
+  'region evicted during a transfer',
+  'large values crossed a slow line',
+  'caught up over a slow line',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

@@ -1,0 +1,214 @@
+import { assertPresent, randomInt, randomPick, type NodeId, type SeededRandom } from '@skerry/base';
+import { ask } from '../clients/retrying-read.ts';
+import type { Links } from '../links.ts';
+import { difference, unsettled } from '../liveness.ts';
+import type { BreakEvent, SlowLinksPlan } from '../plan-slow-links.ts';
+import type { System } from '../system.ts';
+import { falseStatusIn, leftoverIn } from '../topologies/judge.ts';
+import { LocalWrites } from '../topologies/local-writes.ts';
+import { isFinalized } from '../upgrade.ts';
+import type { RunViolation } from '../violation.ts';
+import { Callers, ignoreRejected, lookEveryMs, type Caller } from '../voters/callers.ts';
+import type { World } from '../world.ts';
+import { FarLines } from './far-lines.ts';
+import { Payload } from './payload.ts';
+
+/** The most bytes on the lines, as a multiple of those that the data needs. */
+const overheadMax = 1.5;
+/** A restart or an eviction may start anti-entropy again, and loses the part of a large entry that has arrived. */
+const overheadAfterEventMax = 2.5;
+/** How long the regions may take to link, or to converge and clean up, on working lines. */
+const settleMsMax = 60_000;
+/** After a disturbance, the regions may take this long and three round trips to show each other as up. */
+const recoveryMs = 2_000;
+
+/** Ends the run, because its later checks would only repeat the violation. */
+class Violated extends Error {}
+
+/** Runs the `--slow-links` mode, in which data must cross slow, pausing or intermittent lines (I9, I27, I29). */
+export class SlowLinksRun {
+  callCount = 0;
+  readonly #system: System;
+  readonly #plan: SlowLinksPlan;
+  readonly #random: SeededRandom;
+  readonly #links: Links;
+  readonly #lines: FarLines;
+  readonly #callers: Callers;
+  readonly #localWrites: LocalWrites;
+  readonly #payload: Payload;
+  readonly #writer: World;
+  /** The region at the other end of the writer's first line. */
+  readonly #reader: World;
+  readonly #callerOf: Map<World, Caller> = new Map();
+  /** True from the time that the regions have first linked, until an event stops or evicts one. */
+  #mustBeUp = false;
+  #hadEvent = false;
+  #isStopped = false;
+
+  constructor(system: System, plan: SlowLinksPlan, random: SeededRandom) {
+    const [far, near] = system.worlds as [World, World];
+    this.#system = system;
+    this.#plan = plan;
+    this.#random = random;
+    this.#links = assertPresent(system.links, 'slow links need several regions');
+    this.#lines = new FarLines(system, { plan, links: this.#links, random: random.fork() });
+    this.#callers = new Callers(system);
+    this.#localWrites = new LocalWrites(system);
+    [this.#writer, this.#reader] = plan.isFromFar ? [far, near] : [near, far];
+    this.#payload = new Payload(plan.transfer, this.#writer, random.fork());
+  }
+
+  get violations(): RunViolation[] {
+    return [...this.#callers.violations, ...this.#localWrites.violations];
+  }
+
+  async run(): Promise<void> {
+    try {
+      await this.#link();
+      await this.#transfer();
+      await this.#settle();
+    } catch (error) {
+      if (!(error instanceof Violated)) throw error;
+    }
+    for (const world of this.#system.worlds) this.#localWrites.checkChanges(world);
+    if (this.violations.length === 0) await this.#callers.close();
+  }
+
+  async #link(): Promise<void> {
+    const system = this.#system;
+    for (const world of system.worlds) {
+      for (const machine of world.machines.values()) world.start(machine);
+      const connected = this.#callers.connect(world, this.#random.fork());
+      this.#callers.spawn(connected.then((caller) => void this.#callerOf.set(world, caller)));
+    }
+    await this.#awaitCalls();
+    await this.#inRegion(this.#writer, ({ db }) => this.#payload.writeEarlyKeys(db));
+    const problemOf = (): string | null =>
+      system.machines.every(isFinalized) ? unsettled(system) : 'a node is not finalized';
+    await this.#expect('I27', problemOf, settleMsMax);
+    this.#mustBeUp = true;
+  }
+
+  /** Writes the data, and waits until all regions have it. */
+  async #transfer(): Promise<void> {
+    const { queue, worlds, sometimes, trace } = this.#system;
+    const { transfer, bytesPerMs, roundTripMs, lineCount, isFromFar, event } = this.#plan;
+    const [lines, payload] = [this.#lines, this.#payload];
+    for (const world of worlds) void this.#writeInBackground(world);
+    if (transfer.kind === 'catchUp') lines.disconnect('noticed');
+    const [startMs, startBytes] = [queue.nowMs, lines.transmittedBytes];
+    await this.#inRegion(this.#writer, ({ db }) => payload.write(db));
+    // Meanwhile the followers apply the writes, and the leader trims its log.
+    await this.#system.run(queue.nowMs + (transfer.kind === 'catchUp' ? 2_000 : 300));
+    payload.recordHeads();
+    if (transfer.kind === 'catchUp') lines.connect();
+    lines.onBreak = () => {
+      if (payload.laggardIn(worlds) === null) return;
+      sometimes.saw(
+        transfer.kind === 'catchUp' ? 'line broken during anti-entropy' : 'line broken during large values',
+      );
+      if (event !== null && !this.#hadEvent) this.#cause(event);
+    };
+    lines.startPattern();
+    // Anti-entropy waits a round trip for each page, so it uses only part of the bandwidth.
+    const workingMs = 30_000 + 60 * roundTripMs + (3 * payload.neededBytes) / bytesPerMs;
+    const lagging = (): string | null => {
+      const name = payload.laggardIn(worlds);
+      return name === null ? null : `${name} lacks some of the data`;
+    };
+    await this.#expect('I29', lagging, workingMs / lines.workingShare);
+    // A relay passes on its copy of a log, but each region runs its own anti-entropy.
+    const copies = !isFromFar ? 1 : transfer.kind === 'catchUp' ? worlds.length - 1 : lineCount;
+    const ratio = (lines.transmittedBytes - startBytes) / (payload.neededBytes * copies);
+    const text = `the transfer took ${ratio.toFixed(2)} times the bytes that it needs`;
+    trace.line(`${text}, and ${Math.round(queue.nowMs - startMs)} ms`);
+    if (ratio > (this.#hadEvent ? overheadAfterEventMax : overheadMax)) this.#fail('I29', text);
+    sometimes.saw(transfer.kind === 'catchUp' ? 'caught up over a slow line' : 'large values crossed a slow line');
+  }
+
+  /** The regions converge and clean up while the disturbances continue, and report that truthfully once they have ended. */
+  async #settle(): Promise<void> {
+    const { worlds: live, plan } = this.#system;
+    const lines = this.#lines;
+    this.#isStopped = true;
+    await this.#awaitCalls();
+    const problemOf = (): string | null => difference(live, plan.partitionCount) ?? leftoverIn(live);
+    await this.#expect('I27', problemOf, settleMsMax / lines.workingShare);
+    lines.endPattern();
+    const situation = { links: this.#links, live, dead: null, writtenMs: 0 };
+    await this.#expect('I27', () => problemOf() ?? falseStatusIn(this.#system, situation), settleMsMax);
+    await this.#inRegion(this.#reader, ({ db }) => this.#localWrites.checkValues(db));
+  }
+
+  async #writeInBackground(world: World): Promise<void> {
+    const { db, process } = assertPresent(this.#callerOf.get(world), 'a client');
+    const random = this.#random.fork();
+    for (;;) {
+      await process.sleep(randomInt(random, 1, this.#system.plan.thinkMsMax));
+      if (this.#isStopped) return;
+      this.callCount++;
+      this.#callers.spawn(this.#localWrites.step(db, world, random).catch(ignoreRejected));
+    }
+  }
+
+  #cause(event: BreakEvent): void {
+    const { trace, queue, sometimes } = this.#system;
+    const world = event === 'restartReader' ? this.#reader : this.#writer;
+    trace.line(`fault ${event}`);
+    this.#hadEvent = true;
+    this.#mustBeUp = false;
+    if (event === 'evictReader') {
+      this.#localWrites.allowLateWrites();
+      sometimes.saw('region evicted during a transfer');
+      const request = { operation: { kind: 'evictRegion', region: this.#reader.region }, timeoutMs: 3_000 } as const;
+      const pickNode = ({ members }: World): NodeId => randomPick(this.#random, [...members]);
+      return ask({ world, random: this.#random, request, pickNode, onAnswer: ({ kind }) => kind === 'done' });
+    }
+    sometimes.saw('region restarted during a transfer');
+    for (const machine of world.machines.values()) {
+      world.crash(machine, true);
+      queue.after(500, () => world.start(machine));
+    }
+  }
+
+  /** Runs the system until there is no problem, for at most `msMax`. */
+  async #expect(invariant: string, problemOf: () => string | null, msMax: number): Promise<void> {
+    const { queue } = this.#system;
+    const startMs = queue.nowMs;
+    for (let problem = problemOf(); problem !== null; problem = problemOf()) {
+      if (queue.nowMs >= startMs + msMax) this.#fail(invariant, `after waiting ${Math.round(msMax)} ms, ${problem}`);
+      await this.#system.run(queue.nowMs + lookEveryMs);
+      const violation = this.#payload.violationIn(this.#system.worlds);
+      if (violation !== null) this.#fail(violation.invariant, violation.message);
+      this.#checkRegionsAreUp();
+    }
+  }
+
+  #checkRegionsAreUp(): void {
+    const { queue, machines } = this.#system;
+    const workingMs = queue.nowMs - this.#lines.workingSinceMs;
+    if (!this.#mustBeUp || workingMs < recoveryMs + 3 * this.#plan.roundTripMs) return;
+    for (const { name, replica } of machines) {
+      const down = replica?.regions().find(({ state }) => state === 'down');
+      if (down === undefined) continue;
+      this.#fail(
+        'I29',
+        `${name} shows ${down.region} as down, although the lines have worked for ${Math.round(workingMs)} ms`,
+      );
+    }
+  }
+
+  async #inRegion(world: World, task: (caller: Caller) => Promise<void>): Promise<void> {
+    this.#callers.spawn(task(assertPresent(this.#callerOf.get(world), 'a client')));
+    await this.#awaitCalls();
+  }
+
+  #awaitCalls(): Promise<void> {
+    return this.#expect('liveness', () => (this.#callers.openCount > 0 ? 'calls are open' : null), settleMsMax);
+  }
+
+  #fail(invariant: string, message: string): never {
+    this.#callers.violations.push({ invariant, message: `at ${Math.round(this.#system.queue.nowMs)} ms, ${message}` });
+    throw new Violated();
+  }
+}
