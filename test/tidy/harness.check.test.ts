@@ -14,7 +14,6 @@ const exceptions: Readonly<Record<string, string>> = {
   'test/integration/cli/deliver-tutorial.system.test.ts': "runs the manual's commands",
   'test/integration/cli/input-encoding.system.test.ts': 'needs a shell to pass invalid UTF-8',
   'test/integration/deploy/image.ts': "runs the image's command",
-  'test/integration/packages/archive.release.test.ts': "runs the archive's command",
   'test/integration/packages/project.ts': 'runs the packed command',
 };
 

@@ -14,7 +14,9 @@ describe('replication between regions', () => {
   test.for(['direct', 'nats'] as const)(
     'keeps its connections and its progress on lossy, stalling and intermittent lines (%s)',
     { timeout: 1_200_000 },
-    (link, context) => runShort(context, wideAreaLines, { trials: 1, link }),
+    async (link, context) => {
+      await runShort(context, wideAreaLines, { trials: 1, link });
+    },
   );
   test('shows a killed or partitioned region as down', (context) => runCheck(context, regionDetection, 1));
   test('converges after a network partition', (context) => runCheck(context, regionCut, 1));

@@ -37,7 +37,7 @@ export class HeaderLog implements PeekableLog {
     const { stream, subject } = this.#options;
     const { state } = await this.#api.call(({ streams }) => streams.info(stream, { subjects_filter: subject }));
     if (state.subjects?.[subject] === undefined) return null;
-    const [last] = await this.#fetch('last', 1);
+    const [last] = await this.#pull('last', 1);
     return last === undefined ? null : this.#peekOf(last);
   }
 
@@ -52,7 +52,7 @@ export class HeaderLog implements PeekableLog {
   }
 
   async #load(from: number): Promise<Page> {
-    const deliveries = await this.#fetch(from, pageCount);
+    const deliveries = await this.#pull(from, pageCount);
     const last = deliveries.at(-1);
     const through = last === undefined || last.pendingCount === 0 ? Infinity : last.sequence;
     const page = { from, through, peeks: deliveries.map((delivery) => this.#peekOf(delivery)) };
@@ -60,7 +60,7 @@ export class HeaderLog implements PeekableLog {
     return page;
   }
 
-  async #fetch(start: number | 'last', countMax: number): Promise<Delivery[]> {
+  async #pull(start: number | 'last', countMax: number): Promise<Delivery[]> {
     const { connection, timeoutMs } = this.#api;
     const consumer = await Consumer.create(this.#api, { ...this.#options, start, headersOnly: true });
     try {

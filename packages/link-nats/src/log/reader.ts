@@ -22,9 +22,9 @@ export interface ReaderOptions {
   /** Returns the JetStream domain that currently hosts the stream, or null for the connection's own domain. */
   domain(): string | null;
   /** Returns the number of readers on the connection, including this one. */
-  readerCount(): number;
+  readonly readerCount: () => number;
   /** Returns how late a response may be because of the distance to the stream. */
-  allowanceMs(): number;
+  readonly allowanceMs: () => number;
 }
 
 /** How far the stream has been read since the last search. It outlives consumers and connections. */

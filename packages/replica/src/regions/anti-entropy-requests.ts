@@ -15,7 +15,7 @@ export function isProbe(request: ExchangeRequest): boolean {
 
 /**
  * The one open request of an exchange. No timeout can tell a lost response from a large one on a slow link, so a late
- * request is followed by a *probe*: a request for an empty page of purges, which every release answers in a few bytes.
+ * request is followed by a *probe*: a request for an empty page of purges, to which every release responds in a few bytes.
  * Links keep these messages in order. The request is therefore lost if the probe's response arrives first, and only then
  * is it repeated (I29).
  */
@@ -55,7 +55,7 @@ export class OpenRequest {
     this.#send({ kind: 'purgesAsk', exchange: this.#message.exchange, after: this.#probeKey });
   }
 
-  /** Repeats the request if `response` answers a probe of its last transmission. Returns true in that case. */
+  /** Repeats the request if `response` belongs to a probe of its last transmission. Returns true in that case. */
   repeatIfLost(response: ExchangeResponse): boolean {
     if (this.#message === null || response.kind !== 'purges' || response.after !== this.#probeKey) return false;
     this.#transmit(this.#message);

@@ -60,7 +60,7 @@ export function compileGoPattern(pattern: string, budget: StepBudget): (text: st
   return (text) => {
     let pending: State[] = [];
     let before = '';
-    for (const character of [...text, '']) {
+    for (const character of [...Array.from(text), '']) {
       const reached = new Set([start, ...pending]);
       pending = [];
       for (const state of reached) {
