@@ -23,6 +23,7 @@ const simulatorModes = [
   '--topologies',
   '--identity',
   '--slow-links',
+  '--load',
   '--placement',
   '--splits',
   '--lasting',

@@ -22,4 +22,6 @@ testSeeds([
   { seed: 11, flags: '--topologies', reaches: [...topologies, 'region removed'] },
   { seed: 58, flags: '--topologies', reaches: [...topologies, 'region name reused'] },
   { seed: 127, flags: '--topologies', reaches: [...topologies, 'region name reused', 'finalized under faults'] },
+  // A client dials the only node of its home region while that has no power.
+  { seed: 599_558_017, flags: '--topologies' },
 ]);

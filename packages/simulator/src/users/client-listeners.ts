@@ -41,6 +41,8 @@ const headBytes = 60;
 /** The client's Node.js socket sends a ping after this many bytes. The pongs show the progress of a large frame. */
 const pingEveryBytes = 32 * 1_024;
 const pongBytes = 6;
+/** The kernel repeats a dial that gets no response, so it reaches a machine whose power has returned. */
+const synRetryMs = 1_000;
 
 /** The client ports of all simulated machines, which real clients dial by address. */
 export class ClientListeners implements ClientPort {
@@ -151,7 +153,8 @@ export class ClientListeners implements ClientPort {
     const refuse = (detail: string): void => {
       if (!this.#dark.has(machine)) tell(headBytes, () => end(detail));
     };
-    to.send(handshakeBytes, () => {
+    const arrive = (): void => {
+      if (this.#dark.has(machine)) return void queue.after(synRetryMs, () => isOver || to.send(handshakeBytes, arrive));
       if (!machine.isUp) return refuse('nobody listens there');
       // Like the production server, refuse clients until the node has joined its region.
       if (!holds(machine, 0)) return refuse('the node joins the region');
@@ -180,7 +183,8 @@ export class ClientListeners implements ClientPort {
         tell(handshakeBytes, listener.onOpen);
       };
       machine.input(machine.life, accept, 'connection');
-    });
+    };
+    to.send(handshakeBytes, arrive);
     return {
       send: (frame) => {
         const bytes = frame.slice();
