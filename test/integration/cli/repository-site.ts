@@ -76,6 +76,8 @@ export class Instance {
 /** A node with access control, a checkout of the example, and instances of its services. */
 export class Site {
   readonly region: HttpRegion;
+  /** The node of `region-2`, if the site has one. Otherwise that name only selects a layer. */
+  readonly second: HttpRegion | null;
   /** An administrator's client. */
   readonly db: Client;
   readonly root: string;
@@ -83,24 +85,29 @@ export class Site {
   readonly #tokens = new Map<string, Promise<string>>();
   readonly #instances: Instance[] = [];
   #instanceCount = 0;
-  #instanceClient: Promise<Client> | null = null;
+  readonly #instanceClients = new Map<HttpRegion, Promise<Client>>();
 
-  private constructor(parts: Pick<Site, 'region' | 'db' | 'checkout' | 'root'>) {
+  private constructor(parts: Pick<Site, 'region' | 'second' | 'db' | 'checkout' | 'root'>) {
     this.region = parts.region;
+    this.second = parts.second;
     this.db = parts.db;
     this.checkout = parts.checkout;
     this.root = parts.root;
   }
 
-  static async start(): Promise<Site> {
+  static async start({ hasSecondRegion = false }: { readonly hasSecondRegion?: boolean } = {}): Promise<Site> {
     const root = createTestDirectory('repository');
     const [region, checkout] = await Promise.all([
-      HttpRegion.start(['a'], { partitions: 2 }),
+      HttpRegion.start(['a'], { partitions: 2, ...(hasSecondRegion && { region: 'region-1', regions: 'region-2' }) }),
       Checkout.ofExample(join(root, 'config')),
     ]);
-    await region.untilFinalized();
+    const regions = `region-1=${region.secure.server.peerUrl}`;
+    const second = hasSecondRegion
+      ? await HttpRegion.start(['b'], { partitions: 2, region: 'region-2', regions })
+      : null;
+    await Promise.all([region.untilFinalized(), second?.untilFinalized()]);
     const db = await connect({ endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken });
-    return new Site({ region, db, checkout, root });
+    return new Site({ region, second, db, checkout, root });
   }
 
   get endpoint(): string {
@@ -137,19 +144,29 @@ export class Site {
 
   /** Starts an instance with the rights of an instance, and waits until a rollout could select it. */
   async instance(prefix: string, region = 'region-1'): Promise<Instance> {
-    this.#instanceClient ??= this.token('read,watch,report').then((accessToken) =>
-      connect({ endpoints: [this.endpoint], accessToken }),
-    );
+    const node = (region === 'region-2' ? this.second : null) ?? this.region;
+    const client = this.#instanceClients.get(node) ?? this.#connectInstances(node);
+    this.#instanceClients.set(node, client);
     const instance = new Instance();
     this.#instances.push(instance);
     const name = `instance-${++this.#instanceCount}`;
-    await instance.start(await this.#instanceClient, prefix, { name, region });
+    await instance.start(await client, prefix, { name, region });
     await until(`${name} to be healthy`, async () =>
       (await rolloutStatus(this.db, prefix)).regions
         .flatMap(({ groups }) => groups)
         .some(({ state, instances }) => state === 'healthy' && instances.some((one) => one.name === name)),
     );
     return instance;
+  }
+
+  async #connectInstances(node: HttpRegion): Promise<Client> {
+    const token = await this.token('read,watch,report');
+    await until(
+      'the token to arrive',
+      async () => (await node.call('GET /v1/kv?prefix=prod/', { token })).status === 200,
+    );
+    // The instances of a region are lost with it.
+    return connect({ endpoints: [node.secure.server.clientUrl], accessToken: token, failover: false });
   }
 
   async value(key: string): Promise<string | null> {
@@ -181,8 +198,9 @@ export class Site {
 
   async stop(): Promise<void> {
     await this.#stopInstances();
-    await Promise.all([this.db.close(), this.#instanceClient?.then((client) => client.close())]);
-    await this.region.stop();
+    const clients = [this.db, ...(await Promise.all(this.#instanceClients.values()))];
+    await Promise.all(clients.map((client) => client.close()));
+    await Promise.all([this.region.stop(), this.second?.stop()]);
     removeTestDirectory(this.root);
   }
 }

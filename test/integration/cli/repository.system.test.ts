@@ -12,7 +12,7 @@ import {
   testWithSite,
   untilEnforced,
 } from './repository-fixtures.ts';
-import { rights, type Instance } from './repository-site.ts';
+import { rights, Site, type Instance } from './repository-site.ts';
 
 /* `examples/config-repo` goes through its pipeline as git commits. Each test starts with a new checkout and an empty store. */
 
@@ -69,6 +69,47 @@ describe('the example repository:', () => {
       'prod/mailer/': 'applied',
     });
     await untilRunning([mailer], 'app.yaml', urgent);
+  });
+
+  test("the pipeline needs no flag for the first apply, during a deployment, or during a region's outage", async ({
+    onTestFinished,
+  }) => {
+    const site = await Site.start({ hasSecondRegion: true });
+    onTestFinished(() => site.stop());
+    const { checkout } = site;
+    expectExit(await site.apply(rights.schemas), 0);
+    const old = await site.instance('staging/checkout/');
+    const [near, far] = [await site.instance('prod/checkout/'), await site.instance('prod/checkout/', 'region-2')];
+    const outcomes = {
+      'staging/checkout/': 'promoted',
+      'staging/mailer/': 'applied no-instances',
+      'staging/search/': 'applied no-instances',
+      'prod/checkout/': 'promoted',
+      'prod/mailer/': 'applied no-instances',
+      'prod/search/': 'applied no-instances',
+    };
+
+    // A deployment replaces staging's only instance while it runs the candidate.
+    let resumeChecks = (): void => {};
+    old.checksWaitFor = new Promise((resolve) => (resumeChecks = resolve));
+    const first = checkout.edit('common/default/http.yaml', 'retries: 2', 'retries: 3');
+    await checkout.commit('retry more often');
+    const applying = site.apply(rights.staged, '-o json');
+    await untilRunning([old], 'http.yaml', first);
+    const successor = await site.instance('staging/checkout/');
+    resumeChecks();
+    await old.stop();
+    expect(outcomesOf(await applying, 0)).toEqual(outcomes);
+    await untilRunning([successor, near, far], 'http.yaml', first);
+
+    await site.second?.secure.region.kill('b');
+    await until('the outage', async () => (await site.db.regions()).some(({ state }) => state === 'down'));
+    const second = checkout.edit('common/default/http.yaml', 'retries: 3', 'retries: 4');
+    await checkout.commit('retry even more often');
+    const applied = await site.apply(rights.staged, '-o json');
+    expect(outcomesOf(applied, 0)).toEqual(outcomes);
+    expect(applied.out + applied.err).toContain('region-2 is unreachable');
+    expect([successor, near, far].map((one) => one.runs('http.yaml'))).toEqual([second, second, first]);
   });
 
   test('each instance gets the files of its environment and region, and applying the same commit again writes nothing', async ({
