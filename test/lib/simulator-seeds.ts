@@ -43,6 +43,11 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       flags: '--rollouts',
       reaches: ['rollout promoted', 'controller crashed', 'instance crashed'],
     },
+    {
+      seed: 1_415,
+      flags: '--repositories',
+      reaches: ['target skipped for missing instances', 'target skipped for a verdict'],
+    },
   ],
   store: [
     { seed: 3_344, flags: '' },
@@ -116,6 +121,12 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 17, flags: '--rollouts' },
     { seed: 19, flags: '--rollouts' },
     { seed: 27, flags: '--rollouts' },
+    {
+      seed: 26_668,
+      flags: '--repositories',
+      reaches: ['instances registered in a partitioned region', 'pipeline stopped by an instance'],
+    },
+    { seed: 19_492, flags: '--repositories' },
     {
       seed: 10,
       flags: '--instances',

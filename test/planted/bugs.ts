@@ -11,6 +11,7 @@ import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
 import { regionBugs } from './bugs-regions.ts';
 import { replicaBugs } from './bugs-replica.ts';
+import { repositoryBugs } from './bugs-repositories.ts';
 import { rolloutBugs } from './bugs-rollouts.ts';
 import { slowLinkBugs } from './bugs-slow-links.ts';
 import { storageBugs } from './bugs-storage.ts';
@@ -30,6 +31,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...historyBugs,
   ...frontEndBugs,
   ...rolloutBugs,
+  ...repositoryBugs,
   ...instanceBugs,
   ...ageBugs,
   ...topologyBugs,

@@ -17,6 +17,7 @@ const simulatorModes = [
   '--history --splits',
   '--front-ends',
   '--rollouts',
+  '--repositories',
   '--instances',
   '--sessions',
   '--age',

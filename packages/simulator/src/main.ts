@@ -62,6 +62,7 @@ interface Settings {
   readonly history: boolean;
   readonly 'front-ends': boolean;
   readonly rollouts: boolean;
+  readonly repositories: boolean;
   readonly instances: boolean;
   readonly sessions: boolean;
   readonly age: boolean;
@@ -75,7 +76,7 @@ interface Settings {
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--sessions] [--age] [--topologies] [--identity] [--load] [--slow-links] [--older-disks] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--repositories] [--instances] [--sessions] [--age] [--topologies] [--identity] [--load] [--slow-links] [--older-disks] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
 
@@ -105,6 +106,7 @@ Modes:
   --history     three small regions record history, which is trimmed and purged; combined with another mode, that mode determines the cluster
   --front-ends  clients use the operations behind the etcd and Consul APIs (program, range, changes), while operators move lock regions
   --rollouts    controllers and instances run staged rollouts, with layers, deployments, crashes, failovers, concurrent starts and hotfixes
+  --repositories pipelines apply the commits of a repository, while all instances restart, regions are partitioned and operators abort
   --instances   instances must run complete versions and never revert to an older one, through failovers, restarts and cluster restores
   --sessions    sessions write cross-partition transactions, and continue in another region while that still holds them back
   --age         bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
@@ -283,6 +285,7 @@ function parse(argv: readonly string[]): Settings | null {
     history: false,
     'front-ends': false,
     rollouts: false,
+    repositories: false,
     instances: false,
     sessions: false,
     age: false,

@@ -10,6 +10,7 @@ import { withOlderDisks } from './older-disks.ts';
 import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
+import { withRepositories } from './repositories/plan.ts';
 import { withReturns, withSoleSurvivor } from './returns/plan.ts';
 import { withRollouts } from './rollouts/plan.ts';
 import { withSessions } from './sessions/plan.ts';
@@ -33,6 +34,7 @@ export const modeNames = [
   'history',
   'front-ends',
   'rollouts',
+  'repositories',
   'instances',
   'sessions',
   'age',
@@ -74,6 +76,7 @@ function shapeOf({
   history,
   'front-ends': frontEnds,
   rollouts,
+  repositories,
   instances,
   sessions,
   age,
@@ -89,6 +92,7 @@ function shapeOf({
   if (topologies) return withTopologies;
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;
+  if (repositories) return withRepositories;
   if (instances) return withInstances;
   if (sessions) return withSessions;
   const adjust = (drawn: Plan): Plan => {

@@ -43,6 +43,8 @@ export interface RegionsPlan {
   readonly frontEnds?: VotersPlan;
   /** Present in the `--rollouts` mode, which has its own workload and checker. */
   readonly rollouts?: RolloutsPlan;
+  /** Present in the `--repositories` mode, which has its own workload and checker. */
+  readonly repositories?: RepositoriesPlan;
   /** Present in the `--instances` mode, which has its own workload and checker. */
   readonly instances?: InstancesPlan;
   /** Present in the `--sessions` mode, which has its own workload and checker. */
@@ -51,6 +53,28 @@ export interface RegionsPlan {
   readonly topologies?: TopologiesPlan;
   /** Present in the `--identity` mode, which has its own links, operator and checker. */
   readonly identity?: IdentityPlan;
+}
+
+/** What happens to the instances or their region just before a pipeline runs. `repositories/run.ts` describes each. */
+export type FleetDisturbance = 'stop' | 'kill' | 'cutOff' | 'outage';
+
+export interface RepositoriesPlan {
+  /** All changes are good, nothing is disturbed, and every pipeline must succeed. */
+  readonly isCalm: boolean;
+  /** The number of commits after the first. */
+  readonly pushes: number;
+  /** A target for staging precedes the one for production. */
+  readonly hasStaging: boolean;
+  /** The options of production's rollouts. Null leaves `minInstances` to its default. */
+  readonly hold: boolean;
+  readonly minInstances: number | null;
+  /** No instance starts before the second push. */
+  readonly isFleetLate: boolean;
+  /** The web servers are in different regions, and not all in the last one. */
+  readonly isFleetSpread: boolean;
+  /** The first region has an instance that reads other keys than the web servers do. */
+  readonly hasWorker: boolean;
+  readonly disturbances: readonly FleetDisturbance[];
 }
 
 /** An operator's mistake or repair. `identity/run.ts` describes each. */

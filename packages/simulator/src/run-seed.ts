@@ -125,7 +125,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 type OwnWorkload = Pick<FrontEndsRun, 'run' | 'violations' | 'callCount'>;
 
 async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnWorkload | null> {
-  const { voters, rollouts, instances, frontEnds, topologies, identity, load, slowLinks } = system.plan;
+  const { voters, rollouts, repositories, instances, frontEnds, topologies, identity, load, slowLinks } = system.plan;
   if (slowLinks !== undefined) return new (await import('./slow-links/run.ts')).SlowLinksRun(system, slowLinks, random);
   if (load !== undefined) return new (await import('./load/run.ts')).LoadRun(system, load, random);
   if (identity !== undefined) return new (await import('./identity/run.ts')).IdentityRun(system, identity, random);
@@ -133,6 +133,8 @@ async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnW
     return new (await import('./topologies/run.ts')).TopologiesRun(system, topologies, random);
   if (voters !== undefined) return new (await import('./voters/run.ts')).VotersRun(system, voters, random);
   if (rollouts !== undefined) return new (await import('./rollouts/run.ts')).RolloutsRun(system, rollouts, random);
+  if (repositories !== undefined)
+    return new (await import('./repositories/run.ts')).RepositoriesRun(system, repositories, random);
   if (instances !== undefined) return new (await import('./instances/run.ts')).InstancesRun(system, instances, random);
   if (system.plan.sessions !== undefined)
     return new (await import('./sessions/run.ts')).SessionsRun(system, system.plan.sessions, random);

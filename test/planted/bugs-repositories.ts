@@ -1,0 +1,43 @@
+import { seed, type PlantedBug } from './lib/bug.ts';
+
+const controller = 'packages/delivery/src/rollout';
+
+/** Pipelines that go ahead when they should stop (I30). */
+export const repositoryBugs: readonly PlantedBug[] = [
+  {
+    name: 'apply-expects-no-instance',
+    what: 'A change is applied directly while all instances are restarting.',
+    edits: [
+      {
+        file: `${controller}/headcount.ts`,
+        find: 'expected: minInstances ?? Number(isSeen)',
+        replace: 'expected: minInstances ?? 0',
+      },
+    ],
+    caughtBy: seed(1_415, '--repositories'),
+  },
+  {
+    name: 'apply-ignores-unreachable-region',
+    what: 'A change is applied directly while its instances are registered in a partitioned region.',
+    edits: [
+      {
+        file: `${controller}/admission.ts`,
+        find: 'if (unreachable.length > 0 && expected > 0 && !isAffected && !settings.hold)',
+        replace: 'if (unreachable.length < 0)',
+      },
+    ],
+    caughtBy: seed(26_668, '--repositories'),
+  },
+  {
+    name: 'apply-forgets-verdict',
+    what: 'The next commit rolls out a change again that an operator has aborted.',
+    edits: [
+      {
+        file: `${controller}/verdicts.ts`,
+        find: 'if (verdict === undefined || retry === true) return;',
+        replace: 'if (verdict === undefined || retry !== null) return;',
+      },
+    ],
+    caughtBy: seed(1_415, '--repositories'),
+  },
+];
