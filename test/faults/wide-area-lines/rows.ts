@@ -37,7 +37,10 @@ export interface Run {
 const lossy: PacketLineQuality = { roundTripMs: 300, mbitPerSecond: 10, lossPercent: 1 };
 const slow: PacketLineQuality = { roundTripMs: 700, mbitPerSecond: 1 };
 const overheadMax = 1.5;
+/** About what the far region must receive. TCP's backoff can miss every period in which the line is up, so it gets three. */
+const plainCatchUp = { bytes: 2_500_000, timeoutMs: 140_000 };
 const shortRetention = { limits: { regionLogBytesMax: 64 * 1_024 } };
+const shortStream = { natsStreamBytesMax: 1_024 * 1_024 };
 
 export function rowsOf(link: LinkKind): Row[] {
   const isDirect = link === 'direct';
@@ -81,18 +84,12 @@ async function planReplication(row: Row): Promise<Run> {
 }
 
 async function planCatchUp(row: Row): Promise<Run> {
-  const options = { ...row, settings: shortRetention };
+  const options = {
+    ...row,
+    settings: row.topology === 'direct' ? shortRetention : { ...shortRetention, ...shortStream },
+  };
   const [broken, unbroken] = [await DistantRegions.plan(options), await DistantRegions.plan(options)];
   const plainLine = await PacketLine.create(row.quality);
-  /** Plain TCP sends as many bytes as the catch-up needs without breaks. */
-  const references = async (): Promise<[Transfer, Transfer]> => {
-    const needed = await catchUp(unbroken, { ...row, breaks: false });
-    if (needed.ms === Infinity) return [needed, needed];
-    return [
-      needed,
-      await sendOverPlainTcp(plainLine, { ...row, bytes: needed.wireBytes, timeoutMs: catchUpMsMax / 2 }),
-    ];
-  };
   return {
     regions: [broken, unbroken],
     plainLine,
@@ -100,7 +97,11 @@ async function planCatchUp(row: Row): Promise<Run> {
       await Promise.all([broken, unbroken].map((regions) => regions.joined().then(() => fallBehind(regions))));
     },
     measure: async () => {
-      const [own, [needed, plain]] = await Promise.all([catchUp(broken, row), references()]);
+      const [own, needed, plain] = await Promise.all([
+        catchUp(broken, row),
+        catchUp(unbroken, { ...row, breaks: false }),
+        sendOverPlainTcp(plainLine, { ...row, ...plainCatchUp }),
+      ]);
       const times = own.wireBytes / needed.wireBytes;
       return [
         ...timeFigures(own, plain, catchUpMsMax),
@@ -112,8 +113,7 @@ async function planCatchUp(row: Row): Promise<Run> {
     },
     verify: async () => {
       const problems = [...(await differences(broken)), ...(await differences(unbroken))];
-      // A NATS stream outlasts the region's log, so a region may catch up from it instead.
-      if (row.topology === 'direct' && (await broken.far.metric('skerry_region_exchanges_total')) === 0)
+      if ((await broken.far.metric('skerry_region_exchanges_total')) === 0)
         problems.push('the far region completed no anti-entropy run');
       return problems;
     },
