@@ -2,6 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { archiveOf } from '@skerry/protocol';
 import { superseded, writeAbort } from './endings.ts';
 import { readArchive } from './formats.ts';
+import { verdictCodes } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
 import type { RolloutStore } from './store.ts';
 
@@ -77,7 +78,8 @@ export function obsoleteKeys(before: RolloutRecords, after: RolloutRecords): str
   const isObsolete = (key: string): boolean => {
     const id = before.rolloutOf(key);
     if (id === null || after.start(id) !== null) return false;
-    if ([keys.summary(id), keys.abort(id), keys.promotion(id), keys.undone(id)].includes(key))
+    const verdicts = verdictCodes.map((code) => keys.verdict(id, code));
+    if ([keys.summary(id), keys.abort(id), keys.promotion(id), keys.undone(id), ...verdicts].includes(key))
       return !summarized.has(id);
     return !kept.has(key);
   };

@@ -2,7 +2,7 @@ import { transactionOf } from '../change-set.ts';
 import { applyRecordKey, decodeRecord } from '../record.ts';
 import { decodeValue, type AbortRecord, type PromotionRecord, type StartRecord } from './formats.ts';
 import { findObstacle, holdsValue, type Obstacle } from './obstacles.ts';
-import { RolloutRefusal, type AbortReason } from './reasons.ts';
+import { RolloutRefusal, verdictCodes, type AbortReason } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
 import { promotionSteps } from './schemas.ts';
 import type { RolloutStore } from './store.ts';
@@ -16,6 +16,8 @@ export const superseded: AbortCause = {
   reason: 'another rollout of this prefix was started concurrently, and won',
 };
 
+const replacedReason = 'another region aborted it concurrently, which replaced the reason';
+
 /** Ends a controller's work with an abort, unless the rollout has ended already. */
 export class Stop extends Error {
   readonly abort: AbortCause;
@@ -28,8 +30,12 @@ export class Stop extends Error {
 
 /** Returns false if the rollout had ended already. */
 export function writeAbort(store: RolloutStore, id: string, cause: AbortCause): Promise<boolean> {
-  const value = JSON.stringify({ ...cause, ...store.attribution() });
-  return store.write({ if: store.notEnded(id), then: [{ set: store.keys.abort(id), value }] });
+  const { code, commit } = cause;
+  const attribution = store.attribution();
+  const then = [{ set: store.keys.abort(id), value: JSON.stringify({ ...cause, ...attribution }) }];
+  const verdict: AbortRecord = { code, reason: replacedReason, ...(commit && { commit }), ...attribution };
+  if (verdictCodes.includes(code)) then.push({ set: store.keys.verdict(id, code), value: JSON.stringify(verdict) });
+  return store.write({ if: store.notEnded(id), then });
 }
 
 /** Applies the candidate atomically. `changed` means that a condition failed, and that the caller must look again. */

@@ -26,6 +26,11 @@ export interface ControllerKeys extends RolloutKeys {
   /** Exists once the promotion was undone. */
   undone(id: string): string;
   /**
+   * An {@link AbortRecord} that repeats a verdict without its reason, which may quote a value. A concurrent abort in another
+   * region can replace the abort itself, such as one for a deadline.
+   */
+  verdict(id: string, code: AbortReason): string;
+  /**
    * The key that a controller rewrites to find the regions that confirm a new write. It is separate from `legacyProbe`,
    * because a write to that key identifies a controller of 0.4.
    */
@@ -38,6 +43,7 @@ export function controllerKeys(prefix: string): ControllerKeys {
     ...keys,
     stage: (id, number) => keys.controller(`stage/${id}/${number}`),
     undone: (id) => keys.controller(`undone/${id}`),
+    verdict: (id, code) => keys.controller(`verdict/${id}/${code}`),
     probe: keys.controller('ping'),
   };
 }

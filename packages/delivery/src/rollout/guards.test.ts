@@ -1,9 +1,12 @@
 import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { by, keys, Scene } from '../testing/scene.ts';
+import { obsoleteKeys } from './cleanup.ts';
+import { writeAbort } from './endings.ts';
 import type { AbortReason } from './reasons.ts';
 import { addedSafeguards, combineSettings } from './safeguards.ts';
 import type { RolloutSettings } from './settings.ts';
+import type { RolloutStore } from './store.ts';
 import { findVerdicts, hashesOf } from './verdicts.ts';
 
 it('a report replaces only an earlier process of its own instance', () => {
@@ -61,6 +64,20 @@ describe('an earlier rollout', () => {
     expect(blocks(after(['operator', first], ['promoted', second]), second)).toBe(false);
     expect(blocks(after(['gate-failed', first], ['gate-failed', second]), second)).toBe(false);
   });
+
+  it.each(['operator', 'gate-failed'] as const)(
+    'keeps the verdict %s, also after the cleanup, if a concurrent abort for a deadline replaces its abort',
+    async (code) => {
+      const scene = after(['deadline', first]);
+      const write = ({ then }: { then: { set: string; value: string }[] }) =>
+        then.forEach(({ set, value }) => scene.put(set, JSON.parse(value)));
+      const store = { keys, attribution: () => by, notEnded: () => [], write } as unknown as RolloutStore;
+      await writeAbort(store, 'e0', { code, reason: 'customers complain' });
+      await writeAbort(store, 'e0', { code: 'deadline', reason: 'too slow' });
+      expect(verdicts(scene, second)).toMatchObject([{ code, blocks: true }]);
+      expect(obsoleteKeys(scene, scene)).toEqual([]);
+    },
+  );
 
   it('is named, but does not block, if the candidate has only some of its values', () => {
     const scene = after(['operator', first]);

@@ -71,3 +71,6 @@ export function listText(names: readonly string[]): string {
 export function shellWord(prefix: string): string {
   return /^[\w./][\w./-]*$/.test(prefix) ? prefix : `'${prefix.replaceAll("'", `'\\''`)}'`;
 }
+
+/** The endings that judge a candidate, the most binding first. Outages and timeouts say nothing about it. */
+export const verdictCodes: readonly AbortReason[] = ['operator', 'instance-failed', 'gate-failed'];

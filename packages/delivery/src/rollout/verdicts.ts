@@ -1,16 +1,13 @@
 import type { KeyChange, Plan } from '../plan-types.ts';
 import { hashOf } from '../record.ts';
 import { findFailure } from './evidence.ts';
-import type { AbortRecord, ValueHash } from './formats.ts';
+import { readAbort, type AbortRecord, type ValueHash } from './formats.ts';
 import { situationOf } from './members.ts';
-import { listText, RolloutRefusal, type AbortReason } from './reasons.ts';
+import { listText, RolloutRefusal, verdictCodes, type AbortReason } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
 
 /* A change that was stopped usually stays in git, so each later run must remember why it was stopped (I30). */
-
-/** The endings that judge a candidate. Outages and timeouts say nothing about it. */
-const verdictCodes: ReadonlySet<AbortReason> = new Set(['operator', 'instance-failed', 'gate-failed']);
 
 /** The ending of an earlier rollout that had some of the planned values. Its reason and author are untrusted text. */
 export interface EarlierVerdict {
@@ -48,7 +45,7 @@ export function findVerdicts(records: RolloutRecords, { changes, commit }: Verdi
       continue;
     }
     const [ending, keys] = [endingOf(records, id), shared.filter((key) => !promoted.has(key))];
-    if (ending?.code === undefined || !verdictCodes.has(ending.code) || keys.length === 0) continue;
+    if (ending?.code === undefined || !verdictCodes.includes(ending.code) || keys.length === 0) continue;
     const { code, author, instance } = ending;
     // A plan is posted in pull requests, and the output of an instance's check can quote a secret.
     const reason = code === 'instance-failed' ? `${instance?.name ?? 'an instance'} reported a failure` : ending.reason;
@@ -78,9 +75,13 @@ export async function earlierVerdicts(
   });
 }
 
-/** A failure counts before any controller has aborted its rollout. */
+/** A verdict outranks a concurrent abort, and a failure counts before any controller has aborted its rollout. */
 function endingOf(records: RolloutRecords, id: string): Omit<AbortRecord, 'timeMs'> | null {
   const [abort, start] = [records.abort(id), records.start(id)];
+  for (const code of verdictCodes) {
+    const verdict = abort?.code === code ? abort : readAbort(records.value(records.keys.verdict(id, code)));
+    if (verdict !== null) return verdict;
+  }
   if (abort !== null || start === null) return abort;
   const failure = findFailure(situationOf(records, start, null));
   return failure && { ...failure, author: null };

@@ -137,8 +137,14 @@ export class RepositoryChecker {
     );
     const verdict = attempts.find(({ id, aborts, isPardoned }) => {
       if (isPardoned || !before.has(keys.abort(id)) || !before.has(keys.summary(id))) return false;
-      // Any one of several concurrent aborts can win.
-      return [...aborts].every(({ code }) => code === 'operator' || (failureVerdicts.has(code) && !isSameCommit));
+      const binding = [...aborts].filter(
+        ({ code }) => code === 'operator' || (failureVerdicts.has(code) && !isSameCommit),
+      );
+      // Of several concurrent aborts, the job's region may have only some.
+      return (
+        binding.length === aborts.size ||
+        binding.some(({ code }) => before.has(keys.controller(`verdict/${id}/${code}`)))
+      );
     });
     return verdict === undefined
       ? null
