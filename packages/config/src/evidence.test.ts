@@ -281,7 +281,7 @@ describe('stopping an instance', () => {
     health = () => false;
     await pass(1_000);
     await stop();
-    expect([notices(), cluster.report]).toEqual([[], null]);
+    expect([notices(), cluster.report, cluster.failure()]).toMatchObject([[], null, { name: 'web-1' }]);
     reset();
     const rollout = { prefix: 'shop/', instance: 'web-1', health: () => health() };
     const config = await bindConfig(cluster.client, { prefix: 'shop/default/', schema: z.any(), rollout });
@@ -297,7 +297,7 @@ describe('stopping an instance', () => {
     ['fails', () => false],
     ['hangs', () => sleep(10_000).then(() => true)],
   ])(
-    'stores no stop notice if a last health check of the candidate %s, and then leaves the candidate',
+    'stores a failure and no stop notice if a last health check of the candidate %s, and then leaves the candidate',
     async (_, check) => {
       await follow();
       await start();
@@ -305,6 +305,7 @@ describe('stopping an instance', () => {
       health = () => (running === '2' ? check() : true);
       await stop(1_100);
       expect([notices(), cluster.report, running]).toEqual([[], null, '1']);
+      expect(cluster.failure()?.reason).toMatch(/^the last health check before a stop failed: health check/);
     },
   );
 
@@ -322,6 +323,7 @@ describe('stopping an instance', () => {
       await start();
       await stop(2_100);
       expect([notices().length, cluster.report, running]).toEqual([comesBack ? 1 : 0, null, '1']);
+      expect(cluster.failure() === null).toBe(comesBack);
     },
   );
 

@@ -77,19 +77,23 @@ export class Health {
     this.#schedule(0);
   }
 
-  /** Ends the periodic checks, and runs one that begins now. Resolves with true if it passes in time. */
-  async checkOnce(): Promise<boolean> {
+  /** Ends the periodic checks, and runs one that begins now. Resolves with the reason of a miss, or null if it passes in time. */
+  async checkOnce(): Promise<string | null> {
     this.stop();
     const over = new AbortController();
-    let hasPassed = false;
-    const check = this.#miss(over.signal).then((miss) => (hasPassed = miss === null));
+    let reason: string | null = this.#timeoutReason;
+    const check = this.#miss(over.signal).then((miss) => (reason = miss));
     await waitAtMost(this.#owner.runtime, this.#timeoutMs, check);
     over.abort(checkEnded);
-    return hasPassed;
+    return reason;
   }
 
   stop(): void {
     this.#cancel();
+  }
+
+  get #timeoutReason(): string {
+    return `health check took longer than ${this.#timeoutMs} ms`;
   }
 
   #schedule(delayMs: number): void {
@@ -113,9 +117,7 @@ export class Health {
       this.#schedule(this.#isUrgent ? 0 : startMs + this.#intervalMs - runtime.nowMs());
       onResult();
     };
-    const cancelTimeout = runtime.setTimer(this.#timeoutMs, () =>
-      end(`health check took longer than ${this.#timeoutMs} ms`),
-    );
+    const cancelTimeout = runtime.setTimer(this.#timeoutMs, () => end(this.#timeoutReason));
     this.#cancel = () => {
       this.#isChecking = false;
       cancelTimeout();

@@ -157,17 +157,27 @@ export class Instance<T> {
   /**
    * Checks the health once more before a stop, or returns null if the stop needs no check. A supervisor may stop the instance because
    * the candidate has just crashed the application, before the next periodic check has noticed that.
+   * A miss therefore fails the candidate, so that a later commit does not roll it out again (I30).
    */
   checkBeforeStop(): Promise<boolean> | null {
+    const bake = this.#bake;
     const isTesting = this.#isOnCandidate && !!this.#candidates.trial?.effect.indexes.length;
-    if (!isTesting || !this.#health.hasCheck || this.#isSuspect) return null;
-    const wasActivating = this.#isActivating;
-    return this.#health.checkOnce().then(async (hasPassed) => {
-      if (hasPassed || !wasActivating) return hasPassed;
-      // An application that a reload restarts is down for a moment.
-      await this.#working;
-      return this.#health.checkOnce();
+    if (!isTesting || !this.#health.hasCheck || this.#running?.isRecovering === true) return null;
+    return this.#lastMiss().then((miss) => {
+      // An instance that was unhealthy before the trial cannot blame the candidate.
+      if (miss !== null && bake === this.#bake && bake?.isRecovering === false)
+        this.#fail(`the last health check before a stop failed: ${miss}`);
+      return miss === null;
     });
+  }
+
+  async #lastMiss(): Promise<string | null> {
+    const wasActivating = this.#isActivating;
+    const miss = await this.#health.checkOnce();
+    if (miss === null || !wasActivating) return miss;
+    // An application that a reload restarts is down for a moment.
+    await this.#working;
+    return this.#health.checkOnce();
   }
 
   /**
