@@ -1,6 +1,7 @@
 import type { Txn, TxnAction } from '@skerry/client';
 import { messageBytesMax } from '@skerry/protocol';
 import { DeliveryError, tooManyFiles } from './errors.ts';
+import { isFromApply } from './compare.ts';
 import type { KeyChange, Plan, PlanEntry } from './plan-types.ts';
 import {
   applyRecordKey,
@@ -35,6 +36,8 @@ export interface Origin {
   readonly manifest: string;
   /** True if the last apply came from another manifest, or from a commit that this history lacks. */
   readonly followsOther: boolean;
+  /** The paths whose files git ignores. */
+  readonly generated?: readonly string[];
 }
 
 /** The writes of one transaction. It is independent of the plan, so it can be stored and run later. */
@@ -95,16 +98,19 @@ export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): 
 function notesOf(
   { prefix, entries, unchanged, record }: Plan,
   { decisions, isWritten }: { readonly decisions: Decisions; readonly isWritten: (entry: PlanEntry) => boolean },
-): Pick<ApplyRecord, 'manifest' | 'inherited' | 'pruned' | 'minInstances'> {
+): Pick<ApplyRecord, 'manifest' | 'inherited' | 'generated' | 'pruned' | 'minInstances'> {
   const { origin, statedInstances = record?.minInstances } = decisions;
   const pathsOf = (test: (entry: PlanEntry) => boolean): string[] =>
     entries.filter(test).map(({ key }) => key.slice(prefix.length));
   const written = new Set(pathsOf(isWritten));
   const stillPruned = record?.pruned?.filter((path) => !written.has(path) && !unchanged.has(path)) ?? [];
   const wasInherited = new Set(origin?.followsOther === true ? record?.hashes.keys() : record?.inherited);
+  const kept = new Set(pathsOf((entry) => !isWritten(entry)));
+  const stillGenerated = record?.generated?.filter((path) => kept.has(path) || (!origin && unchanged.has(path))) ?? [];
   return {
     manifest: origin?.manifest ?? record?.manifest,
-    inherited: pathsOf((entry) => !isWritten(entry)).filter((path) => wasInherited.has(path)),
+    inherited: [...kept].filter((path) => wasInherited.has(path)),
+    generated: [...new Set([...stillGenerated, ...(origin?.generated ?? [])])],
     pruned: [...stillPruned, ...pathsOf((entry) => isWritten(entry) && entry.file === null)],
     minInstances: statedInstances ?? undefined,
   };
@@ -146,12 +152,15 @@ function requireDecisions(plan: Plan, written: readonly PlanEntry[], { drift, al
     if (deletes > fewDeletes && 2 * deletes > recorded)
       throw new DeliveryError('MASS_DELETE', `this deletes ${deletes} of the ${recorded} recorded keys. ${confirm}`);
   }
-  const drifted = entries.filter(({ action }) => action === 'drift').length;
-  if (drifted > 0 && drift !== 'keep' && drift !== 'overwrite')
-    throw new DeliveryError(
-      'DRIFT',
-      `${drifted === 1 ? '1 key was' : `${drifted} keys were`} changed outside of apply. Copy the stored values into the files, or use --drift keep or --drift overwrite`,
-    );
+  const drifted = entries.filter(({ action }) => action === 'drift');
+  if (drifted.length === 0 || drift === 'keep' || drift === 'overwrite') return;
+  const changed = `${drifted.length === 1 ? '1 key was' : `${drifted.length} keys were`} changed`;
+  throw new DeliveryError(
+    'DRIFT',
+    drifted.every(isFromApply)
+      ? `${changed} by another apply than the recorded one, probably in a region that was cut off. Check which values are right, and use --drift keep or --drift overwrite`
+      : `${changed} outside of apply. Copy the stored values into the files, or use --drift keep or --drift overwrite`,
+  );
 }
 
 /** Writes the changes and, last, the record, on the condition that none of them has changed since the plan. */

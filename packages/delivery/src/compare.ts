@@ -30,6 +30,14 @@ export function compare(files: Files, { stored, ...state }: Snapshot, mayPrune: 
   return { ...state, entries, unchanged, problems: [] };
 }
 
+/**
+ * True if the last change of a drifted key has the default message of an apply, which starts with its commit. When two regions apply
+ * during a partition, only one record survives, and the other apply's values become drift.
+ */
+export function isFromApply({ changedBy }: PlanEntry): boolean {
+  return /^[0-9a-f]{7} /.test(changedBy?.message ?? '');
+}
+
 /** Returns null if the key already agrees with the directory. */
 function actionOf(
   { file, stored }: Pick<PlanEntry, 'file' | 'stored'>,

@@ -1,7 +1,7 @@
 export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './apply.ts';
 export { changeSetOf, transactionOf, type ChangeSet, type Decisions, type Origin } from './change-set.ts';
 export { findClashes } from './clashes.ts';
-export { compare, type Snapshot } from './compare.ts';
+export { compare, isFromApply, type Snapshot } from './compare.ts';
 export {
   describeEncrypted,
   hasPlaintext,
@@ -25,7 +25,7 @@ export type { DirectoryOptions } from './read-directory.ts';
 export type { ApplyRecord, Attribution, Commit } from './record.ts';
 export { applyRepository } from './repository/apply-repository.ts';
 export { checkRepository } from './repository/check.ts';
-export type { Checkout } from './repository/checkout.ts';
+export { commitText, modificationText, type Checkout } from './repository/checkout.ts';
 export { readHead } from './repository/git.ts';
 export { rolloutSettingsOf } from './repository/decisions.ts';
 export { planRepository, type RepositoryClient, type RepositoryPlanOptions } from './repository/plan-repository.ts';

@@ -11,7 +11,7 @@ import { WorkTree } from './worktree/work-tree.ts';
 
 /** Options for {@link readDirectory} and {@link planDirectory}. */
 export interface InspectOptions extends DirectoryOptions {
-  /** Patterns of the paths that are stored although git ignores them and they look like secrets. */
+  /** Patterns of the paths that are stored although git does not track them and they look like secrets. */
   readonly generated?: readonly string[] | undefined;
 }
 
@@ -38,15 +38,19 @@ export function readDirectory(directory: string, options: InspectOptions = {}): 
 export async function planDirectory(
   db: Store,
   directory: string,
-  { read = {}, ...options }: Omit<PlanOptions, 'isExcluded' | 'isGenerated'> & { readonly read?: InspectOptions },
+  {
+    read = {},
+    ...options
+  }: Omit<PlanOptions, 'isExcluded' | 'isGenerated' | 'privateKeys'> & { readonly read?: InspectOptions },
 ): Promise<Plan> {
   const { prefix } = options;
-  const { files, refused, generated, warnings, tree } = inspect(directory, read);
+  const { files, refused, generated, privateKeys, warnings, tree } = inspect(directory, read);
   const isRefused = coverOf(refused);
   const planned = await plan(db, files, {
     ...options,
     isExcluded: (path) => isRefused(path) || read.isExcluded?.(path) === true,
     isGenerated: (path) => generated.has(path),
+    privateKeys,
   });
   const whole = {
     ...planned,
@@ -70,7 +74,7 @@ function inspect(directory: string, options: InspectOptions): Inspected {
     name: nodePath().join(directory, '/', each.base),
   }));
   const reading = { directories, files: walked.files, others: [], isExcluded, isDeclared: matchesAnyPattern(patterns) };
-  const { refused, generated, warnings } = new Inspection(tree, [reading]).findingsOf(reading);
+  const { refused, generated, privateKeys, warnings } = new Inspection(tree, [reading]).findingsOf(reading);
   const isRefused = coverOf(refused);
   const unusable = [...walked.problems].flatMap(([path, message]) => (isRefused(path) ? [] : message));
   if (unusable.length > 0) throw unusableFiles([...refused.map(({ message }) => message), ...unusable]);
@@ -83,5 +87,5 @@ function inspect(directory: string, options: InspectOptions): Inspected {
     notes.push(`the files were not compared with their commit, because git failed (${tree.problem})`);
   else if (ignored.length > 0)
     notes.push(`git ignores these files, but they become keys unless --exclude matches them: ${listText(ignored)}`);
-  return { files, refused, generated, warnings: notes, tree };
+  return { files, refused, generated, privateKeys, warnings: notes, tree };
 }

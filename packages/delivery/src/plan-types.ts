@@ -43,6 +43,8 @@ export interface PlanEntry {
   readonly secret: boolean;
   /** Present if git ignores the file. The entry is then secret, and no option prints its values. */
   readonly generated?: true;
+  /** Present if the file or the stored value holds a private key. The entry is then secret, and no option prints its values. */
+  readonly hasPrivateKey?: true;
   /** Present if the node has a schema for the key. */
   readonly hasSchema?: true;
   /** The format in which the values should be encrypted. Only `markEncrypted` sets it. */
@@ -60,7 +62,7 @@ export interface PlanEntry {
  * - `unmerged`: the path has a conflict, or an unfinished merge or rebase has changed it.
  * - `placeholder`: the file stands in for its content, as an LFS pointer does.
  * - `hidden-edit`: the file differs from the commit, but git was told not to look at it.
- * - `ignored-secret`: git ignores the file, and it looks like a secret.
+ * - `ignored-secret`: git ignores the file or does not track it, and it looks like a secret.
  * - `plaintext`: a file that should be encrypted is not, wholly or in part.
  */
 export type ProblemReason =

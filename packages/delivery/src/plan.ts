@@ -21,6 +21,8 @@ export interface PlanOptions extends CallOptions {
   readonly isExcluded?: (path: string) => boolean;
   /** True of the paths whose files git ignores. Their entries are marked, and no message quotes them. */
   readonly isGenerated?: (path: string) => boolean;
+  /** The paths whose files hold a private key. No message quotes them. */
+  readonly privateKeys?: ReadonlySet<string> | undefined;
   /** True of the paths that other programs write. Such a key is not drift if it returns after it was pruned. */
   readonly isUnmanaged?: (path: string) => boolean;
   /**
@@ -128,8 +130,9 @@ function problemsOf(
   return violations
     .filter(({ schema }) => schemas === undefined || !schema.startsWith(prefix))
     .map((found) => {
-      // The node does not know that the file is generated, and may have quoted it.
-      const isQuoted = found.rule !== 'encryption' && isGenerated(key, options);
+      // The node does not know that the file is generated or holds a private key, and may have quoted it.
+      const isHidden = isGenerated(key, options) || options.privateKeys?.has(key.slice(prefix.length)) === true;
+      const isQuoted = found.rule !== 'encryption' && isHidden;
       const violation = isQuoted
         ? { ...found, path: '', message: `the value violates the rule "${found.rule}"` }
         : found;

@@ -35,6 +35,8 @@ export interface ApplyRecord extends Attribution {
   readonly manifest?: string | undefined;
   /** The paths in `hashes` whose values another manifest or another git history has applied. */
   readonly inherited?: readonly string[] | undefined;
+  /** The paths in `hashes` whose files git ignored, so that no history holds their values. */
+  readonly generated?: readonly string[] | undefined;
   /** The paths that applies have pruned, the oldest first. A key that returns under such a path is drift. */
   readonly pruned?: readonly string[] | undefined;
   /** The number of instances that the manifest expects, if it states one. */
@@ -42,11 +44,12 @@ export interface ApplyRecord extends Attribution {
 }
 
 /** An apply record without its lists of paths. The attribution is that of the last apply that changed something. The commit can be later. */
-export type LastApply = Omit<ApplyRecord, 'hashes' | 'inherited' | 'pruned'>;
+export type LastApply = Omit<ApplyRecord, 'hashes' | 'inherited' | 'generated' | 'pruned'>;
 
 export function lastApplyOf({
   hashes: _hashes,
   inherited: _inherited,
+  generated: _generated,
   pruned: _pruned,
   ...rest
 }: ApplyRecord): LastApply {
@@ -73,19 +76,24 @@ export function hashOf(value: Uint8Array): string {
 }
 
 export function encodeRecord(record: ApplyRecord): Uint8Array {
-  const { author, message, timeMs, commit, manifest, minInstances, hashes, inherited, pruned } = record;
+  const { author, message, timeMs, commit, manifest, minInstances, hashes, inherited, generated, pruned } = record;
   const fields = { version: formatVersion, author, message, timeMs, commit, manifest, minInstances };
-  const lists = { ...(inherited?.length && { inherited }), ...(pruned?.length && { pruned }) };
+  const lists = {
+    ...(inherited?.length && { inherited }),
+    ...(generated?.length && { generated }),
+    ...(pruned?.length && { pruned }),
+  };
   return utf8Encode(JSON.stringify({ ...fields, hashes: Object.fromEntries(hashes), ...lists }));
 }
 
-/** Drops the oldest pruned paths until the record fits, so that they never take the room of files. */
+/** Drops the oldest pruned paths, and then the list of generated ones, until the record fits, so that they never take the room of files. */
 export function fitRecord(record: ApplyRecord, bytesMax: number): ApplyRecord {
-  const { pruned = [] } = record;
-  let excessBytes = pruned.length === 0 ? 0 : encodeRecord(record).length - bytesMax;
+  const { pruned = [], generated = [] } = record;
+  let excessBytes = pruned.length + generated.length === 0 ? 0 : encodeRecord(record).length - bytesMax;
   let dropped = 0;
   for (; excessBytes > 0 && dropped < pruned.length; dropped++)
     excessBytes -= utf8Length(JSON.stringify(pruned[dropped])) + ','.length;
+  if (excessBytes > 0) return { ...record, pruned: [], generated: [] };
   return dropped === 0 ? record : { ...record, pruned: pruned.slice(dropped) };
 }
 
@@ -104,13 +112,14 @@ export function decodeRecord(value: Uint8Array): ApplyRecord | null {
   if (!entries.every((entry): entry is [string, string] => typeof entry[1] === 'string')) return null;
   const commit = commitIn(parsed['commit']);
   const by = { author: textOrNull(author), message: textOrNull(message), timeMs };
-  const { manifest, inherited, pruned, minInstances } = parsed;
+  const { manifest, inherited, generated, pruned, minInstances } = parsed;
   return {
     ...by,
     ...(commit && { commit }),
     hashes: new Map(entries),
     ...(typeof manifest === 'string' && { manifest }),
     ...(isTextList(inherited) && { inherited }),
+    ...(isTextList(generated) && { generated }),
     ...(isTextList(pruned) && { pruned }),
     ...(typeof minInstances === 'number' && minInstances >= 0 && { minInstances }),
   };

@@ -44,10 +44,15 @@ export function planWarnings(
   { prefix, entries, problems, warnings = [] }: Plan,
   { target, showSecrets }: { readonly target?: Target; readonly showSecrets?: boolean | undefined },
 ): string[] {
-  const files = entries.flatMap(({ key, file, secret, hasSchema, encryption, generated }) =>
+  const files = entries.flatMap(({ key, file, secret, hasSchema, encryption, generated, hasPrivateKey }) =>
     file === null || encryption !== undefined
       ? []
-      : { key, value: file, hasSchema, secret: secret && (showSecrets !== true || generated === true) },
+      : {
+          key,
+          value: file,
+          hasSchema,
+          secret: secret && (showSecrets !== true || (generated ?? hasPrivateKey) === true),
+        },
   );
   return [...warnings, ...sentencesOf(files, { prefix, problems, target })];
 }

@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolloutStatus } from '@skerry/delivery';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -68,7 +69,10 @@ test('a prefix that lacks instances is skipped, and shows in the plan, the statu
     [{ skip: { reason: 'missing-instances' } }, { skip: { reason: 'earlier-skipped' } }],
   ]);
   expect((await repository.run('plan -o markdown')).out).toContain('--min-instances 1');
-  expect(await repository.apply('--only few/*/web/')).toEqual([2, 'skipped: missing-instances', earlierSkipped]);
+  const skipped = await repository.run('apply -o json --only few/*/web/');
+  expect([skipped.code, ...endsOf(skipped)]).toEqual([2, 'skipped: missing-instances', earlierSkipped]);
+  expect(JSON.parse(skipped.out).targets).toMatchObject([{ skip: { reason: 'missing-instances' } }, { skip: {} }]);
+  expect((await repository.run(`apply --only ${prefix}`)).out).toMatch(/1 to update.* {2}skipped\n/);
   expect(await repository.apply(`--only ${prefix} --min-instances 1`)).toEqual([0, 'promoted']);
   await expect.poll(missing, patience).toBe('1');
 
@@ -101,6 +105,7 @@ test('a directory with stages expects an instance once it has had one, until its
   expect(await reasonOf('2')).toBe('passed');
   await instance.close();
   expect(await reasonOf('3', '--hold')).toBe('missing-instances');
+  expect(await reasonOf('2.5', '--min-instances 0')).toBe('passed');
   await shop.run('apply', '--forget', '--prefix', prefix);
   expect(await reasonOf('3', '--hold --drift overwrite')).toBe('held');
   await shop.run('rollout', 'promote', prefix);
@@ -108,22 +113,25 @@ test('a directory with stages expects an instance once it has had one, until its
 });
 
 test('a change that an operator aborted does not start again until --retry, and a larger change names the abort', async () => {
-  const repository = new Repository('aborted', held);
-  repository.commit({ 's/web/a': '1' });
+  const repository = new Repository('aborted', held.replace('hold', 'untested: warn, hold'));
+  repository.commit({ 's/web/default/a': '1' });
   await repository.apply();
-  await shop.instanceOf('aborted/staging/web/', 'web-1', ['']);
-  repository.commit({ 's/web/a': '2' });
+  await shop.instanceOf('aborted/staging/web/', 'web-1', ['default/']);
+  repository.commit({ 's/web/default/a': '2' });
   await repository.apply();
   await cli('rollout abort aborted/staging/web/ -m complaints');
   expect(await repository.apply()).toEqual([2, 'skipped: rejected', earlierSkipped]);
-  repository.commit({ 'README.md': 'text' });
+  repository.commit({ 'README.md': 'text', 's/web/README.md': 'in no layer' });
   expect(await repository.apply()).toEqual([2, 'skipped: rejected', earlierSkipped]);
-  expect((await repository.run('plan')).out).toMatch(/apply would skip this target: .*complaints.*--retry/);
-  repository.write({ 's/web/b': '1' });
+  expect(JSON.parse((await repository.run('plan -o json')).out).targets[0]).toMatchObject({
+    warnings: [expect.stringMatching(/apply would skip this target: .*complaints.*--retry/)],
+    verdicts: [{ blocks: true }],
+  });
+  repository.write({ 's/web/default/b': '1' });
   expect((await repository.run('plan')).out).toMatch(
-    /the change of aborted\/staging\/web\/a was stopped before: .*complaints/,
+    /the change of aborted\/staging\/web\/default\/a was stopped before: .*complaints/,
   );
-  repository.write({ 's/web/b': null });
+  repository.write({ 's/web/default/b': null });
   expect(await repository.apply('--retry')).toEqual([0, 'held: held', 'not-started: earlier-held']);
 });
 
@@ -225,6 +233,67 @@ test('a hotfix branch changes only the services whose applied values it knows, a
   expect(await repository.apply(`${only} --prune`)).toEqual([0, 'unchanged', 'applied', 'applied']);
 });
 
+test('a hotfix branch needs --allow-older to undo a revert or a prune, but a squashed history does not', async () => {
+  const repository = new Repository('undone', 'prune: true');
+  const only = '--only undone/prod/';
+  repository.commit({ 's/a/v': 'good', 's/b/v': '1', 's/b/gone': 'old', 's/c/v': '1' });
+  const base = repository.commit({ 's/a/v': 'bad' });
+  await repository.apply(only);
+  const revert = { 's/a/v': 'good', 's/b/gone': null };
+  repository.commit(revert);
+  await repository.apply(only);
+  repository.git(['checkout', '-q', base]);
+  const hotfix = repository.commit({ 's/c/v': '2' });
+  const result = await repository.run(`apply ${only} -o json`);
+  expect([result.code, ...endsOf(result)]).toEqual([2, 'skipped: diverged', 'skipped: diverged', 'applied']);
+  expect(result.out).toMatch(/another branch.*undone\/prod\/a\/v.*Merge[^]*recreate.*undone\/prod\/b\/gone/);
+  repository.commit(revert);
+  repository.commit({ 's/a/v': 'better', 's/b/gone': 'old' });
+  expect(JSON.parse((await repository.run(`plan ${only} -o json`)).out).targets).toMatchObject(
+    ['diverged', 'diverged', 'newer'].map((order) => ({ order, skip: null })),
+  );
+  repository.git(['checkout', '-q', hotfix]);
+  expect(await repository.apply(`${only} --allow-older`)).toEqual([0, 'applied', 'applied', 'unchanged']);
+});
+
+test('a generated file does not count as an edit, and does not block a removal after a run from another branch', async () => {
+  const repository = new Repository('built');
+  const only = '--only built/prod/';
+  const base = repository.commit({ '.gitignore': '/s/web/key', 's/web/a': '1', 's/db/a': '1' });
+  repository.write({ 's/web/key': 'AGE-SECRET-KEY-1EXAMPLE', 's/db/key': 'AGE-SECRET-KEY-1TRACKED' });
+  repository.commit({});
+  expect((await repository.run(`apply ${only}`)).code).toBe(2);
+  const { code, out } = await repository.run(`apply ${only} --generated key --show-secrets`);
+  expect([code, out]).toEqual([0, expect.stringContaining(', with files that git ignores: ')]);
+  expect(out).not.toContain('AGE-SECRET');
+  repository.git(['checkout', '-q', base]);
+  repository.commit({ 's/web/a': null, 's/web/key': null });
+  rmSync(join(repository.directory, 's/web'), { recursive: true });
+  const removed = await repository.run('apply --remove built/prod/web/ --show-secrets');
+  expect([removed.code, removed.out.includes('AGE-SECRET'), await stored('built/prod/web/key')]).toEqual([
+    0,
+    false,
+    null,
+  ]);
+});
+
+test('files without a commit need --allow-older to prune what a commit applied, and a single directory gets a warning', async () => {
+  const repository = new Repository('export', 'prune: true');
+  const only = '--only export/prod/';
+  const hash = repository.commit({ 's/web/a': '1', 's/web/b': '1', 's/db/a': '1', 's/old/a': '1' });
+  await repository.apply(only);
+  for (const name of ['.git', 's/old', 's/web/b']) rmSync(join(repository.directory, name), { recursive: true });
+  repository.write({ 's/db/a': '2' });
+  expect(await repository.apply(only)).toEqual([2, 'applied', 'skipped: no-commit']);
+  expect(await repository.apply(`${only} --allow-older`)).toEqual([0, 'unchanged', 'applied']);
+  expect((await repository.run('apply --remove export/prod/old/')).code).toBe(2);
+  expect((await repository.run('apply --remove export/prod/old/ --allow-older')).code).toBe(0);
+  expect(await cli(`apply ${repository.directory}/s/db --prefix export/prod/web/`)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(`Warning: .*the manifest skerry.yaml.*${hash.slice(0, 7)}`),
+  });
+});
+
 test('a second manifest or repository needs --allow-older to prune or remove the keys of the first, but a moved manifest does not', async () => {
   const [only, manifest] = ['--only twice/prod/', manifestOf('twice', 'prune: true')];
   const first = new Repository('twice', 'prune: true');
@@ -235,6 +304,7 @@ test('a second manifest or repository needs --allow-older to prune or remove the
   const second = new Repository('twice', 'prune: true', 'twice-more');
   second.commit({ 's/web/b': 'second' });
   expect(await second.apply(only)).toEqual([2, 'skipped: diverged']);
+  expect((await second.run(`plan ${only}`)).out).toContain('Give each repository its own prefixes');
   const removals = [other, second.file].map((file) => first.run('apply --remove twice/prod/db/ -o json', file));
   expect((await Promise.all(removals)).map(({ out }) => JSON.parse(out).reason)).toEqual([
     'other-manifest',
@@ -249,6 +319,7 @@ test('a second manifest or repository needs --allow-older to prune or remove the
     [0, 'applied'],
     null,
   ]);
+  expect((await first.run('apply --remove twice/prod/db/ --allow-older', other)).code).toBe(0);
 });
 
 test('a stored key or record that prevents an apply skips only its own service', async () => {
@@ -257,6 +328,7 @@ test('a stored key or record that prevents an apply skips only its own service',
   repository.commit(version('1'));
   await repository.apply();
   await shop.db.set('stored/staging/a/x', 'a file where git has a directory');
+  expect(await repository.apply('--only stored/*/a/')).toEqual([0, 'unchanged', 'unchanged']);
   await shop.db.set('\0skerry/delivery/apply/stored/staging/b/\0', 'damaged');
   await shop.db.delete('stored/staging/c/x/y');
   await shop.db.counter('stored/staging/c/x/y').add(1);

@@ -37,6 +37,12 @@ test('backticks and line breaks in a key, a message or a file stay inside their 
   ]);
 });
 
+test('drift whose message starts with a commit is attributed to another apply', () => {
+  expect(planText(driftOf('1a2b3c4 raise the limit', 'new'), 'table', {})).toContain(
+    'Written by another apply than the recorded one, probably in another region, by alice',
+  );
+});
+
 test('control characters do not reach the terminal', () => {
   const text = planText(driftOf('\u001b[2J', '\u001b[2J'), 'table', {});
   expect(text).toContain('+\\u001b[2J');

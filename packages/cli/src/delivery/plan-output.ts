@@ -113,6 +113,7 @@ function entryJson(entry: PlanEntry, options: OutputOptions): object {
     action,
     secret,
     ...(entry.generated && { generated: true }),
+    ...(entry.hasPrivateKey && { hasPrivateKey: true }),
     ...reviewJson(values, encryptedChangeOf(entry), hidesValues(entry, options)),
     ...(stored?.value === null && { otherType: true }),
     ...(action === 'drift' && { changedBy: changedBy && attributionJson(changedBy) }),

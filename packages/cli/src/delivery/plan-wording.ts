@@ -1,5 +1,6 @@
 import {
   describeEncrypted,
+  isFromApply,
   type Action,
   type Attribution,
   type EncryptedChange,
@@ -17,15 +18,16 @@ export interface OutputOptions {
 
 export const orphanText = 'The file is gone or excluded. --prune deletes the key if the file is gone.';
 
-export function hiddenText({ generated }: PlanEntry): string {
+export function hiddenText({ generated, hasPrivateKey }: PlanEntry): string {
+  if (hasPrivateKey === true) return 'The values are not shown, because they include a private key.';
   return generated === true
     ? 'The values are not shown, because git ignores the file.'
     : 'The values are hidden. Use --show-secrets to print them.';
 }
 
 /** True if no output may contain the values of the entry. */
-export function hidesValues({ secret, generated }: PlanEntry, { showSecrets }: OutputOptions): boolean {
-  return generated === true || (secret && showSecrets !== true);
+export function hidesValues({ secret, generated, hasPrivateKey }: PlanEntry, { showSecrets }: OutputOptions): boolean {
+  return generated === true || hasPrivateKey === true || (secret && showSecrets !== true);
 }
 
 /** True if a text has no diff of the entry. The diff of an encrypted file contains no value, so it is never hidden. */
@@ -56,12 +58,15 @@ export function diffOf(entry: PlanEntry): string {
   return diff;
 }
 
-export function driftText({ stored, changedBy }: PlanEntry, markup: Markup): string {
+export function driftText(entry: PlanEntry, markup: Markup): string {
+  const { stored, changedBy } = entry;
   if (stored?.value === null) return 'The key holds another type than a register.';
   const verb = stored === null ? 'Deleted' : 'Written';
-  return changedBy === null
-    ? `${verb} outside of apply. The history does not have this change.`
-    : `${verb} outside of apply ${attributionText(changedBy, markup)}`;
+  if (changedBy === null) return `${verb} outside of apply. The history does not have this change.`;
+  const how = isFromApply(entry)
+    ? 'by another apply than the recorded one, probably in another region,'
+    : 'outside of apply';
+  return `${verb} ${how} ${attributionText(changedBy, markup)}`;
 }
 
 export function attributionText({ author, message, timeMs }: Attribution, { quote }: Markup): string {

@@ -54,9 +54,14 @@ export async function applyManifest(context: CliContext, flags: RepositoryApplyF
     throw asCliError(error);
   };
   const repository = await loadRepository(terminal, flags, { rollout: choicesOf(flags) }).catch(refuse);
+  const { drift, allowOlder, allowMassDelete, retry } = flags;
   return runSession(context, flags, async (session) => {
     const [plan, author] = await Promise.all([
-      planTargets(session, repository, { flags, predict: false }).catch(refuse),
+      planTargets(session, repository, {
+        flags,
+        predict: false,
+        skipsWith: { drift, allowOlder, allowMassDelete, retry },
+      }).catch(refuse),
       tokenName(session, context),
     ]);
     return applyPlanned(session, { repository, plan, flags, author });
@@ -82,10 +87,21 @@ async function applyPlanned(session: Session, planned: Planned): Promise<ExitCod
     throw asCliError(error);
   } finally {
     progress.end();
-    if (output === 'json') terminal.out(formatJson({ ...repositoryPlanJson(plan, flags), results, ...refusal }));
+    if (output === 'json')
+      terminal.out(formatJson({ ...repositoryPlanJson(withSkips(plan, results), flags), results, ...refusal }));
   }
   if (output !== 'json') terminal.out(applySummaryText(results, output));
   return exitCodeOf(results);
+}
+
+/** Replaces the predicted skips with the real ones. */
+function withSkips(plan: RepositoryPlan, results: readonly TargetResult[] | null): RepositoryPlan {
+  if (results === null) return plan;
+  const targets = plan.targets.map(({ skip: _predicted, ...planned }, at) => {
+    const { state, reason, message } = results[at] ?? {};
+    return state === 'skipped' ? { ...planned, skip: { reason: reason ?? state, message: message ?? '' } } : planned;
+  });
+  return { ...plan, targets };
 }
 
 function optionsOf({ terminal }: Session, { repository, flags, author }: Planned): RepositoryApplyOptions {

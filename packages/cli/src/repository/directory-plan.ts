@@ -1,4 +1,5 @@
 import {
+  commitText,
   earlierVerdicts,
   excluding,
   readHead,
@@ -10,6 +11,7 @@ import {
 } from '@skerry/delivery';
 import { planJson } from '../delivery/plan-output.ts';
 import { clientOf, planDirectory, type PlanFlags } from '../delivery/planning.ts';
+import { hasChanges } from '../delivery/plan-wording.ts';
 import { visible } from '../output/format.ts';
 import { callOptions, type Session } from '../session/command.ts';
 
@@ -23,7 +25,7 @@ export interface DirectoryPlan {
   readonly json: () => object;
 }
 
-/** Plans a directory, and warns of unreachable regions and of earlier verdicts on its changes. */
+/** Plans a directory, and warns of a manifest that manages its prefix, of unreachable regions, and of earlier verdicts on its changes. */
 export async function planWithContext(session: Session, directory: string, flags: PlanFlags): Promise<DirectoryPlan> {
   const { terminal } = session;
   const [db, call] = [clientOf(session), callOptions(flags, terminal)];
@@ -35,6 +37,7 @@ export async function planWithContext(session: Session, directory: string, flags
   const plan = await planDirectory(session, directory, flags);
   const verdicts = await earlierVerdicts(db, plan, { ...call, commit: head?.hash });
   const warnings = [
+    ...manifestWarnings(plan),
     ...(unreachable.length === 0 ? [] : [unreachableWarning(unreachable)]),
     ...verdicts.map(verdictWarning),
   ];
@@ -45,4 +48,13 @@ export async function planWithContext(session: Session, directory: string, flags
     ...(verdicts.length > 0 && { verdicts }),
   });
   return { plan, head, isExcluded, json };
+}
+
+/** Only the apply of a manifest records a commit. Release 0.5 does not record the manifest's path. */
+function manifestWarnings(plan: Plan): string[] {
+  const { commit, manifest } = plan.record ?? {};
+  if (commit === undefined || !hasChanges(plan)) return [];
+  return [
+    `${plan.prefix} is managed by ${manifest === undefined ? 'a manifest' : `the manifest ${manifest}`}, and was applied from the commit ${JSON.stringify(commitText(commit))}. This directory replaces those values until the manifest is applied again; to keep a change, make it in that repository`,
+  ];
 }

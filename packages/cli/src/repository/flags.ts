@@ -33,7 +33,10 @@ export function withManifest(command: Command): Command {
 export function withRepositoryApply(command: Command): Command {
   return command
     .option('--parallel <count>', 'change up to this many targets of one entry at a time (default: 8)', parseCount)
-    .option('--allow-older', 'apply this commit although a newer one, another branch or another manifest was applied')
+    .option(
+      '--allow-older',
+      'apply although a newer commit, another branch or another manifest was applied, or prune without a commit',
+    )
     .addOption(
       new Option('--remove <prefix>', 'delete the recorded keys, schemas and record of a prefix that left the manifest')
         .argParser((text) => parsePrefix(text === '' || text.endsWith('/') ? text : `${text}/`))

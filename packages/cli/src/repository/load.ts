@@ -4,6 +4,7 @@ import {
   type Repository,
   type RepositoryOptions,
   type RepositoryPlan,
+  type RepositoryPlanOptions,
 } from '@skerry/delivery';
 import type { Terminal } from '../base/terminal.ts';
 import { clientOf, warnOfFailover } from '../delivery/planning.ts';
@@ -39,13 +40,13 @@ export async function loadRepository(
 export async function planTargets(
   session: Session,
   repository: Repository,
-  { flags, predict }: { readonly flags: SourceFlags; readonly predict: boolean },
+  { flags, ...predictions }: { readonly flags: SourceFlags } & Pick<RepositoryPlanOptions, 'predict' | 'skipsWith'>,
 ): Promise<RepositoryPlan> {
   const { terminal } = session;
   const spinner = new Spinner(terminal);
   const plan = await planRepository(clientOf(session), repository, {
     ...callOptions(flags, terminal),
-    predict,
+    ...predictions,
     onProgress: (count) => spinner.show(`Planning: ${count} of ${countOf(repository.targets.length, 'target')}`),
   }).finally(() => spinner.end());
   for (const region of new Set(plan.targets.map((one) => one.plan.region))) warnOfFailover(session, region);

@@ -1,5 +1,6 @@
 import { nodePath } from '../node-modules.ts';
 import { directoryPath, type Checkout } from './checkout.ts';
+import type { Cause } from './mistakes.ts';
 import { nearest } from './nearest.ts';
 import { substitute, variableOf, type Template, type Variables } from './templates.ts';
 
@@ -24,8 +25,8 @@ export function canBind({ text }: Template): boolean {
 export function bindVariables(template: Template, checkout: Checkout): readonly Variables[] | null {
   let matches: readonly Match[] = [{ path: '', variables: {} }];
   let isComplete = true;
-  const refuse = (message: string): readonly Match[] => {
-    template.place.refuse(message);
+  const refuse = (message: string, cause?: Cause): readonly Match[] => {
+    template.place.refuse(message, cause);
     isComplete = false;
     return [];
   };
@@ -36,7 +37,11 @@ export function bindVariables(template: Template, checkout: Checkout): readonly 
     const parent = checkout.resolve(path);
     if (parent.kind === 'refused') return refuse(`${directoryPath(`./${path}`)} ${parent.reason}`);
     const names = parent.kind === 'directory' ? checkout.subdirectories(parent.path) : [];
-    if (typeof names === 'string') return refuse(`${directoryPath(`./${path}`)} ${names}`);
+    if (typeof names === 'string')
+      return refuse(
+        `${directoryPath(`./${path}`)} ${names}`,
+        checkout.gapIn(parent) === null ? 'manifest' : 'checkout',
+      );
     return names
       .map((value) => ({ path: `${path}${value}/`, variables: { ...variables, [name]: value } }))
       .filter((match) => checkout.resolve(match.path).kind !== 'file');

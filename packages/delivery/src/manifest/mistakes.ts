@@ -4,11 +4,15 @@ import { DeliveryError } from '../errors.ts';
 const mistakesMax = 1_000;
 const messageLengthMax = 1_000;
 
+export type Cause = 'manifest' | 'checkout';
+
 /** Collects the mistakes of a manifest, so that one run reports all of them. */
 export class Mistakes {
   readonly #file: string;
   /** The line of each distinct text. An anchor or a default would otherwise repeat a mistake for each of its uses. */
   readonly #lines = new Map<string, number>();
+  /** False while every finding is a path that git has left out, which is not the manifest's fault. */
+  #hasOwnMistake = false;
 
   /** `file` is the manifest's path as the user gave it. */
   constructor(file: string) {
@@ -23,7 +27,8 @@ export class Mistakes {
     return this.#lines.size === 0;
   }
 
-  add(line: number | null, message: string): void {
+  add(line: number | null, message: string, cause: Cause = 'manifest'): void {
+    this.#hasOwnMistake ||= cause === 'manifest';
     const text = printable(`${this.#file}${line === null ? '' : `:${line}`}: ${message}`, messageLengthMax);
     if (!this.isFull) this.#lines.set(text, line ?? 0);
   }
@@ -32,7 +37,9 @@ export class Mistakes {
   toError(): DeliveryError {
     const details = [...this.#lines].toSorted(([, a], [, b]) => a - b).map(([text]) => text);
     const count = details.length === 1 ? 'a mistake' : `${this.isFull ? 'at least ' : ''}${details.length} mistakes`;
-    return new DeliveryError('BAD_MANIFEST', `${printable(this.#file, messageLengthMax)} has ${count}`, details);
+    const file = printable(this.#file, messageLengthMax);
+    const heading = this.#hasOwnMistake ? `${file} has ${count}` : `the checkout lacks files that ${file} needs`;
+    return new DeliveryError('BAD_MANIFEST', heading, details);
   }
 }
 
@@ -63,7 +70,7 @@ export class Place {
   }
 
   /** Records a mistake here. It returns undefined, which is how a reader says that it has no value. */
-  refuse(message: string): undefined {
-    if (!this.#source.mistakes.isFull) this.#source.mistakes.add(this.line, message);
+  refuse(message: string, cause?: Cause): undefined {
+    if (!this.#source.mistakes.isFull) this.#source.mistakes.add(this.line, message, cause);
   }
 }

@@ -23,14 +23,16 @@ export function inspectTargets(tree: WorkTree, loaded: readonly LoadedTarget[]):
 
 /**
  * Applies the comparison with the commit to a target. A refused path becomes a problem, and its key is neither planned nor pruned.
- * A generated file becomes a secret.
+ * A generated file and a private key become secrets.
  */
-function withFindings(target: Target, { refused, generated, warnings }: Findings): Target {
+function withFindings(target: Target, { refused, generated, privateKeys, warnings }: Findings): Target {
   const { prefix } = target;
   const isRefused = coverOf(refused);
+  const isHidden = (path: string): boolean => generated.has(path) || privateKeys.has(path);
   return {
     ...target,
     generated,
+    privateKeys,
     warnings,
     files: new Map([...target.files].filter(([path]) => !isRefused(path))),
     problems: [
@@ -39,7 +41,7 @@ function withFindings(target: Target, { refused, generated, warnings }: Findings
       ...target.problems.filter(({ key }) => !isRefused(key.slice(prefix.length))),
     ],
     isExcluded: (path) => isRefused(path) || target.isExcluded(path),
-    isSecret: (path) => generated.has(path) || target.isSecret(path),
-    check: (path, value, options) => target.check(path, value, generated.has(path) ? { secret: true } : options),
+    isSecret: (path) => isHidden(path) || target.isSecret(path),
+    check: (path, value, options) => target.check(path, value, isHidden(path) ? { secret: true } : options),
   };
 }

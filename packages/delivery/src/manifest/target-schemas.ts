@@ -17,6 +17,7 @@ import type { Checkout } from './checkout.ts';
 import type { Outline } from './expand.ts';
 import { LocalValidator, type CompiledText, type LocalCheck } from './local-validator.ts';
 import type { SchemaRule } from './manifest-types.ts';
+import type { Cause } from './mistakes.ts';
 import { matchesAny, pathMatcher } from './patterns.ts';
 import { isBound, substitute, type Template } from './templates.ts';
 
@@ -45,6 +46,8 @@ interface TargetSchemas extends Pick<Target, 'schemas' | 'isSecret' | 'formatOf'
 /** Reads the schemas of targets. Each file is read once. */
 export class SchemaReader {
   readonly #checkout: Checkout;
+  /** The real paths of the schemas that are placeholders, such as LFS pointers. */
+  readonly #placeholders = new Set<string>();
   readonly #recordBytesMax: number;
   readonly #validator = new LocalValidator();
   /** By real path. A string says why the file cannot be read. */
@@ -145,8 +148,15 @@ export class SchemaReader {
     if (conflict !== null) return rule.file.place.refuse(`${conflict}; remove "file"`);
     const file = nodePath().posix.normalize(substitute(rule.file, variables));
     const compiled = this.#compile(file);
-    if (typeof compiled === 'string') return rule.file.place.refuse(`the schema ${file} ${compiled}`);
+    if (typeof compiled === 'string')
+      return rule.file.place.refuse(`the schema ${file} ${compiled}`, this.#causeOf(file));
     return { schema: { ...fields, schema: compiled.text, file }, compiled };
+  }
+
+  #causeOf(file: string): Cause {
+    const found = this.#checkout.resolve(file);
+    const isPlaceholder = 'path' in found && this.#placeholders.has(found.path);
+    return isPlaceholder || this.#checkout.gapIn(found) !== null ? 'checkout' : 'manifest';
   }
 
   /** Returns the schema, or the rest of a sentence that says why it cannot be used. */
@@ -168,7 +178,10 @@ export class SchemaReader {
       if (nodeFs().statSync(path).size > this.#recordBytesMax) return `exceeds ${this.#recordBytesMax} bytes`;
       const bytes = nodeFs().readFileSync(path);
       const placeholder = placeholderOf(bytes);
-      if (placeholder !== null) return placeholder.text;
+      if (placeholder !== null) {
+        this.#placeholders.add(path);
+        return placeholder.text;
+      }
       this.#bytes.set(path, bytes);
       text = readText(bytes);
     } catch (error) {

@@ -1,7 +1,7 @@
 import { forEachLimited } from '@skerry/base';
 import { sharedSignal } from '../node-modules.ts';
 import { resultOf, TargetApplier, type Run } from './apply-target.ts';
-import { commitText } from './checkout.ts';
+import { commitText, modificationText } from './checkout.ts';
 import { haveSameVariables, headOfPlan } from './decisions.ts';
 import { concurrentReads, type RepositoryClient } from './plan-repository.ts';
 import { preflight, prepareRepository, type PreparedTargets } from './preflight.ts';
@@ -21,7 +21,8 @@ export async function applyRepository(
 ): Promise<TargetResult[]> {
   const commit = plan.commit ?? undefined;
   const message =
-    options.message ?? (commit && commitText(commit) + (commit.modified ? ' (with uncommitted changes)' : ''));
+    options.message ??
+    (commit && commitText(commit) + (commit.modified ? ` (${modificationText(plan.checkout)})` : ''));
   const run: Run = {
     db,
     plan,

@@ -2,7 +2,7 @@ import { DeliveryError } from '../errors.ts';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Commit } from '../record.ts';
 import { checkoutAround } from '../worktree/work-tree.ts';
-import { git, headOf, isAncestor, isShallow, outputOf, parentsIn, selfAndParents } from './git.ts';
+import { git, headOf, isAncestor, isShallow, mergeBases, outputOf, parentsIn, selfAndParents } from './git.ts';
 import { searchAllFiles, searchHistory, type SearchResult, type SoughtValue } from './history-search.ts';
 import type { Repository } from './repository-types.ts';
 
@@ -17,6 +17,8 @@ export interface Checkout {
   readonly commit: Commit;
   /** The files of targets that git ignores, relative to the manifest. They are applied like any other. */
   readonly ignored: readonly string[];
+  /** True if only those files make the commit `modified`. */
+  readonly isUnedited?: boolean;
   /** Relates the commit to the one in an apply record. */
   readonly orderOf: (applied: Commit) => Promise<CommitOrder>;
   /** True only if git proves that the commit with this hash is an ancestor, and not the commit itself. */
@@ -31,7 +33,10 @@ export interface ManifestHistory {
   readonly manifest: string;
   /** True if the manifest has been renamed from this path since that commit. */
   readonly wasAt: (path: string, commit: Commit) => Promise<boolean>;
-  readonly search: (sought: readonly SoughtValue[]) => Promise<SearchResult>;
+  /** The last commits that this history shares with a commit that it lacks. It is empty if the clone shows none. */
+  readonly basesWith: (applied: Commit) => Promise<readonly string[]>;
+  /** Searches the bases and the later commits, or the whole history if there is no base. */
+  readonly search: (sought: readonly SoughtValue[], bases: readonly string[]) => Promise<SearchResult>;
   /** Returns the keys whose values no file at all has held. */
   readonly searchAnywhere: (sought: readonly Omit<SoughtValue, 'sources'>[]) => Promise<string[]>;
 }
@@ -62,17 +67,18 @@ export async function readCheckout(repository: Repository): Promise<Checkout | n
   if (repository.gitProblem !== undefined)
     throw new DeliveryError('NO_COMMIT', `git cannot compare the files with the commit (${repository.gitProblem})`);
   const ignored = ignoredSources(repository);
+  const isUnedited = !isModified(repository, directory, changed);
   const commit: Commit = {
     hash,
     subject: Array.from(outputOf(subject).trim()).slice(0, subjectLengthMax).join(''),
     timeMs: 1_000 * Number(/^committer .* (\d+) [+-]\d+$/m.exec(header)?.[1] ?? 0),
     parents: parentsIn(header).slice(0, parentsMax),
-    modified: ignored.length > 0 || isModified(repository, directory, changed),
+    modified: ignored.length > 0 || !isUnedited,
   };
   const manifest = nodePath()
     .relative(root, nodePath().join(directory, nodePath().basename(repository.file)))
     .replaceAll(nodePath().sep, '/');
-  return { commit, ignored, ...questionsAbout({ root, directory, manifest, commit }) };
+  return { commit, ignored, isUnedited, ...questionsAbout({ root, directory, manifest, commit }) };
 }
 
 /** Each target can ask about another commit, so git runs for one question at a time, and once for each. */
@@ -104,7 +110,8 @@ function questionsAbout({
       manifest,
       // Any token that may write the prefix can store a path, and no argument of a process can contain U+0000.
       wasAt: async (path, at) => !path.includes('\0') && once(`rename ${at.hash} ${path}`, () => isRenamed(path, at)),
-      search: (sought) => inTurn(() => searchHistory(directory, sought)),
+      basesWith: (applied) => once(`bases ${applied.hash}`, () => mergeBases(root, applied)),
+      search: (sought, bases) => inTurn(() => searchHistory({ root, directory, bases }, sought)),
       searchAnywhere: (sought) => inTurn(() => searchAllFiles(root, sought)),
     },
   };
@@ -113,6 +120,11 @@ function questionsAbout({
 /** For example `1a2b3c4 raise the timeout`. */
 export function commitText({ hash, subject }: Commit): string {
   return `${hash.slice(0, 7)} ${subject}`.trim();
+}
+
+/** Why the files of a modified commit differ from it, such as `with uncommitted changes`. */
+export function modificationText(checkout: Checkout | null | undefined): string {
+  return checkout?.isUnedited === true ? 'with files that git ignores' : 'with uncommitted changes';
 }
 
 async function relate(root: string, own: Commit, applied: Commit): Promise<CommitOrder> {

@@ -89,6 +89,7 @@ const skipReasons: ReadonlySet<string> = new Set([
   'rejected',
   'diverged',
   'other-manifest',
+  'no-commit',
   'stored-state',
 ]);
 

@@ -3,6 +3,7 @@ import { DeliveryError } from '../errors.ts';
 import type { Plan } from '../plan-types.ts';
 import { listText } from '../rollout/reasons.ts';
 import { commitText, type Checkout, type CommitOrder } from './checkout.ts';
+import type { SoughtValue } from './history-search.ts';
 import type { Target } from './repository-types.ts';
 import type { ForeignValues, TargetPlan } from './run-types.ts';
 
@@ -11,27 +12,36 @@ import type { ForeignValues, TargetPlan } from './run-types.ts';
  * rebased history has known them, so the check compares values and not commits.
  */
 
-/** Finds the values that the plan updates or prunes, and that the files of this manifest never held in this history. */
+/**
+ * Finds the values that the plan updates or prunes, and that the files of this manifest have not held since the histories diverged.
+ * It also finds the keys that the other history has pruned, and that the plan creates again.
+ */
 export async function findForeignValues(
   { target, plan, order }: { readonly target: Target; readonly plan: Plan; readonly order: CommitOrder },
   checkout: Checkout | null,
-): Promise<Pick<TargetPlan, 'origin' | 'foreign'>> {
-  if (checkout?.history === undefined) return {};
-  const { manifest, search } = checkout.history;
+): Promise<Pick<TargetPlan, 'origin' | 'foreign' | 'lacksCommit'>> {
+  if (checkout === null) return { lacksCommit: plan.record?.commit !== undefined };
+  if (checkout.history === undefined) return {};
+  const { manifest, search, basesWith } = checkout.history;
   const { record, prefix } = plan;
   const isOtherManifest = await hasOtherManifest(plan, checkout);
-  const origin: Origin = { manifest, followsOther: isOtherManifest || order === 'diverged' };
+  const generated = [...(target.generated ?? [])];
+  const origin: Origin = { manifest, followsOther: isOtherManifest || order === 'diverged', generated };
   // A shallow clone orders the commits by their times, so its history may have diverged too.
   const isUnproven = order === 'newer' && !(await checkout.descendsFrom(record?.commit?.hash ?? ''));
-  const inherited = new Set(record?.inherited);
-  const sought = plan.entries.flatMap(({ key, action, stored }) => {
+  const missing = order === 'diverged' || isUnproven ? record?.commit : undefined;
+  const [inherited, pruned] = [new Set(record?.inherited), new Set(missing && record?.pruned)];
+  const sought = plan.entries.flatMap(({ key, action, stored, file }): SoughtValue | [] => {
     const path = key.slice(prefix.length);
+    const sources = target.directories.map((directory) => directory + path);
+    if (action === 'create' && file !== null && pruned.has(path)) return { key, value: file, sources, isPruned: true };
     const isSuspect = origin.followsOther || isUnproven || inherited.has(path);
     if (!isSuspect || (action !== 'update' && action !== 'delete') || !stored?.value) return [];
-    return { key, value: stored.value, sources: target.directories.map((directory) => directory + path) };
+    return { key, value: stored.value, sources };
   });
   if (sought.length === 0) return { origin };
-  return { origin, foreign: { isOtherManifest, ...(await search(sought)) } };
+  const bases = missing === undefined ? [] : await basesWith(missing);
+  return { origin, foreign: { isOtherManifest, isOtherBranch: bases.length > 0, ...(await search(sought, bases)) } };
 }
 
 export async function hasOtherManifest({ record }: Plan, { history }: Checkout): Promise<boolean> {
@@ -39,22 +49,46 @@ export async function hasOtherManifest({ record }: Plan, { history }: Checkout):
   return record.commit === undefined || !(await history.wasAt(record.manifest, record.commit));
 }
 
-/** Returns null if the plan replaces no foreign value. */
-export function foreignRefusal({ plan, foreign, order }: TargetPlan): DeliveryError | null {
-  const keys = withoutGenerated(plan, foreign?.neverHeld);
-  if (foreign === undefined || keys.length === 0) return null;
+/** Returns null if the plan undoes nothing that another manifest or history has applied. */
+export function foreignRefusal({ plan, foreign, order, lacksCommit }: TargetPlan): DeliveryError | null {
   const { commit, manifest } = plan.record ?? {};
-  const problem = `would replace values that its files never held in this git history (${listText(keys)})`;
+  const applied = `${plan.prefix} was applied from the commit ${JSON.stringify(commit && commitText(commit))}`;
+  const deleted = plan.entries.flatMap(({ key, action }) => (action === 'delete' ? key : []));
+  if (lacksCommit === true && deleted.length > 0)
+    return new DeliveryError(
+      'NO_COMMIT',
+      `${applied}, but these files have no commit, so they may be older or incomplete, and they would prune ${listText(deleted)}. Apply from a git checkout, or pass --allow-older`,
+    );
+  const problem = foreign && problemOf(plan, foreign);
+  if (!problem) return null;
   if (foreign.isOtherManifest)
     return new DeliveryError(
       'OTHER_MANIFEST',
-      `${plan.prefix} was applied from the manifest ${manifest}, and this manifest ${problem}. Give each manifest its own prefixes, or pass --allow-older to take this one over`,
+      `${plan.prefix} was applied from another manifest, ${manifest}, and this manifest ${problem}. Give each manifest its own prefixes, or pass --allow-older to take this one over`,
     );
-  const source = order === 'diverged' && commit ? `the commit ${JSON.stringify(commitText(commit))}` : 'a commit';
+  if (foreign.isOtherBranch)
+    return new DeliveryError(
+      'DIVERGED',
+      `${applied} of another branch, and this branch ${problem}. Merge or rebase first, or pass --allow-older to undo those changes`,
+    );
+  const source =
+    order === 'diverged'
+      ? `${applied}, which shares no known history with this checkout`
+      : `${plan.prefix} still has values from an earlier apply of another repository, branch or manifest`;
   return new DeliveryError(
     'DIVERGED',
-    `${plan.prefix} was applied from ${source} of another branch, repository or manifest, and this manifest ${problem}. Merge or rebase first, or pass --allow-older to replace them`,
+    `${source}, and this run ${problem}. Give each repository its own prefixes. If that was a branch of this one, fetch and merge it. To take the prefix over, pass --allow-older`,
   );
+}
+
+/** Continues a sentence about the run. It is empty if there is no problem. */
+function problemOf(plan: Plan, { neverHeld, leftOver, isOtherBranch }: ForeignValues): string {
+  const [replaced, recreated] = [withoutGenerated(plan, neverHeld), withoutGenerated(plan, leftOver)];
+  const held = isOtherBranch ? 'have not held since the histories diverged' : 'never held in this git history';
+  return [
+    ...(replaced.length === 0 ? [] : [`would replace values that its files ${held} (${listText(replaced)})`]),
+    ...(recreated.length === 0 ? [] : [`would recreate pruned keys from its old files (${listText(recreated)})`]),
+  ].join(', and ');
 }
 
 export function shallowWarnings({ plan, foreign }: TargetPlan): string[] {

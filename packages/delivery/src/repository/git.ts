@@ -1,5 +1,6 @@
 import { DeliveryError } from '../errors.ts';
 import { nodeChildProcess, nodeEnvironment, nodeFs, nodePath } from '../node-modules.ts';
+import type { Commit } from '../record.ts';
 import type { Head } from '../rollout/abandoned.ts';
 import { checkoutAround } from '../worktree/work-tree.ts';
 
@@ -40,6 +41,19 @@ export function* selfAndParents(start: string): Generator<string> {
 
 export async function isAncestor(root: string, ancestor: string, descendant: string): Promise<boolean> {
   return (await git(root, ['merge-base', '--is-ancestor', ancestor, descendant])).status === 0;
+}
+
+/**
+ * The last commits that the checkout shares with a commit that is not its ancestor. If the clone lacks that commit, its parents give the
+ * same result. The list is empty if the histories are unrelated, or the clone has too little of the other one.
+ */
+export async function mergeBases(root: string, { hash, parents }: Commit): Promise<string[]> {
+  for (const others of [[hash], parents]) {
+    if (others.length === 0) continue;
+    const { status, out } = await git(root, ['merge-base', '--all', 'HEAD', ...others]);
+    if (status === 0) return out.trim().split('\n');
+  }
+  return [];
 }
 
 export async function isShallow(root: string): Promise<boolean> {

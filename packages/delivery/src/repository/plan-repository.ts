@@ -12,7 +12,7 @@ import { headOfPlan, olderCommitText } from './decisions.ts';
 import { planTarget } from './plan-target.ts';
 import type { Repository, Target } from './repository-types.ts';
 import type { RepositoryPlan, TargetPlan } from './run-types.ts';
-import { withPredictions } from './predictions.ts';
+import { withPredictions, type SkipDecisions } from './predictions.ts';
 import { runWarnings } from './warnings.ts';
 
 /** The calls of a client that a repository uses. */
@@ -27,6 +27,8 @@ export interface RepositoryPlanOptions extends CallOptions, Pick<RolloutOptions,
    * itself, and so does not need the warnings. The default is true.
    */
   readonly predict?: boolean;
+  /** Without `predict`, finds only the targets that an apply with these options would skip, for an apply that shows its plan first. */
+  readonly skipsWith?: SkipDecisions | undefined;
   /** Called with the number of targets that are planned. */
   readonly onProgress?: (count: number) => void;
 }

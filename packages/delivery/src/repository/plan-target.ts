@@ -30,6 +30,7 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     prune,
     isExcluded,
     isGenerated,
+    privateKeys: target.privateKeys,
     isUnmanaged,
     schemas,
   }).catch((error: unknown) => {
@@ -51,7 +52,10 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
   const clashesIn = (some: Plan): Problem[] => findClashes(some).filter(({ key }) => !unusable.has(key));
   // A clash with a key that no apply wrote is no mistake of the repository, so it stops only this target.
   const clashes = clashesIn({ ...planned, unmanagedKeys: [] });
-  const storedClashes = clashesIn(planned).filter(({ key }) => clashes.every((clash) => clash.key !== key));
+  const storedClashes = clashesIn(planned).flatMap(({ key, message }) =>
+    clashes.some((clash) => clash.key === key) ? [] : message,
+  );
+  const hasChanges = planned.schemas !== undefined || entries.some(({ action }) => action !== 'orphan');
   const problems = [...target.problems, ...own, ...stored, ...clashes];
   const applied = planned.record?.commit;
   const whole = { ...planned, entries, problems };
@@ -62,8 +66,9 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     unknownKeys: (planned.unmanagedKeys ?? []).filter((key) => !target.isUnmanaged(pathOf(key))),
     order,
     ...(await findForeignValues({ target, plan: whole, order }, options.checkout)),
-    storedProblems: storedClashes.map(({ message }) => message),
+    storedProblems: hasChanges ? storedClashes : [],
     warnings: [
+      ...(hasChanges ? [] : storedClashes),
       ...(target.warnings ?? []),
       ...storedViolations(target, whole, 'orphan'),
       ...(await unmanagedViolations(db, target, { plan: whole, call })),

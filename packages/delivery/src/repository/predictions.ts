@@ -11,13 +11,17 @@ import { RolloutStore, type RolloutClient, type RolloutOptions } from '../rollou
 import { earlierVerdicts, verdictWarning } from '../rollout/verdicts.ts';
 import { haveSameVariables, prepareTarget, settingsOf, skipOf } from './decisions.ts';
 import { shallowWarnings } from './foreign-values.ts';
-import type { TargetPlan } from './run-types.ts';
+import type { RepositoryApplyOptions, TargetPlan } from './run-types.ts';
 
 /* A plan shows drift and invalid files. This module adds what else an apply would find, without writing. */
+
+/** The options of an apply that decide whether it skips a target. */
+export type SkipDecisions = Pick<RepositoryApplyOptions, 'drift' | 'allowOlder' | 'allowMassDelete' | 'retry'>;
 
 interface PredictionOptions extends RolloutOptions, Pick<TakeoverOptions, 'head'> {
   /** If false, the result has only the warnings that an apply would not give by itself. */
   readonly predict: boolean;
+  readonly skipsWith?: SkipDecisions | undefined;
 }
 
 /** Each prediction can read all reports of its prefix. */
@@ -35,7 +39,9 @@ export async function withPredictions(
     async ([at, planned]) => {
       const verdicts = await earlierVerdicts(db, planned.plan, { ...options, commit: options.head?.hash });
       const isInvalid = planned.plan.problems.length > 0;
-      const predicted = options.predict && !isInvalid ? await predictTarget(db, planned, options) : planned;
+      const predicted = isInvalid
+        ? planned
+        : await (options.predict ? predictTarget : predictSkip)(db, planned, options);
       const named = predicted.skip?.reason === 'rejected' ? [] : verdicts.map(verdictWarning);
       results[at] = {
         ...predicted,
@@ -79,6 +85,27 @@ async function predictTarget(db: RolloutClient, planned: TargetPlan, options: Pr
   const skip = refusal && skipOf(refusal);
   if (refusal !== null && skip === null) warnings.push(`apply would refuse this plan: ${refusal.message}`);
   return { ...planned, warnings, hasOpenRollout, ...(skip && { skip }) };
+}
+
+/** An apply reports drift and open rollouts itself, so this leaves them out. */
+async function predictSkip(db: RolloutClient, planned: TargetPlan, options: PredictionOptions): Promise<TargetPlan> {
+  const { skipsWith } = options;
+  if (skipsWith === undefined) return planned;
+  const { plan, target } = planned;
+  const refusal = await refusalOf(async () => {
+    const changes = prepareTarget(db, planned, skipsWith).flatMap((part) => part.changes);
+    const settings = settingsOf(target);
+    if (changes.length === 0 || settings === null) return;
+    await requireNoRollout(db, plan.prefix, options);
+    const store = new RolloutStore(db, plan.prefix, options);
+    await predictAdmission(
+      store,
+      { plan, changes, settings },
+      { ...options, retry: skipsWith.retry, isAboutToWait: true },
+    );
+  });
+  const skip = refusal && skipOf(refusal);
+  return skip === null || skip.reason === 'drift' || skip.reason === 'open' ? planned : { ...planned, skip };
 }
 
 const ownRolloutTexts = {

@@ -3,7 +3,7 @@ import { schemaKeys } from '@skerry/protocol';
 import { apply, forget, type ApplyOptions, type ApplyResult } from '../apply.ts';
 import { DeliveryError } from '../errors.ts';
 import { plan } from '../plan.ts';
-import type { Plan } from '../plan-types.ts';
+import type { Plan, PlanEntry } from '../plan-types.ts';
 import { dropValues } from '../rollout/cleanup.ts';
 import { headcountOf } from '../rollout/headcount.ts';
 import { listText, RolloutRefusal } from '../rollout/reasons.ts';
@@ -11,6 +11,7 @@ import { RolloutStore } from '../rollout/store.ts';
 import { readOutsiders } from '../rollout/survey.ts';
 import { catchUpWithRegions, unreachableText } from '../rollout/unreachable.ts';
 import { callOptionsOf } from '../store.ts';
+import { hidePrivateKeys } from '../worktree/generated.ts';
 import { commitText, readCheckout } from './checkout.ts';
 import { hasOtherManifest } from './foreign-values.ts';
 import type { RepositoryClient } from './plan-repository.ts';
@@ -50,19 +51,35 @@ export async function planRemoval(
       'BAD_PREFIX',
       `${prefix} is still a target, so the next apply would create it again; delete its directory or entry first`,
     );
-  const planned = await plan(db, new Map(), { ...callOptionsOf(options), prefix, prune: true, schemas: [] });
+  const planned = withHiddenValues(
+    await plan(db, new Map(), { ...callOptionsOf(options), prefix, prune: true, schemas: [] }),
+  );
   if (planned.record === null && planned.schemas === undefined)
     throw new DeliveryError('BAD_PREFIX', `${prefix} has no apply record, so there is nothing to remove`);
   if (options.allowOlder !== true) await requireOwnPrefix(repository, planned);
   return { plan: planned, ...(await readUsers(db, planned, options)) };
 }
 
+/** The manifest no longer names the directories of the prefix, so only the record knows which files were generated. */
+function withHiddenValues(planned: Plan): Plan {
+  const generated = new Set(planned.record?.generated?.map((path) => planned.prefix + path));
+  const entries = planned.entries.map((entry): PlanEntry =>
+    generated.has(entry.key) ? { ...entry, secret: true, generated: true } : entry,
+  );
+  return hidePrivateKeys({ ...planned, entries });
+}
+
 /** In an outdated checkout, on another branch and in another manifest, a newly added service looks like a deleted one. */
 async function requireOwnPrefix(repository: Repository, planned: Plan): Promise<void> {
   const { prefix, record } = planned;
-  const checkout = record?.commit && (await readCheckout(repository));
-  if (record?.commit === undefined || !checkout) return;
-  const [order, commit] = [await checkout.orderOf(record.commit), JSON.stringify(commitText(record.commit))];
+  if (record?.commit === undefined) return;
+  const [checkout, commit] = [await readCheckout(repository), JSON.stringify(commitText(record.commit))];
+  if (checkout === null)
+    throw new DeliveryError(
+      'NO_COMMIT',
+      `${prefix} was applied from the commit ${commit}, but these files have no commit, so they may be older or incomplete. Run the command in a git checkout, or pass --allow-older`,
+    );
+  const order = await checkout.orderOf(record.commit);
   if (order === 'older')
     throw new DeliveryError(
       'OLDER_COMMIT',
@@ -75,14 +92,18 @@ async function requireOwnPrefix(repository: Repository, planned: Plan): Promise<
     );
   if (order !== 'diverged') return;
   // The manifest no longer names the directories of the prefix, so any file of the history counts.
-  const sought = planned.entries.flatMap(({ key, action, stored }) =>
-    action === 'delete' && stored?.value ? { key, value: stored.value } : [],
+  const values = planned.entries.flatMap(({ key, action, stored, generated }) =>
+    action === 'delete' && stored?.value ? { key, value: stored.value, generated } : [],
   );
+  // No history holds a generated value. If there are no others, only a common commit shows that this is the right repository.
+  const tracked = values.filter(({ generated }) => generated !== true);
+  const isRelated = ((await checkout.history?.basesWith(record.commit)) ?? []).length > 0;
+  const sought = isRelated || tracked.length > 0 ? tracked : values;
   const unknown = (await checkout.history?.searchAnywhere(sought)) ?? [];
   if (unknown.length > 0)
     throw new DeliveryError(
       'DIVERGED',
-      `${prefix} was applied from the commit ${commit}, which this history lacks, and no file here ever held the values of ${listText(unknown)}. Merge or rebase first, or pass --allow-older`,
+      `${prefix} was applied from the commit ${commit}, which this history lacks, and no file here ever held the values of ${listText(unknown)}. ${isRelated ? 'Merge or rebase first' : 'Run the command in the repository and branch of that commit'}, or pass --allow-older`,
     );
 }
 

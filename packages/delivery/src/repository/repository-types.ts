@@ -49,6 +49,8 @@ export interface Target {
   readonly problems: readonly Problem[];
   /** The paths whose files git ignores. No plan prints their content. */
   readonly generated?: ReadonlySet<string>;
+  /** The paths whose files hold a private key. No plan prints their content either. */
+  readonly privateKeys?: ReadonlySet<string>;
   /** Sentences about files that git has converted. */
   readonly warnings?: readonly string[];
   /** The paths of executable files. The store keeps no modes. */

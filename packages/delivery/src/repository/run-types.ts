@@ -30,6 +30,8 @@ export type { CommitOrder };
 /** The keys that a plan updates or prunes, and whose stored values may come from another manifest or git history. */
 export interface ForeignValues extends SearchResult {
   readonly isOtherManifest: boolean;
+  /** True if git shows that the applied commit is on another branch of this repository. */
+  readonly isOtherBranch: boolean;
 }
 
 /** Why an apply skips a target. The fields are those of its {@link TargetResult}. */
@@ -48,11 +50,13 @@ export interface TargetPlan {
   /** Absent outside of a git checkout. */
   readonly origin?: Origin;
   readonly foreign?: ForeignValues;
+  /** True if the record names a commit, and the files have none. */
+  readonly lacksCommit?: boolean;
   /** Sentences about the stored keys and records that prevent an apply of this target. If a record does, `plan` is empty. */
   readonly storedProblems?: readonly string[];
   /** The earlier rollouts that had some of the planned values, and were aborted by an operator or failed. */
   readonly verdicts?: readonly EarlierVerdict[];
-  /** Present if an apply without further options would skip the target. It needs the option `predict`. */
+  /** Present if an apply without further options would skip the target. It needs the option `predict`, or `skipsWith` for the options given there. */
   readonly skip?: Skip;
   /** True if a rollout of the prefix is open, so that instances may run other values than the stored ones. It needs the option `predict`. */
   readonly hasOpenRollout?: boolean;
@@ -115,7 +119,8 @@ export interface TargetResult {
   /**
    * A machine-readable cause, or null if the state says all. Besides the reasons of rollouts and error codes in lower case, it can be
    * `no-instances` (applied directly despite stages), `drift`, `open`, `changed`, `unreviewed`, `older-commit`, `earlier-skipped`, `earlier-held`,
-   * `earlier-failed`, `incomplete`, `interrupted`, `missing-instances`, `rejected`, `reverted`, `diverged`, `other-manifest` or `stored-state`.
+   * `earlier-failed`, `incomplete`, `interrupted`, `missing-instances`, `rejected`, `reverted`, `diverged`, `other-manifest`,
+   * `no-commit` or `stored-state`.
    */
   readonly reason: string | null;
   /** The cause and the remedy, as a clause. It is null if `reason` is, or if `rollout` tells the cause. */

@@ -17,7 +17,7 @@ export function runWarnings(
   const applied = diverged[0]?.plan.record?.commit;
   if (applied !== undefined)
     warnings.push(
-      `the history of this checkout lacks the commit ${JSON.stringify(commitText(applied))}, which was applied to ${listText(diverged.map(({ target }) => target.prefix))}, so this plan may revert it; pull or rebase first`,
+      `the history of this checkout lacks the commit ${JSON.stringify(commitText(applied))}, which was applied to ${listText(diverged.map(({ target }) => target.prefix))}, so this plan may revert it; if it is from this repository, pull or rebase first`,
     );
   if (checkout !== null && checkout.ignored.length > 0)
     warnings.push(

@@ -38,20 +38,25 @@ export async function admit(store: RolloutStore, staged: StagedChange, options: 
   const verdicts = { changes: staged.changes, commit: commitHashOf(options), retry: options.retry };
   const reach = await awaitInstances(store, staged, {
     ...options,
-    onRead: ({ records }) => requireNoVerdict(records, verdicts),
+    onRead: ({ records, isRun }) => requireNoVerdict(records, { ...verdicts, isRun }),
   });
   return { reach, unchanged };
 }
 
-/** Rejects as {@link admit} would if no rollout were open, but neither writes nor waits. */
+/**
+ * Rejects as {@link admit} would if no rollout were open, but neither writes nor waits. With `isAboutToWait`, it assumes that restarting
+ * instances return.
+ */
 export async function predictAdmission(
   store: RolloutStore,
   staged: StagedChange,
-  options: AdmissionOptions,
+  options: AdmissionOptions & { readonly isAboutToWait?: boolean },
 ): Promise<void> {
   const reach = await readReach(store, staged);
-  requireNoVerdict(reach.records, { changes: staged.changes, commit: commitHashOf(options) });
-  requireInstances(reach, staged);
+  const { records, isRun } = reach;
+  requireNoVerdict(records, { changes: staged.changes, commit: commitHashOf(options), isRun, retry: options.retry });
+  if (options.isAboutToWait !== true || !isRestarting(records, reach, store.attribution().timeMs))
+    requireInstances(reach, staged);
 }
 
 /** Waits up to the deadline for instances that are restarting, and refuses if some are still missing. */

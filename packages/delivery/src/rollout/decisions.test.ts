@@ -33,6 +33,9 @@ describe('a rollout stage', () => {
   it('omits an unreachable region, but fails if the stage names that region', () => {
     expect(choose({ percent: 100 }, new Set(['north']))).toMatchObject({ total: 3, leftOut: ['south'] });
     expect(choose({ region: 'south' }, new Set(['north']))).toMatchObject({ code: 'region-unreachable' });
+    expect(choose({ count: 1 }, new Set(['elsewhere']))).toMatchObject({
+      reason: expect.stringContaining('--no-stages'),
+    });
   });
 
   it('fails if no instance would run the candidate', () => {

@@ -86,6 +86,18 @@ describe('an earlier rollout', () => {
     expect(verdicts(scene, second, { a: 'good' })).toEqual([]);
   });
 
+  it('blocks a candidate that differs only in keys that no instance would run', () => {
+    const isBlocked = (values: Values, run: readonly string[]): boolean | undefined =>
+      findVerdicts(after(['operator', first]), {
+        changes: changesOf(values),
+        commit: second,
+        isRun: (key) => run.includes(key),
+      })[0]?.blocks;
+    const larger = { ...candidate, c: 'new' };
+    expect([['a', 'b'], [], ['a', 'c']].map((run) => isBlocked(larger, run))).toEqual([true, true, false]);
+    expect([['a'], ['a', 'b'], []].map((run) => isBlocked({ a: 'bad', b: 'new' }, run))).toEqual([true, false, false]);
+  });
+
   it('has a verdict as soon as an instance has failed, before any controller aborts it', () => {
     const hashes = hashesOf(changesOf(candidate));
     const scene = new Scene().put(keys.summary('r1'), {

@@ -99,7 +99,7 @@ export function findUnreachableStage({ records, start, reachable }: Situation, n
   const stage = start.stages[number - 1];
   if (stage === undefined || !('region' in stage) || reachable?.has(stage.region) !== false) return null;
   if (records.instances.some((report) => report.region === stage.region && isReachable(report, reachable))) return null;
-  const reason = `stage ${number} names the region ${stage.region}, which is unknown or unreachable`;
+  const reason = `stage ${number} names the region ${stage.region}, which is unknown or unreachable. Wait for the region, or pass other --stages`;
   return { code: 'region-unreachable', reason };
 }
 
@@ -122,7 +122,9 @@ function explainNobody(
     const described = affected.map(({ report }) => [report.name, stateOf(report)]);
     const hint = described.some(([, state]) => state === 'unhealthy')
       ? '. To test a fix on unhealthy instances, pass --include-unhealthy'
-      : '';
+      : affected.some(({ report }) => !isReachable(report, reachable))
+        ? '. Wait for the region, or pass --no-stages to apply the change untested'
+        : '';
     const names = listText(described.map(([name, state]) => `${name} (${state})`).sort());
     return `no instance of ${prefix} that would run the change is healthy and reachable: ${names}${hint}`;
   }

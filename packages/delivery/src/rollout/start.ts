@@ -17,7 +17,7 @@ import { chooseStage, findUnreachableStage } from './selection.ts';
 import { settingsProblem, stageText, type RolloutSettings } from './settings.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
 import { readChanged, readOutsiders, readSurvey } from './survey.ts';
-import { hashesOf, requireNoVerdict } from './verdicts.ts';
+import { hashesOf, requireNoVerdict, type VerdictInput } from './verdicts.ts';
 
 export interface StartOptions extends RolloutOptions, Decisions, AdmissionOptions {
   readonly settings: RolloutSettings;
@@ -72,7 +72,7 @@ export async function startAdmitted(
   const start = startOf(candidate, { ...settings, id, region: plan.region, ...(mayBeEmpty && { mayBeEmpty }) });
   const problem = sizeProblem(candidate, start);
   if (problem !== null) throw new RolloutRefusal('invalid', problem);
-  await checkStages(store, start, { ...options, changes, commit });
+  await checkStages(store, start, { ...options, changes, commit, isRun: reach.isRun });
   const record = applyRecordKey(prefix);
   // This `else` branch never runs, but the node still refuses it if the prefix is nested with another managed prefix.
   // The rollout then fails now, instead of at its promotion.
@@ -145,7 +145,7 @@ function sizeProblem({ changes, message }: Candidate, start: StartRecord): strin
 async function checkStages(
   store: RolloutStore,
   start: StartRecord,
-  { onGaps, ...verdicts }: Pick<StartOptions, 'onGaps' | 'retry'> & Pick<Candidate, 'changes' | 'commit'>,
+  { onGaps, ...verdicts }: Pick<StartOptions, 'onGaps' | 'retry'> & VerdictInput,
 ): Promise<void> {
   const reachable = await store.probe();
   const records = await store.read();

@@ -3,6 +3,7 @@ import { hashOf } from '../record.ts';
 import { findFailure } from './evidence.ts';
 import { readAbort, type AbortRecord, type ValueHash } from './formats.ts';
 import { situationOf } from './members.ts';
+import { readKnownReach } from './reach.ts';
 import { listText, RolloutRefusal, verdictCodes, type AbortReason } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
@@ -17,7 +18,7 @@ export interface EarlierVerdict {
   readonly author: string | null;
   /** The keys that the plan changes as that rollout did. */
   readonly keys: readonly string[];
-  /** True if that rollout had exactly the planned changes, and a new one needs the option `retry`. */
+  /** True if that rollout had the planned changes, apart from keys that no instance would run, so that a new one needs the option `retry`. */
   readonly blocks: boolean;
 }
 
@@ -25,6 +26,8 @@ export interface VerdictInput {
   readonly changes: readonly Pick<KeyChange, 'key' | 'value'>[];
   /** The hash of the commit that carries the changes. */
   readonly commit: string | undefined;
+  /** False of the keys that no instance would run. By default, every key counts. */
+  readonly isRun?: (key: string) => boolean;
 }
 
 export function hashesOf(changes: VerdictInput['changes']): ValueHash[] {
@@ -32,7 +35,10 @@ export function hashesOf(changes: VerdictInput['changes']): ValueHash[] {
 }
 
 /** Returns the newest verdict first. A later promotion of a value ends the verdicts on it. */
-export function findVerdicts(records: RolloutRecords, { changes, commit }: VerdictInput): EarlierVerdict[] {
+export function findVerdicts(
+  records: RolloutRecords,
+  { changes, commit, isRun = () => true }: VerdictInput,
+): EarlierVerdict[] {
   const planned = new Map(hashesOf(changes).map(({ key, hash }) => [key, hash]));
   const promoted = new Set<string>();
   const verdicts: EarlierVerdict[] = [];
@@ -49,7 +55,10 @@ export function findVerdicts(records: RolloutRecords, { changes, commit }: Verdi
     const { code, author, instance } = ending;
     // A plan is posted in pull requests, and the output of an instance's check can quote a secret.
     const reason = code === 'instance-failed' ? `${instance?.name ?? 'an instance'} reported a failure` : ending.reason;
-    const isSame = shared.length === planned.size && shared.length === hashes.length;
+    const same = new Set(shared);
+    const differing = [...planned.keys(), ...hashes.map(({ key }) => key)].filter((key) => !same.has(key));
+    // If one of its values is gone, the verdict stands only for values that instances would still run.
+    const isSame = !differing.some(isRun) && (shared.length === hashes.length || keys.some(isRun));
     // Running a commit again retries its failure, and with it the earlier failures that it had overruled.
     hasCommitFailed ||= isSame && code !== 'operator' && [started, ending.commit ?? started].includes(commit);
     verdicts.push({ id, code, reason, author, keys, blocks: isSame && (code === 'operator' || !hasCommitFailed) });
@@ -60,13 +69,19 @@ export function findVerdicts(records: RolloutRecords, { changes, commit }: Verdi
 /** Reads the verdicts on the changes of a plan, if its drift were overwritten. It needs `read` on the prefix. */
 export async function earlierVerdicts(
   db: RolloutClient,
-  { prefix, entries }: Plan,
+  plan: Plan,
   options: RolloutOptions & Pick<VerdictInput, 'commit'>,
 ): Promise<EarlierVerdict[]> {
-  const changes = entries.flatMap(({ key, action, file }) => (action === 'orphan' ? [] : { key, value: file }));
-  const store = new RolloutStore(db, prefix, options);
+  const changes = plan.entries.flatMap(({ key, action, file, stored }) =>
+    action === 'orphan' ? [] : { key, value: file, version: stored?.version ?? null },
+  );
+  const store = new RolloutStore(db, plan.prefix, options);
   if (changes.length === 0 || (await store.get(store.keys.current)) === null) return [];
-  const verdicts = findVerdicts(await store.read({ withReports: false }), { changes, commit: options.commit });
+  const input = { changes, commit: options.commit };
+  // A fleet has many reports, which matter only if there is a verdict.
+  if (findVerdicts(await store.read({ withReports: false }), input).length === 0) return [];
+  const { records, isRun } = await readKnownReach(store, { plan, changes, settings: {} });
+  const verdicts = findVerdicts(records, { ...input, isRun });
   // A change that has failed twenty times is named once.
   const named = new Set<string>();
   return verdicts.filter(({ keys, blocks }) => {

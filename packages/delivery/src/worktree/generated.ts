@@ -1,7 +1,8 @@
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Plan, PlanEntry } from '../plan-types.ts';
+import { listText } from '../rollout/reasons.ts';
 import { withGit } from './inspection.ts';
-import { isPrivateKey } from './stray-secrets.ts';
+import { isPlainPrivateKey } from './stray-secrets.ts';
 import type { WorkTree } from './work-tree.ts';
 
 /** Returns those of the files, which need not exist, that git ignores. */
@@ -15,20 +16,32 @@ export interface PlannedDirectories {
 
 /**
  * Marks the keys whose files are gone or excluded, and would be ignored by git, because a plan would otherwise print their stored
- * values. It hides a stored private key too. It returns the plans in order, and asks git once for all of them.
+ * values. It hides private keys too. It returns the plans in order, and asks git once for all of them.
  */
 export function markGoneGenerated(planned: readonly PlannedDirectories[], findIgnored: FindIgnored): Plan[] {
   const filesOf = ({ plan, directories }: PlannedDirectories, { key, file }: PlanEntry): string[] =>
     file === null ? directories.map((directory) => directory + key.slice(plan.prefix.length)) : [];
   const ignored = findIgnored(planned.flatMap((each) => each.plan.entries.flatMap((entry) => filesOf(each, entry))));
   return planned.map((each) => {
-    const entries = each.plan.entries.map((entry): PlanEntry => {
-      if (filesOf(each, entry).some((file) => ignored.has(file))) return { ...entry, secret: true, generated: true };
-      const gone = entry.file === null ? entry.stored?.value : null;
-      return gone && isPrivateKey(entry.key, gone) ? { ...entry, secret: true } : entry;
-    });
-    return { ...each.plan, entries };
+    const entries = each.plan.entries.map((entry): PlanEntry =>
+      filesOf(each, entry).some((file) => ignored.has(file)) ? { ...entry, secret: true, generated: true } : entry,
+    );
+    return hidePrivateKeys({ ...each.plan, entries });
   });
+}
+
+/** Marks the entries whose file or stored value holds a private key, and warns of the keys that the plan would store. */
+export function hidePrivateKeys(plan: Plan): Plan {
+  const added: string[] = [];
+  const entries = plan.entries.map((entry): PlanEntry => {
+    const { key, file, stored, generated } = entry;
+    const [isNew, isStored] = [file, stored?.value].map((value) => !!value && isPlainPrivateKey(key, value));
+    if (isNew && generated !== true) added.push(key);
+    return isNew || isStored ? { ...entry, secret: true, hasPrivateKey: true } : entry;
+  });
+  if (added.length === 0) return { ...plan, entries };
+  const warning = `these files hold a private key, which would be stored unencrypted; encrypt them with age or SOPS, or exclude them: ${listText(added)}`;
+  return { ...plan, entries, warnings: [...(plan.warnings ?? []), warning] };
 }
 
 /** The files are relative to `directory`. */

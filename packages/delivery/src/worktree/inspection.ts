@@ -7,7 +7,7 @@ import { examineContents, placeholderOf, type ContentFinding } from './contents.
 import type { Gap, Refusal } from './gaps.ts';
 import type { GitRepository } from './git-repository.ts';
 import { GitError } from './run-git.ts';
-import { isPrivateKey, Siblings, stemOf } from './stray-secrets.ts';
+import { isPlainPrivateKey, Siblings, stemOf } from './stray-secrets.ts';
 import { relativePath, type WorkTree } from './work-tree.ts';
 
 /** A file that was read from the disk. */
@@ -52,14 +52,20 @@ export interface Findings {
   readonly refused: readonly RefusedPath[];
   /** The paths below the prefix whose files git ignores. */
   readonly generated: ReadonlySet<string>;
+  /** The paths below the prefix whose files hold a private key. */
+  readonly privateKeys: ReadonlySet<string>;
   readonly warnings: readonly string[];
 }
+
+const strayRemedy = `move it elsewhere, or exclude it. To store it unencrypted, match it with --generated or the manifest's "generated"`;
 
 /** Compares what was read with the commit (I30). It asks git about the files of all prefixes together. */
 export class Inspection {
   readonly #tree: WorkTree;
   readonly #siblings = new Siblings();
   readonly #ignored: ReadonlySet<string>;
+  /** Real paths. */
+  readonly #privateKeys = new Set<string>();
   /** By real path. */
   readonly #contents = new Map<string, ContentFinding>();
 
@@ -70,6 +76,7 @@ export class Inspection {
     );
     const byRepository = new Map<GitRepository, Map<string, Uint8Array>>();
     for (const { path, bytes } of files.values()) {
+      if (isPlainPrivateKey(path, bytes)) this.#privateKeys.add(path);
       const found = tree.gapAt(path) === null ? tree.trackingOf(path) : null;
       if (found === null) continue;
       const { repository, name } = found;
@@ -84,6 +91,7 @@ export class Inspection {
   findingsOf(reading: Reading): Findings {
     const refused = reading.directories.flatMap((directory) => this.#gapsIn(directory, reading));
     const generated = new Set<string>();
+    const privateKeys = new Set<string>();
     const conversions = new Map<string, Set<string>>();
     const isCovered = coverOf(refused);
     const others = reading.others.map((file) => [null, file] as const);
@@ -97,12 +105,19 @@ export class Inspection {
       // If git fails, any file may be an ignored one, so the likely secrets are at least hidden.
       const mayBeIgnored = this.#tree.problem !== null && path !== null && this.#secretIn(file) !== null;
       if (path !== null && (this.#ignored.has(file.path) || mayBeIgnored)) generated.add(path);
+      if (path !== null && this.#privateKeys.has(file.path)) privateKeys.add(path);
     }
     if (this.#tree.problem === null) refused.push(...this.#straySecrets(reading, generated));
+    refused.push(
+      ...this.#untrackedKeys(
+        reading,
+        [...privateKeys].filter((path) => !generated.has(path)),
+      ),
+    );
     const warnings = [...conversions].map(
       ([how, names]) => `git has converted these files ${how}, so they differ from the commit: ${listText([...names])}`,
     );
-    return { refused, generated, warnings };
+    return { refused, generated, privateKeys, warnings };
   }
 
   #gapsIn(directory: ReadDirectory, { isExcluded }: Reading): RefusedPath[] {
@@ -128,14 +143,25 @@ export class Inspection {
       const file = files.get(path) as ReadFile;
       const secret = isDeclared(path) ? null : this.#secretIn(file, encrypted.get(stemOf(path)));
       if (secret === null) return [];
-      const text = `is ignored by git, and ${secret}; move it elsewhere, or exclude it. To store it unencrypted, match it with --generated or the manifest's "generated"`;
+      const text = `is ignored by git, and ${secret}; ${strayRemedy}`;
+      return refusedPath(path, file.name, { reason: 'ignored-secret', text });
+    });
+  }
+
+  /** A key that was just created is in no `.gitignore` yet. */
+  #untrackedKeys({ files, isDeclared }: Reading, paths: readonly string[]): RefusedPath[] {
+    return paths.flatMap((path) => {
+      const file = files.get(path) as ReadFile;
+      const tracking = this.#tree.trackingOf(file.path);
+      if (tracking === null || tracking.repository.index.has(tracking.name) || isDeclared(path)) return [];
+      const text = `is not tracked by git, and holds a private key; ${strayRemedy}`;
       return refusedPath(path, file.name, { reason: 'ignored-secret', text });
     });
   }
 
   #secretIn({ path, bytes }: ReadFile, encrypted?: string): string | null {
     if (recognize(path, bytes) !== null) return null;
-    if (isPrivateKey(path, bytes)) return 'holds a private key';
+    if (this.#privateKeys.has(path)) return 'holds a private key';
     const sibling = encrypted ?? this.#siblings.encryptedBeside(path);
     return sibling === null ? null : `may be the decrypted form of ${sibling}`;
   }

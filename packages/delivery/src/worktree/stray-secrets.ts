@@ -9,14 +9,21 @@ const textKeys = [
   /BEGIN [A-Z0-9 ]{0,40}PRIVATE KEY/,
   /^PuTTY-User-Key-File-/,
 ];
+const derKeyBytesMin = 32;
 const siblingBytesMax = 1_024 * 1_024;
 
-export function isPrivateKey(path: string, bytes: Uint8Array): boolean {
+function isPrivateKey(path: string, bytes: Uint8Array): boolean {
   // Dropping the null bytes makes a file that was saved as UTF-16 readable.
   const text = Buffer.from(bytes).toString('latin1').replaceAll('\0', '');
   if (textKeys.some((pattern) => pattern.test(text))) return true;
   const isJsonWebKey = /"kty"\s*:/.test(text) && /"[dk]"\s*:/.test(text);
-  return isJsonWebKey || /\.(?:p12|pfx)$/i.test(path) || (bytes[0] === 0x30 && isDerKey(bytes));
+  const mayBeDer = bytes[0] === 0x30 && bytes.length >= derKeyBytesMin;
+  return isJsonWebKey || /\.(?:p12|pfx)$/i.test(path) || (mayBeDer && isDerKey(bytes));
+}
+
+/** True of a private key that neither age nor SOPS has encrypted. */
+export function isPlainPrivateKey(path: string, bytes: Uint8Array): boolean {
+  return isPrivateKey(path, bytes) && recognize(path, bytes) === null;
 }
 
 function isDerKey(bytes: Uint8Array): boolean {

@@ -1,11 +1,13 @@
 import { nodeFs, nodePath } from '../node-modules.ts';
+import { exportGaps } from './exported.ts';
 import { absentSubmodule, gapsOf, staleSubmodule, unreadableRepository, type Gap, type Refusal } from './gaps.ts';
 import { GitRepository } from './git-repository.ts';
 import { GitError } from './run-git.ts';
 
 /** A repository, and its state by absolute path. */
-interface Layer {
-  readonly repository: GitRepository;
+interface Layer<Repository = GitRepository | null> {
+  /** Null for files that git cannot tell anything about. */
+  readonly repository: Repository;
   readonly gaps: ReadonlyMap<string, Gap>;
   /** For each directory, the gaps and submodules anywhere below it. */
   readonly below: ReadonlyMap<string, readonly string[]>;
@@ -29,7 +31,7 @@ const nowhere: Place = { layer: null, gap: null };
 
 /**
  * A git checkout with its submodules and nested repositories. It runs git for each of them once a path leads into it. All paths are
- * absolute and have no symbolic links. Outside a checkout, or if git fails, no path has a gap.
+ * absolute and have no symbolic links. Outside a checkout, or if git fails, only the submodules without files are gaps.
  */
 export class WorkTree {
   /** Why git cannot read the checkout, or null. */
@@ -38,7 +40,10 @@ export class WorkTree {
 
   constructor(directory: string) {
     let root = checkoutAround(directory);
-    if (root === null) return;
+    if (root === null) {
+      this.#readExport(directory);
+      return;
+    }
     try {
       let layer = layerOf(root);
       // The checkout may itself be an outdated submodule.
@@ -48,7 +53,18 @@ export class WorkTree {
     } catch (error) {
       if (!(error instanceof GitError)) throw error;
       this.problem = error.message;
+      this.#readExport(directory);
     }
+  }
+
+  /** The root of an export is unknown, so any directory above may list submodules. */
+  #readExport(directory: string): void {
+    let root = directory;
+    const found = exportGaps(root);
+    while (root !== nodePath().dirname(root)) found.push(...exportGaps((root = nodePath().dirname(root))));
+    const gaps = new Map(found.map((gap) => [gap.path, gap]));
+    if (gaps.size > 0)
+      this.#places.set(root, { layer: { repository: null, gaps, below: belowOf(root, gaps.keys()) }, gap: null });
   }
 
   /** The gap at this path or above it. */
@@ -121,6 +137,7 @@ function step(parent: Place, path: string): Place {
   if (layer === null || parent.gap !== null) return parent;
   const gap = layer.gaps.get(path);
   if (gap !== undefined) return { layer, gap };
+  if (layer.repository === null) return parent;
   const refuse = (refusal: Refusal): Place => ({ layer, gap: { ...refusal, path, isDirectory: true } });
   const entry = layer.repository.index.get(relativePath(layer.repository.root, path));
   const recorded = entry?.kind === 'submodule' ? entry.hash : null;
@@ -137,11 +154,15 @@ function step(parent: Place, path: string): Place {
   }
 }
 
-function layerOf(root: string): Layer {
+function layerOf(root: string): Layer<GitRepository> {
   const repository = new GitRepository(root);
   const gaps = new Map(gapsOf(repository).map((gap) => [gap.path, gap]));
   const paths = new Set(gaps.keys());
   for (const [name, { kind }] of repository.index) if (kind === 'submodule') paths.add(nodePath().join(root, name));
+  return { repository, gaps, below: belowOf(root, paths) };
+}
+
+function belowOf(root: string, paths: Iterable<string>): Layer['below'] {
   const below = new Map<string, string[]>();
   for (const path of paths) {
     for (let directory = path; directory !== root;) {
@@ -150,11 +171,11 @@ function layerOf(root: string): Layer {
       below.get(directory)?.push(path);
     }
   }
-  return { repository, gaps, below };
+  return below;
 }
 
 /** The repository that has `root` as a submodule, or null. */
-function superprojectOf(root: string): Layer | null {
+function superprojectOf(root: string): Layer<GitRepository> | null {
   const parent = nodePath().dirname(root);
   const outer = parent === root ? null : checkoutAround(parent);
   if (outer === null) return null;
@@ -169,7 +190,7 @@ function superprojectOf(root: string): Layer | null {
 }
 
 function trackingIn({ layer }: Place, path: string): Tracking | null {
-  return layer && { repository: layer.repository, name: relativePath(layer.repository.root, path) };
+  return layer?.repository ? { repository: layer.repository, name: relativePath(layer.repository.root, path) } : null;
 }
 
 /** In a worktree or a submodule, `.git` is a file. */

@@ -1,6 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { assertPresent } from '@skerry/base';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sopsYamlSample } from '../../../../test/lib/encrypted-samples.ts';
 import { apply } from '../apply.ts';
@@ -80,8 +81,31 @@ describe('a submodule', () => {
     expect(await refusalsOf(clone.write({ 'skerry.yaml': manifestWith('schemas: { db: vendor/db.json }') }))).toEqual([
       absent,
     ]);
+    await expect(load(clone)).rejects.toThrow(/^the checkout lacks files that .*skerry.yaml needs$/);
     clone.write({ 'skerry.yaml': "targets: [{ prefix: '{x}/', from: ['vendor/{x}/'] }]" });
     expect(await refusalsOf(clone)).toEqual([absent]);
+  });
+
+  test.each(['empty', 'absent'])('is refused in an export without .git, where it is %s', async (state) => {
+    const exported = origin.clone().write({ 's/a/prod/README': 'text' });
+    for (const name of state === 'absent' ? ['.git', 'common'] : ['.git'])
+      rmSync(join(exported.root, name), { recursive: true });
+    expect(await refusalsOf(exported)).toEqual(['submodule common/']);
+    expect(await prefixRefusalsOf(exported, '.')).toEqual(['submodule p/common/']);
+    expect(await prefixRefusalsOf(exported, 's')).toEqual([]);
+    exported.write({ 'common/log': 'info\n', 'common/.gitmodules': '[submodule "n"]\r\n  path = "my dir" # note\r\n' });
+    expect(await prefixRefusalsOf(exported, 'common')).toEqual(['submodule p/my dir/']);
+    expect(await refusalsOf(exported.write({ 'common/my dir/deep': '1' }))).toEqual([]);
+  });
+
+  test('has held only the values from the merge base on, also if the clone knows only the parent of the applied commit', async () => {
+    const reverted = GitCheckout.create({ log: 'good' }).commit({ log: 'bad' });
+    const checkout = await readCheckout(await load(GitCheckout.create(services, { common: reverted })));
+    const { commit, history } = assertPresent(checkout, 'there is a commit');
+    const bases = (await history?.basesWith({ ...commit, hash: 'a'.repeat(40), parents: [commit.hash] })) ?? [];
+    const sought = ['good', 'bad'].map((key) => ({ key, value: Buffer.from(key), sources: ['common/log'] }));
+    expect((await history?.search(sought, bases))?.neverHeld).toEqual(['good']);
+    expect((await history?.search(sought, []))?.neverHeld).toEqual([]);
   });
 
   test('marks the commit as modified if a directory inside it is edited, and has its own ignored files', async () => {
@@ -236,11 +260,27 @@ describe('a file that git ignores', () => {
   });
 });
 
+test('a private key is refused while git does not track it, and is otherwise hidden with a warning', async () => {
+  const clone = plain.clone().write({ 'common/age.key': 'AGE-SECRET-KEY-1EXAMPLE' });
+  expect(await refusalsOf(clone)).toEqual(['ignored-secret common/age.key']);
+  expect(await prefixRefusalsOf(clone, 'common')).toEqual(['ignored-secret p/age.key']);
+  expect(await refusalsOf(clone, { generated: ['age.key'] })).toEqual([]);
+  expect(targetOf(await load(clone.commit()), 'a/').isSecret('age.key')).toBe(true);
+  const { db } = new MemoryStore();
+  const planned = () => planDirectory(db, join(clone.root, 'common'), { prefix: 'p/' });
+  const first = await planned();
+  expect(first).toMatchObject({ problems: [], warnings: [expect.stringMatching(/private key.*p\/age.key/)] });
+  await apply(db, first);
+  clone.write({ 'common/age.key': 'revoked' });
+  for (const { entries } of [first, await planned()])
+    expect(entries[0]).toMatchObject({ key: 'p/age.key', secret: true, hasPrivateKey: true });
+});
+
 test('if git fails, a manifest has no commit, a directory gets a warning, and a private key is still hidden', async () => {
   const clone = plain.clone().write({ '.git/index': 'damaged', 'common/age.key': 'AGE-SECRET-KEY-1EXAMPLE' });
   await expect(readCheckout(await load(clone))).rejects.toMatchObject({ code: 'NO_COMMIT' });
   const { warnings, entries } = await planDirectory(new MemoryStore().db, join(clone.root, 'common'), { prefix: 'p/' });
-  expect(warnings).toEqual([expect.stringContaining('not compared with their commit')]);
+  expect(warnings).toContainEqual(expect.stringContaining('not compared with their commit'));
   expect(entries.filter(({ generated }) => generated).map(({ key }) => key)).toEqual(['p/age.key']);
 });
 

@@ -127,7 +127,7 @@ test.each<[string, string, Content, string]>([
     `a value that ${rule} selects`,
     'a.sops.yaml',
     yaml(`${secret}${line}\n`, rule),
-    `2: has a plain value that its ${rule.split(':')[0]}`,
+    `2: has a plain value that its ${rule.split(':')[0]} ${rule.startsWith('encrypted') ? 'selects' : 'does not exempt'}`,
   ]),
   [
     'a selected comment',

@@ -210,7 +210,8 @@ class SopsReader {
     const noun = entry.kind === 'comment' ? 'comment' : 'value';
     const text = noun === 'comment' ? entry.text.trim() : entry.text;
     if (text === '' || encryptedValue.test(text)) return;
-    const message = `has a plain ${noun}${rule.isDefault ? '' : ` that its ${rule.name} does not allow`}; remove it, and add it with "sops edit"`;
+    const verdict = rule.name.startsWith('encrypted_') ? 'selects for encryption' : 'does not exempt from encryption';
+    const message = `has a plain ${noun}${rule.isDefault ? '' : ` that its ${rule.name} ${verdict}`}; remove it, and add it with "sops edit"`;
     throw new PlaintextError(rule.isDefault ? noun : 'rule', message, lineAt(this.#text, entry.offset));
   }
 

@@ -1,4 +1,5 @@
 import {
+  modificationText,
   stageText,
   type Commit,
   type Decisions,
@@ -72,7 +73,7 @@ function abandonedChapter({ abandoned }: RepositoryPlan, markup: Markup): Chapte
 }
 
 function totalsText(
-  { targets, commit, abandoned, warnings }: RepositoryPlan,
+  { targets, commit, checkout, abandoned, warnings }: RepositoryPlan,
   markup: Markup,
   drift: Decisions['drift'],
 ): string {
@@ -86,7 +87,7 @@ function totalsText(
   ];
   const scope = `${countOf(targets.length, 'target')}${changed === 0 ? '' : ` (${changed} with changes)`}`;
   const sentences = [`Plan for ${scope}: ${phrases.join(', ')}`];
-  if (commit !== null) sentences.push(commitText(commit, markup));
+  if (commit !== null) sentences.push(commitText(commit, modificationText(checkout), markup));
   if (targets.some(({ plan }) => plan.problems.length > 0))
     sentences.push('Apply writes nothing while a file is invalid.');
   if (counts.drift > 0)
@@ -98,8 +99,8 @@ function totalsText(
   return sentences.map(markup.paragraph).join('');
 }
 
-function commitText({ hash, subject, modified }: Commit, { quote }: Markup): string {
-  return `Commit ${quote(hash.slice(0, 7))}${modified ? ', with uncommitted changes' : ''}: ${quote(subject)}`;
+function commitText({ hash, subject, modified }: Commit, modification: string, { quote }: Markup): string {
+  return `Commit ${quote(hash.slice(0, 7))}${modified ? `, ${modification}` : ''}: ${quote(subject)}`;
 }
 
 /** Returns a phrase with a count for each kind of finding in the targets, such as `2 warnings`. */
