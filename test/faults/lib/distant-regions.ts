@@ -112,9 +112,10 @@ function natsConfigs(topology: Topology, near: string, far: string): string[] {
   if (topology === 'direct') return [];
   if (topology === 'shared server') return [`listen: "${near}:4222"`];
   // By default, NATS takes minutes to replace a connection that an outage has left in TCP's longest backoff.
+  // Its default timeout for a leaf's handshake, 1 s, is too short for a round trip of 700 ms.
   const pings = 'ping_interval: "5s"';
   return [
     `listen: "${near}:4222"\n${pings}\nleafnodes { listen: "${near}:7422" }`,
-    `listen: "${far}:4222"\n${pings}\nleafnodes { reconnect: 1, remotes: [{ url: "nats://${near}:7422" }] }`,
+    `listen: "${far}:4222"\n${pings}\nleafnodes { reconnect: 1, remotes: [{ url: "nats://${near}:7422", first_info_timeout: "10s" }] }`,
   ];
 }
