@@ -94,7 +94,8 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     pingMs: 'Idle time before a ping.',
     deadMs:
       'A connection counts as down after receiving nothing for this long, or for `pingMs` plus twelve round trips if that is longer. It closes when another replaces it, or 30 s later. Must be at least twice `pingMs`, in every region.',
-    handshakeMs: 'Initial timeout for connecting to one address. A long round trip extends it, up to eight times.',
+    handshakeMs:
+      'Initial timeout for connecting to one address. A long round trip or a slow response extends it, up to eight times.',
     redialMsMin: 'Initial reconnect backoff.',
     redialMsMax:
       'Maximum reconnect backoff. During a long outage, it is multiplied by the number of unreachable regions.',

@@ -17,7 +17,7 @@ export interface DirectLinkLimits {
   readonly deadMs: number;
   /**
    * The timeout for connecting to one address and exchanging hellos. It doubles each time it expires, up to eight times
-   * this value.
+   * this value. An attempt that the host has accepted gets that maximum at once, unless another address may work.
    */
   readonly handshakeMs: number;
   /**

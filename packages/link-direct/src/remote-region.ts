@@ -82,6 +82,8 @@ export class RemoteRegion {
     const headers = { [helloHeader]: JSON.stringify(options.own), [wantedHeader]: options.region };
     this.#dialer = new Dialer({
       ...options,
+      limitsName: 'linkLimits',
+      waitsOnceAccepted: true,
       path: linkPath,
       slowdownMax: options.unreachableCount,
       roundTripMs: () => this.#roundTripMs,
@@ -250,13 +252,21 @@ export class RemoteRegion {
   }
 
   #connected(connection: LinkConnection): void {
-    const { note, onChange } = this.#options;
-    this.#noted.clear();
-    if (this.#sender === null)
-      note({ region: this.region, node: connection.hello.node, url: connection.url }, 'connected to a region');
+    if (connection.wasEstablished) this.#noteEstablished(connection);
     this.#sender ??= connection;
-    onChange(this);
+    this.#options.onChange(this);
     this.#checkDuplicate();
+  }
+
+  /** An accepted connection is logged only at its first bytes, because the other side may have abandoned its attempt. */
+  #noteEstablished(connection: LinkConnection): void {
+    this.#noted.clear();
+    if (!this.connections.some((other) => other !== connection && other.wasEstablished && !other.isSilent))
+      this.#options.note(this.#logFields(connection), 'connected to a region');
+  }
+
+  #logFields({ hello, url }: LinkConnection): Record<string, unknown> {
+    return { region: this.region, remoteNode: hello.node, url };
   }
 
   #alive(connection: LinkConnection, before: 'new' | 'silent'): void {
@@ -265,11 +275,11 @@ export class RemoteRegion {
       this.#successors.delete(node);
       replace(this.#accepted, connection);
     }
-    if (before === 'new') return;
-    this.#options.note(
-      { region: this.region, node, url: connection.url },
-      'a silent connection to a region has resumed',
-    );
+    if (before === 'new') {
+      if (connection.url === null) this.#noteEstablished(connection);
+      return;
+    }
+    this.#options.note(this.#logFields(connection), 'a silent connection to a region has resumed');
     this.#dialer.connected();
     this.#dialer.abort();
     if (this.#sender?.wasEstablished !== true) this.#sender = connection;
@@ -278,8 +288,7 @@ export class RemoteRegion {
   }
 
   #silent(connection: LinkConnection, reason: string): void {
-    const { hello, url } = connection;
-    this.#options.note({ region: this.region, node: hello.node, url, reason }, 'a connection to a region is silent');
+    this.#options.note({ ...this.#logFields(connection), reason }, 'a connection to a region is silent');
     this.#stopSending(connection);
     this.#resume();
   }
@@ -324,18 +333,19 @@ export class RemoteRegion {
     }
     this.#stopSending(connection);
     if (this.#stopped || (connection.isRetired && this.up)) return;
-    if (!connection.wasEstablished) return this.#resume();
+    // If the other side's abandoned attempts reset this side's timeouts, and vice versa, neither would grow long enough.
+    if (!connection.wasEstablished) return this.#needsDial ? this.#dialer.resumeWithoutReset() : undefined;
     this.#options.counters.connectionsLost++;
-    const { region } = this;
-    this.#options.note(
-      { region, node: connection.hello.node, url: connection.url, reason },
-      'lost a connection to a region',
-    );
+    this.#options.note({ ...this.#logFields(connection), reason }, 'lost a connection to a region');
     this.#resume();
   }
 
+  get #needsDial(): boolean {
+    return !this.up && !this.#cut && !this.#stopped;
+  }
+
   #resume(): void {
-    if (!this.up && !this.#cut && !this.#stopped) this.#dialer.resume();
+    if (this.#needsDial) this.#dialer.resume();
   }
 
   #refused(url: string, { code, detail }: LinkRefusal): void {

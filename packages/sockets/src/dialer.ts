@@ -36,6 +36,13 @@ export interface DialFailure {
 
 export interface DialerOptions {
   readonly limits: DialerLimits;
+  /** The group of settings that `limits` comes from, for messages. */
+  readonly limitsName: string;
+  /**
+   * An attempt that the host has accepted gets {@link handshakeMsMax} at once, because connecting to a proxy reveals nothing about
+   * the path behind it. The kernel of a frozen node accepts too, so this applies only if every other address has timed out.
+   */
+  readonly waitsOnceAccepted?: boolean;
   /** The node's certificates, or null for plaintext connections. */
   readonly certificates: LiveCertificates | null;
   readonly random: Random;
@@ -61,6 +68,9 @@ const connectMsMax = 4_000;
 /** Connecting, TLS and the upgrade take three round trips, and one more is the margin. */
 const roundTripsPerDial = 4;
 
+/** The reason of a timeout, without its duration, so that all timeouts count as the same failure. */
+const timedOut = 'the handshake timed out';
+
 /** The longest handshake timeout. The accepting side uses it from the start, because it cannot tell how often the dialer has tried. */
 export function handshakeMsMax({ handshakeMs }: Pick<DialerLimits, 'handshakeMs'>): number {
   return Math.min(8 * handshakeMs, 2 ** 31 - 1);
@@ -76,7 +86,7 @@ export class Dialer {
   /** When the first of those attempts started. */
   #failingSinceMs = 0;
   #connectedAtMs = Number.NEGATIVE_INFINITY;
-  /** For each address, the handshake timeout after earlier attempts, and the failure that was last reported. */
+  /** For each address, the handshake timeout after earlier attempts, and the reason why the last attempt failed. */
   readonly #history: Map<string, { timeoutMs: number; failure: string | null }> = new Map();
   #timer: NodeJS.Timeout | undefined;
   /** The attempt in progress. */
@@ -101,9 +111,14 @@ export class Dialer {
 
   /** Dials immediately, unless the last connection ended as soon as it was made. */
   resume(): void {
+    if (this.#isPaused && performance.now() - this.#connectedAtMs > settledMs) this.reset();
+    this.resumeWithoutReset();
+  }
+
+  /** Continues with the backoff and the timeouts so far, because the connection that paused the dialer never worked. */
+  resumeWithoutReset(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    if (performance.now() - this.#connectedAtMs > settledMs) this.reset();
     if (this.#current === null) this.#dialNext();
   }
 
@@ -147,8 +162,13 @@ export class Dialer {
     this.#timer = setTimeout(() => this.#dial(), delayMs);
   }
 
+  #waitsOnceAccepted(url: string): boolean {
+    if (this.#options.waitsOnceAccepted !== true) return false;
+    return this.#addresses.every((other) => other === url || this.#history.get(other)?.failure === timedOut);
+  }
+
   #dial(): void {
-    const { limits, certificates, path, socketOptions, onOpen, onFailure } = this.#options;
+    const { limits, limitsName, certificates, path, socketOptions, onOpen, onFailure } = this.#options;
     const url = this.#addresses[this.#next++ % this.#addresses.length] as string;
     const history = this.#history.get(url) ?? { timeoutMs: 0, failure: null };
     this.#history.set(url, history);
@@ -157,18 +177,25 @@ export class Dialer {
     const timeoutMs = Math.max(history.timeoutMs, limits.handshakeMs, Math.ceil(expectedMs));
     const startMs = performance.now();
     let timeoutMsMax = Math.min(handshakeMsMax(limits), Math.max(limits.handshakeMs, connectMsMax));
+    let appliedTimeoutMs = timeoutMs;
+    let reason: string | null = null;
     // An invalid address fails like any other attempt.
     const socket = dialNode(path !== undefined && URL.canParse(path, url) ? new URL(path, url) : url, certificates, {
       ...socketOptions(),
       handshakeTimeout: timeoutMs,
       autoPong: false,
       finishRequest: (request) => {
+        request.once('timeout', () => (reason ??= timedOut));
         request.once('socket', (tcp) => {
           tcp.once('connect', () => {
             timeoutMsMax = handshakeMsMax(limits);
             // Connecting took one round trip. The remaining steps get the time that packet loss may cost on such a path.
             const allowanceMs = Math.min(silenceAllowanceMs(performance.now() - startMs), timeoutMsMax);
-            if (allowanceMs > timeoutMs) tcp.setTimeout(Math.ceil(allowanceMs));
+            appliedTimeoutMs = Math.max(
+              timeoutMs,
+              this.#waitsOnceAccepted(url) ? timeoutMsMax : Math.ceil(allowanceMs),
+            );
+            if (appliedTimeoutMs > timeoutMs) tcp.setTimeout(appliedTimeoutMs);
           });
         });
         request.end();
@@ -185,11 +212,11 @@ export class Dialer {
     };
     let response: IncomingMessage | null = null;
     let refusal: IncomingMessage | null = null;
-    let reason: string | null = null;
     const onClose = (): void => {
       reason ??= 'no response';
+      const text = reason === timedOut ? timeoutText(appliedTimeoutMs, limitsName) : reason;
       if (this.#current?.socket === socket && !this.#isPaused)
-        onFailure({ url, reason, refusal, isRepeat: reason === history.failure });
+        onFailure({ url, reason: text, refusal, isRepeat: reason === history.failure });
       history.failure = reason;
       finish(false);
     };
@@ -214,4 +241,8 @@ export class Dialer {
       else void isConnected.then(finish);
     });
   }
+}
+
+function timeoutText(timeoutMs: number, limitsName: string): string {
+  return `${timedOut} after ${timeoutMs} ms: check the address and the network, or raise ${limitsName}.handshakeMs if the link is very slow`;
 }

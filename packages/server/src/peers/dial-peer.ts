@@ -12,6 +12,7 @@ export function peerDialer(
 ): Dialer {
   return new Dialer({
     limits,
+    limitsName: 'peerLimits',
     certificates,
     random,
     socketOptions: () => ({
