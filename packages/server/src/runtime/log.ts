@@ -1,4 +1,4 @@
-import { pino, type Logger } from 'pino';
+import { pino, type DestinationStream, type Logger } from 'pino';
 import type { ServerConfig } from '../config/config.ts';
 import { LogOutput, standardOutput } from './log-output.ts';
 
@@ -16,15 +16,34 @@ export function openLog({ node, logLevel, logBufferBytes }: ServerConfig): NodeL
     bufferBytes: logBufferBytes,
     onRecovered: (dropped, reason) => log.error({ dropped }, `dropped ${dropped} log lines: ${reason}`),
   });
-  const log: Logger = pino(
+  const log: Logger = createLog({ node, logLevel }, output);
+  process.once('exit', () => output.drain(exitWaitMs));
+  return { log, logLinesDropped: () => output.dropped };
+}
+
+export function createLog(
+  { node, logLevel }: Pick<ServerConfig, 'node' | 'logLevel'>,
+  output: DestinationStream,
+): Logger {
+  return pino(
     {
       level: logLevel,
       base: { node },
       timestamp: pino.stdTimeFunctions.isoTime,
-      formatters: { level: (level) => ({ level }) },
+      formatters: { level: (level) => ({ level }), log: withoutBaseFields },
     },
     output,
   );
-  process.once('exit', () => output.drain(exitWaitMs));
-  return { log, logLinesDropped: () => output.dropped };
+}
+
+/** The fields of every line, each with the name that a message's own field of that name gets instead. */
+const baseFields: ReadonlyMap<string, string> = new Map([
+  ['node', 'targetNode'],
+  ['level', 'targetLevel'],
+  ['time', 'targetTime'],
+]);
+
+/** pino would write such a key twice, and most parsers keep the second value. */
+function withoutBaseFields(fields: Record<string, unknown>): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [baseFields.get(name) ?? name, value]));
 }
