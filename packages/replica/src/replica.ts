@@ -46,6 +46,7 @@ import { RegionState } from './group/region-state.ts';
 import { isParcelsFrame } from './turn/parcel.ts';
 import { PeerRequests } from './turn/peer-requests.ts';
 import { releaseOf } from './turn/announcement.ts';
+import type { CatchUp } from './regions/anti-entropy.ts';
 import type { HousekeepingStall } from './writes/housekeeping-monitor.ts';
 import type { Release } from './state/cluster-version.ts';
 
@@ -498,6 +499,11 @@ export class Replica {
   /** The background work that is due but makes no progress, in the partitions that this node leads. */
   housekeepingStalls(): HousekeepingStall[] {
     return this.#partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
+  }
+
+  /** The open and the last completed anti-entropy exchanges of this node, without routine comparisons. */
+  catchUps(): CatchUp[] {
+    return this.#partitions.flatMap(({ links }) => links.antiEntropy.catchUps);
   }
 
   /** The conflicts recorded since the node started, by reason and pair of regions. */

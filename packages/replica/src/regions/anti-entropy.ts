@@ -20,9 +20,21 @@ const digestsRetriesMax = 5;
  */
 const takeOverRetries = 3;
 
+/** An exchange that fetches another region's state, as opposed to a routine comparison. */
+export interface CatchUp {
+  readonly partition: number;
+  readonly region: RegionId;
+  /** The start on the monotonic clock, which tells the exchanges with one region apart. */
+  readonly startedMs: number;
+  readonly elapsedMs: number;
+  readonly mergedCount: number;
+  readonly isCompleted: boolean;
+}
+
 /** An exchange, with what decides whether it may run. */
 interface Slot {
   readonly exchange: Exchange;
+  readonly startedMs: number;
   /** The log that the other region wrote at the start, which identifies its life. Undefined until a heartbeat names it. */
   life: ReplicaId | undefined;
   /** When the connection to that region was last lost. */
@@ -52,6 +64,8 @@ export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
   /** Oldest first. */
   readonly #slots: Map<RegionId, Slot> = new Map();
+  /** The last completed catch-up from each region. */
+  readonly #completed: Map<RegionId, CatchUp> = new Map();
   #running: Exchange | null = null;
   /** The merge commands that are proposed and not yet applied, oldest first, each as its exchange. */
   #unapplied: Exchange[] = [];
@@ -67,6 +81,20 @@ export class AntiEntropy {
   /** False if there is no exchange, or all are suspended. */
   get isRunning(): boolean {
     return this.#running !== null;
+  }
+
+  /** The catch-ups that have received digests, even if they are suspended, and the last completed one from each region. */
+  get catchUps(): CatchUp[] {
+    const open = [...this.#slots.values()].filter(
+      ({ exchange }) => exchange.comparison === null && exchange.positions !== null,
+    );
+    return [...this.#completed.values(), ...open.map((slot) => this.#describe(slot))];
+  }
+
+  #describe({ exchange: { peer, mergedCount, outcome }, startedMs }: Slot): CatchUp {
+    const { id, turn } = this.#partition;
+    const elapsedMs = turn.now.monoMs - startedMs;
+    return { partition: id, region: peer, startedMs, elapsedMs, mergedCount, isCompleted: outcome === 'completed' };
   }
 
   /** Starts an exchange, unless another can run or the merges of the last one may not have been applied yet. */
@@ -144,7 +172,7 @@ export class AntiEntropy {
       propose: (command) => this.#propose(exchange, command),
     });
     const times = { disconnectedMs: Number.NEGATIVE_INFINITY, reachableSinceMs: monoMs, checkedMs: monoMs };
-    this.#slots.set(peer, { exchange, life: undefined, waitedMs: 0, ...times });
+    this.#slots.set(peer, { exchange, startedMs: monoMs, life: undefined, waitedMs: 0, ...times });
     this.tick();
   }
 
@@ -238,8 +266,10 @@ export class AntiEntropy {
   }
 
   /** Drops the other exchanges, except those that have begun to fetch more than this region has now. */
-  #onAdopted({ positions, mergedCount }: Exchange): void {
+  #onAdopted({ peer, positions, mergedCount }: Exchange): void {
     const { state, turn, linkCounters } = this.#partition;
+    const slot = this.#slots.get(peer);
+    if (slot !== undefined) this.#completed.set(peer, this.#describe(slot));
     const reached = laterPositions(state.regions.positions(), positions ?? new Map());
     for (const [region, { exchange }] of this.#slots)
       if (!isAdoptingJoin(exchange) || covers(reached, exchange.positions ?? new Map())) this.#slots.delete(region);

@@ -24,6 +24,7 @@ const facts = ({
   diskWaitsMs = 0,
   conflictsDropped = 0,
   stalls = [] as object[],
+  catchUps = [] as object[],
 } = {}) =>
   ({
     status: { node: 'a', partitions, storageFull: false, peers: [] },
@@ -37,6 +38,7 @@ const facts = ({
     diskWaitsMs,
     conflictsDropped,
     stalls,
+    catchUps,
   }) as never;
 
 const told = (before: never, now: never) => statusChanges(before, now).map(({ level, text }) => `${level}: ${text}`);
@@ -57,6 +59,27 @@ describe('the log of status changes', () => {
     expect(told(overdue(17_500), facts())).toEqual([
       'info: lease expiry in partition 1 is no longer stalled on this node',
     ]);
+  });
+
+  test('reports the start and the end of lasting anti-entropy once each, and nothing for a short exchange', () => {
+    const at = (elapsedMs: number, change = {}) =>
+      facts({
+        catchUps: [
+          { partition: 1, region: 'r2', startedMs: 5, elapsedMs, mergedCount: 7, isCompleted: false, ...change },
+        ],
+      });
+    const name = 'info: anti-entropy with region r2 in partition 1';
+    const started = `${name} has started: this region is catching up, and may lack that region's writes meanwhile`;
+    const stopped = `${name} has stopped on this node before completing; the leader starts it again if it is still needed`;
+    const completed = at(48_200, { isCompleted: true });
+    expect(told(facts(), at(1_500))).toEqual([]);
+    expect(told(at(1_500), at(2_100, { isCompleted: true }))).toEqual([]);
+    expect(told(at(1_500), at(2_500))).toEqual([started]);
+    expect(told(at(2_500), at(3_500))).toEqual([]);
+    expect(told(at(47_500), completed)).toEqual([`${name} has completed after 48 s (values merged: 7)`]);
+    expect(told(completed, completed)).toEqual([]);
+    expect(told(at(2_500), facts())).toEqual([stopped]);
+    expect(told(at(2_500), at(2_000, { startedMs: 9_000 }))).toEqual([stopped, started]);
   });
 
   test('reports how many conflicts a full ledger has dropped since the previous check', () => {

@@ -1,4 +1,4 @@
-import type { HousekeepingStall, NodeStatus, RegionStatus } from '@skerry/replica';
+import type { CatchUp, HousekeepingStall, NodeStatus, RegionStatus } from '@skerry/replica';
 import { stallText, taskNames } from './housekeeping.ts';
 
 /** A node's state at one moment. The node periodically compares two snapshots, and logs the differences. */
@@ -10,6 +10,7 @@ export interface StatusSnapshot {
   /** The records dropped since startup by a full conflict ledger, which lists the values that merges discarded. */
   readonly conflictsDropped: number;
   readonly stalls: readonly HousekeepingStall[];
+  readonly catchUps: readonly CatchUp[];
 }
 
 /** A log message about a change. */
@@ -21,6 +22,9 @@ export interface StatusChange {
 /** The disk is reported as slow once a write takes this long. */
 export const slowDiskMs = 1_000;
 
+/** Anti-entropy is logged once an exchange has taken this long. */
+const lastingCatchUpMs = 2_000;
+
 /** The messages for the changes since `before`, in the order in which to log them. */
 export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): StatusChange[] {
   return [
@@ -31,7 +35,36 @@ export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): Stat
     ...regionChanges(before.regions, now.regions),
     ...ledgerChanges(now.conflictsDropped - before.conflictsDropped),
     ...housekeepingChanges(before.stalls, now.stalls),
+    ...catchUpChanges(before.catchUps, now.catchUps),
   ];
+}
+
+/** One message when an exchange has lasted, and one when that exchange ends. */
+function catchUpChanges(before: readonly CatchUp[], now: readonly CatchUp[]): StatusChange[] {
+  const isLasting = ({ isCompleted, elapsedMs }: CatchUp): boolean => !isCompleted && elapsedMs >= lastingCatchUpMs;
+  const find = (all: readonly CatchUp[], { partition, region, startedMs }: CatchUp): CatchUp | undefined =>
+    all.find((other) => other.partition === partition && other.region === region && other.startedMs === startedMs);
+  const nameOf = ({ partition, region }: CatchUp): string =>
+    `anti-entropy with region ${region} in partition ${partition}`;
+  const reported = before.filter(isLasting);
+  const texts: string[] = [];
+  for (const earlier of reported) {
+    const current = find(now, earlier);
+    if (current === undefined)
+      texts.push(
+        `${nameOf(earlier)} has stopped on this node before completing; the leader starts it again if it is still needed`,
+      );
+    else if (current.isCompleted)
+      texts.push(
+        `${nameOf(current)} has completed after ${Math.round(current.elapsedMs / 1_000)} s (values merged: ${current.mergedCount})`,
+      );
+  }
+  for (const current of now.filter(isLasting))
+    if (find(reported, current) === undefined)
+      texts.push(
+        `${nameOf(current)} has started: this region is catching up, and may lack that region's writes meanwhile`,
+      );
+  return texts.map((text) => ({ level: 'info', text }));
 }
 
 /** A stall also ends on a node that stops leading the partition. */

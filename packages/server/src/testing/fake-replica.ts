@@ -265,6 +265,10 @@ export class FakeReplica implements ReplicaLike {
     return [];
   }
 
+  catchUps(): ReturnType<ReplicaLike['catchUps']> {
+    return [];
+  }
+
   placementWarnings(): ReturnType<ReplicaLike['placementWarnings']> {
     return [];
   }

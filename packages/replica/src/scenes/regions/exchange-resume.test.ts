@@ -92,6 +92,23 @@ describe('I29: anti-entropy', () => {
     return sentBytes() - before;
   }
 
+  it('is reported as one catch-up across an interruption, and then as completed', () => {
+    const world = start(2);
+    const r2 = world.world('r2');
+    const catchUps = () => r2.replica(r2.leader()!).catchUps();
+    world.cut('r1', 'r2');
+    writeMuch(world, 'r1');
+    expect(catchUps()).toEqual([]);
+    interruptAt(world, asksForValues);
+    world.run(3_000);
+    const [open] = catchUps();
+    expect(open).toMatchObject({ partition: 0, region: 'r1', isCompleted: false });
+    expect(open!.elapsedMs).toBeGreaterThan(2_500);
+    world.heal();
+    catchUp(world);
+    expect(catchUps()).toMatchObject([{ startedMs: open!.startedMs, mergedCount: 30, isCompleted: true }]);
+  });
+
   it('needs little more data over a link that breaks repeatedly, or after a restart of the other region', () => {
     const unbroken = bytesToCatchUp();
     // Each key crosses the link three times: in the listing, in the request and with its tombstone.
