@@ -37,10 +37,14 @@ it.each<[string, string, (folder: string, olderJournal: Buffer) => void]>([
     (folder, older) => writeFileSync(join(folder, 'journal-1'), older),
   ],
 ])('the storage fails, and acknowledges no more writes, when %s', async (_, text, damage) => {
+  // A check that ran between the steps of a replacement would rightly find the file gone, so the test starts it afterwards.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
   const { storage, failed } = await opened(5);
   const olderJournal = readFileSync(join(storage.folder, 'journal-1'));
   await storage.submit(batch);
   damage(storage.folder, olderJournal);
+  vi.advanceTimersByTime(5);
   expect(await failed).toBeInstanceOf(StorageLostError);
   expect((await failed).message).toContain(text);
   await expect(storage.submit(batch)).rejects.toThrow(text);
