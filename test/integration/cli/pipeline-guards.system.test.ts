@@ -1,10 +1,10 @@
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolloutStatus } from '@skerry/delivery';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
 import type { CommandResult } from '../../harness/cli.ts';
 import { skerry } from '../../harness/in-process.ts';
+import { removeTestDirectory } from '../../lib/directories.mjs';
 import { endsOf, GitRepository, manifestOf } from './git-repository.ts';
 import { patience, Shop } from './rollout-shop.ts';
 
@@ -268,7 +268,7 @@ test('a generated file does not count as an edit, and does not block a removal a
   expect(out).not.toContain('AGE-SECRET');
   repository.git(['checkout', '-q', base]);
   repository.commit({ 's/web/a': null, 's/web/key': null });
-  rmSync(join(repository.directory, 's/web'), { recursive: true });
+  removeTestDirectory(join(repository.directory, 's/web'));
   const removed = await repository.run('apply --remove built/prod/web/ --show-secrets');
   expect([removed.code, removed.out.includes('AGE-SECRET'), await stored('built/prod/web/key')]).toEqual([
     0,
@@ -282,7 +282,7 @@ test('files without a commit need --allow-older to prune what a commit applied, 
   const only = '--only export/prod/';
   const hash = repository.commit({ 's/web/a': '1', 's/web/b': '1', 's/db/a': '1', 's/old/a': '1' });
   await repository.apply(only);
-  for (const name of ['.git', 's/old', 's/web/b']) rmSync(join(repository.directory, name), { recursive: true });
+  for (const name of ['.git', 's/old', 's/web/b']) removeTestDirectory(join(repository.directory, name));
   repository.write({ 's/db/a': '2' });
   expect(await repository.apply(only)).toEqual([2, 'applied', 'skipped: no-commit']);
   expect(await repository.apply(`${only} --allow-older`)).toEqual([0, 'unchanged', 'applied']);

@@ -7,7 +7,7 @@ import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { timeoutSignal } from '../base/timeout-signal.ts';
 import { locate, type AdminConnection } from '../cluster/admin.ts';
 import { formatJson, visible } from '../output/format.ts';
-import { evictionPreview } from '../regions/eviction.ts';
+import { evictionPreview, regionsOnceSettled } from '../regions/eviction.ts';
 import { lockPrefixesOf, reassignmentText } from '../regions/lock-rules.ts';
 import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
 import { readinessProblems } from '../regions/not-up.ts';
@@ -194,7 +194,8 @@ function evictCommand(context: CliContext): Command {
   return onSession<Flags>(context, command, async (session, flags, [name = '']) => {
     const { db, terminal, output } = session;
     const region = nameOf(name);
-    const regions = await db.regions(callOptions(flags, terminal));
+    const read = (): Promise<readonly RegionStatus[]> => db.regions(callOptions(flags, terminal));
+    const regions = await (flags.yes === true || flags.dryRun === true ? read() : regionsOnceSettled(region, read));
     const target = regions.find((one) => one.region === region && one.state !== 'self');
     const [losses, lockPrefixes] =
       target === undefined

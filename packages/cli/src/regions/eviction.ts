@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import type { RegionStatus } from '@skerry/protocol';
 import type { AdminConnection } from '../cluster/admin.ts';
 import { visible } from '../output/format.ts';
@@ -13,6 +14,25 @@ interface LeasedKeys {
 
 /** An eviction during an outage must not wait long for its preview. */
 const previewMsMax = 4_000;
+
+/** A region that has stopped is shown as down within 3 s. */
+const relayCheck = { count: 14, intervalMs: 250 };
+
+/**
+ * Reads the regions, and waits briefly while `name` is shown as indirect. A region that has just stopped looks the same,
+ * because the others still report their links to it.
+ */
+export async function regionsOnceSettled(
+  name: string,
+  read: () => Promise<readonly RegionStatus[]>,
+): Promise<readonly RegionStatus[]> {
+  for (let count = 0; ; count++) {
+    const regions = await read();
+    const isIndirect = regions.some(({ region, indirect }) => region === name && indirect !== undefined);
+    if (!isIndirect || count === relayCheck.count) return regions;
+    await delay(relayCheck.intervalMs);
+  }
+}
 
 /** What evicting `target` loses and frees, as lines of text. */
 export async function evictionPreview(

@@ -94,7 +94,7 @@ export class GitRepository {
   }
 
   /** Returns the content that a checkout would give each of these tracked files now. No path may contain a newline. */
-  checkedOut(paths: readonly string[]): Buffer[] {
+  checkedOut(paths: readonly string[]): Uint8Array[] {
     const hashes = paths.map((path) => this.index.get(path)?.hash ?? '');
     const input = paths.map((path, at) => `${hashes[at]} ${path}\n`).join('');
     // Git would report the size before the filter, so the line with the next hash ends each file.

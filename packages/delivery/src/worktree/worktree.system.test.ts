@@ -3,6 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { assertPresent } from '@skerry/base';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { sopsYamlSample } from '../../../../test/lib/encrypted-samples.ts';
 import { apply } from '../apply.ts';
 import { DeliveryError } from '../errors.ts';
@@ -89,7 +90,7 @@ describe('a submodule', () => {
   test.each(['empty', 'absent'])('is refused in an export without .git, where it is %s', async (state) => {
     const exported = origin.clone().write({ 's/a/prod/README': 'text' });
     for (const name of state === 'absent' ? ['.git', 'common'] : ['.git'])
-      rmSync(join(exported.root, name), { recursive: true });
+      removeTestDirectory(join(exported.root, name));
     expect(await refusalsOf(exported)).toEqual(['submodule common/']);
     expect(await prefixRefusalsOf(exported, '.')).toEqual(['submodule p/common/']);
     expect(await prefixRefusalsOf(exported, 's')).toEqual([]);

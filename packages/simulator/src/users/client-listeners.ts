@@ -153,8 +153,11 @@ export class ClientListeners implements ClientPort {
     const refuse = (detail: string): void => {
       if (!this.#dark.has(machine)) tell(headBytes, () => end(detail));
     };
+    const retry = (): void => {
+      if (!isOver) to.send(handshakeBytes, arrive);
+    };
     const arrive = (): void => {
-      if (this.#dark.has(machine)) return void queue.after(synRetryMs, () => isOver || to.send(handshakeBytes, arrive));
+      if (this.#dark.has(machine)) return queue.after(synRetryMs, retry);
       if (!machine.isUp) return refuse('nobody listens there');
       // Like the production server, refuse clients until the node has joined its region.
       if (!holds(machine, 0)) return refuse('the node joins the region');
