@@ -158,7 +158,7 @@ export class Admin {
       isRechecked = true;
       const leftMs = timeoutMs === null ? null : timeoutMs - (this.#turn.now.monoMs - startMs);
       const confirmed = responder.isOpen() ? this.#changeMembers(operation, leftMs, responder) : null;
-      if (confirmed !== null) responder.answer({ kind: 'error', ...confirmed });
+      if (confirmed !== null) responder.answer({ ...confirmed, kind: 'error' });
     };
     this.#partitions[0]?.linearize({ serve, isOpen: responder.isOpen });
     if (timeoutMs !== null)

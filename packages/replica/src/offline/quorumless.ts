@@ -157,7 +157,7 @@ export class QuorumlessWrites {
     } catch (error) {
       if (error instanceof WrongTypeError)
         return { kind: 'error', code: 'WRONG_TYPE', detail: error.message, details: { type: error.actual } };
-      if (error instanceof LimitError) return { kind: 'error', ...limitRefusal(error) };
+      if (error instanceof LimitError) return { ...limitRefusal(error), kind: 'error' };
       if (error instanceof RangeError) return { kind: 'error', code: 'LIMIT_EXCEEDED', detail: error.message };
       throw error;
     }

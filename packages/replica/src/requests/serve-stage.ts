@@ -84,7 +84,7 @@ export class ServeStage {
   refuse(open: OpenRequest, refusal: Refusal): void {
     this.#requestCount++;
     this.#errorCount++;
-    open.answer({ kind: 'error', ...refusal });
+    open.answer({ ...refusal, kind: 'error' });
   }
 
   serve(open: OpenRequest, request: ClientRequest): void {

@@ -128,7 +128,7 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
     case 'rejected':
       return errorAnswer(result.code, result.detail);
     case 'conditionFailed':
-      return { kind: 'error', ...result.failure };
+      return { ...result.failure, kind: 'error' };
     case 'program':
       return programAnswer(result);
     case 'keyReused':
