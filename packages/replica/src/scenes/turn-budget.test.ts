@@ -142,8 +142,8 @@ describe('work on many large values', () => {
     world.until(() => world.isConverged());
     world.cut('r1', 'r2');
     addAll('last');
-    // Let the node save its state, because a replay at the restart would decode the sets.
-    world.run(200);
+    // Let the node save its state, which takes up to 2 s, because a replay at the restart would decode the sets.
+    world.run(2_200);
     world.stopRegion('r2');
     world.startRegion('r2');
     world.awaitLeaders();
