@@ -3,6 +3,7 @@ export type * from './jobs.ts';
 export { KeyPatterns, patternProblem, prefixesOf } from './key-patterns.ts';
 export { tellingExtensionOf } from './parsing/causes.ts';
 export { childOf, isRecord, ParseError, type ParsedDocument } from './parsing/document.ts';
+export { dotenvVariables, environmentBytesMax, environmentBytesOf } from './parsing/dotenv.ts';
 export { parseJson } from './parsing/json.ts';
 export { decodeValue } from './parsing/parse.ts';
 export { parseYaml } from './parsing/yaml.ts';
