@@ -50,6 +50,16 @@ export interface ConfigOptions<T> {
   readonly onProblem?: (problem: ConfigProblem) => void;
 }
 
+/** Identifies the values of a configuration. Log it with each change, and export it as the labels of a metric. */
+export interface ConfigVersion {
+  /** A short hexadecimal digest of the names and values, as in an instance's report. */
+  readonly digest: string;
+  /** The version of the newest stored write or delete, or null if there is none. Pass it to `skerry changes --key-version`. */
+  readonly keyVersion: string | null;
+  /** The rollout if the values are a candidate, and otherwise null. Pass it to `skerry changes --rollout`. */
+  readonly rollout: string | null;
+}
+
 /** A problem with loading or updating the configuration. */
 export interface ConfigProblem {
   /**

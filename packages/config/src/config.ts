@@ -6,11 +6,12 @@ import {
   type ConfigOptions,
   type ConfigProblem,
   type ConfigSource,
+  type ConfigVersion,
 } from './config-types.ts';
 import type { InstanceClient, InstanceProblem, RolloutOptions } from './instance-types.ts';
 import { Instance } from './instance.ts';
 import { bindingOf, Layers } from './layers.ts';
-import { decodeMemory } from './memory.ts';
+import { decodeMemory, savedKeyVersion } from './memory.ts';
 import { causeOf, followSource, messageOf } from './source.ts';
 import type { Layered } from './stored-versions.ts';
 import { backoffMs, passed, systemRuntime } from './timing.ts';
@@ -48,8 +49,7 @@ export class Config<T> {
   readonly #ended = new AbortController();
   readonly #changeListeners = new Set<(value: T) => void>();
   readonly #problemListeners = new Set<(problem: ConfigProblem) => void>();
-  #good: (Valid<T> & { readonly origin: 'store' | 'cache'; readonly savedMs: number; readonly digest: string }) | null =
-    null;
+  #good: (Valid<T> & ConfigVersion & { readonly origin: 'store' | 'cache'; readonly savedMs: number }) | null = null;
   /** Why `value` may differ from the values in the cluster, or null. */
   #problem: ConfigProblem | null = null;
   readonly #layers: Layers;
@@ -88,6 +88,12 @@ export class Config<T> {
   get value(): T {
     if (this.#good === null) throw new Error('the configuration has not been loaded yet');
     return this.#good.value;
+  }
+
+  /** Identifies the values behind {@link value}. A promotion changes it without a call of the listeners. */
+  get version(): ConfigVersion {
+    if (this.#good === null) throw new Error('the configuration has not been loaded yet');
+    return labelsOf(this.#good);
   }
 
   /** `store` if this process read the value from the cluster, or `cache` if it came from the cache file. */
@@ -270,7 +276,7 @@ export class Config<T> {
     if ('value' in result) {
       if (this.#cache !== null) await this.#save(version);
       this.#noteValid(state);
-      this.#use(result, version.digest);
+      this.#use(result, version);
     } else if (result.isFinal || !this.#ended.signal.aborted) {
       this.#reportInvalid(result);
       const retry = (): void => void this.#enqueue(state, retries + 1);
@@ -292,13 +298,13 @@ export class Config<T> {
     else this.#reportBehind(message);
   }
 
-  #use(valid: Valid<T>, digest: string): void {
+  #use(valid: Valid<T>, version: Version): void {
     const before = this.#good;
     // A node that may lack data does not confirm the cached values.
-    if (before?.digest === digest && !this.#hasSeenAll) return;
+    if (before?.digest === version.digest && !this.#hasSeenAll) return;
     const isNew = before === null || before.plaintextDigest !== valid.plaintextDigest;
     const { value } = isNew ? valid : before;
-    this.#good = { ...valid, value, origin: 'store', savedMs: Date.now(), digest };
+    this.#good = { ...valid, value, origin: 'store', savedMs: Date.now(), ...labelsOf(version) };
     // Listeners run in microtasks, so that an exception in a listener is not mistaken for a failure of the watch.
     if (isNew) for (const listener of this.#changeListeners) queueMicrotask(() => listener(value));
   }
@@ -318,11 +324,11 @@ export class Config<T> {
     const activate = async (version: Version, valid: Valid<T>): Promise<void> => {
       if (version.digest === this.#good?.digest) return;
       if (version.rollout === null && this.#cache !== null) await this.#save(version);
-      this.#use(valid, version.digest);
+      this.#use(valid, version);
     };
     const keep = async (version: Version): Promise<void> => {
       if (this.#problem?.kind === 'invalid') this.#problem = null;
-      if (version.digest === this.#good?.digest) this.#use(this.#good, version.digest);
+      if (version.digest === this.#good?.digest) this.#use(this.#good, version);
       if (this.#cache !== null) await this.#save(version);
     };
     const onProblem = ({ kind, ...problem }: InstanceProblem): void => {
@@ -355,11 +361,12 @@ export class Config<T> {
       const home = this.#layers.region;
       if (home !== null && cached.home !== home)
         throw new Error(`${cache.path} caches the configuration of another region than ${home}`);
-      const version = { ...versionOf(cached.entries), memory: () => cached.memory ?? '' };
+      const keyVersion = savedKeyVersion(decodeMemory(cached.memory ?? '', cached.entries), this.#validator.formats);
+      const version = { ...versionOf(cached.entries), keyVersion, memory: () => cached.memory ?? '' };
       const result = await this.#validator.validate(version, [], this.#ended.signal);
       if ('issues' in result)
         throw new Error(`the cached configuration in ${cache.path} is invalid: ${result.description}`);
-      this.#good ??= { ...result, origin: 'cache', savedMs: cached.savedMs, digest: version.digest };
+      this.#good ??= { ...result, origin: 'cache', savedMs: cached.savedMs, ...labelsOf(version) };
       this.#isCacheEmpty = cached.entries.size === 0;
       this.#instance?.seed(version, result);
     } catch (error) {
@@ -387,6 +394,10 @@ export class Config<T> {
   #tell(problem: ConfigProblem): void {
     for (const listener of this.#problemListeners) queueMicrotask(() => listener(problem));
   }
+}
+
+function labelsOf({ digest, keyVersion = null, rollout }: Pick<Version, keyof ConfigVersion>): ConfigVersion {
+  return { digest, keyVersion, rollout };
 }
 
 /** A check failure that depends only on the values, so that a retry would fail too. */

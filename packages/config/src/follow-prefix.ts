@@ -9,7 +9,7 @@ import type {
 } from './instance-types.ts';
 import { Instance } from './instance.ts';
 import { Layers } from './layers.ts';
-import { decodeMemory, withTypes } from './memory.ts';
+import { decodeMemory, savedKeyVersion, withTypes } from './memory.ts';
 import { PrefixVersions } from './prefix-versions.ts';
 import { noSecrets, type Secrets } from './secrets.ts';
 import { causeOf, followSource, type Source } from './source.ts';
@@ -96,7 +96,11 @@ class Follower implements PrefixFollower {
     this.#layers.memory = decodeMemory(memory, values);
     if (initial !== undefined)
       this.#instance.seed(
-        { ...versionOf(withTypes(values, this.#layers.memory)), memory: () => memory },
+        {
+          ...versionOf(withTypes(values, this.#layers.memory)),
+          keyVersion: savedKeyVersion(this.#layers.memory, versions.formats),
+          memory: () => memory,
+        },
         versions.initialSecrets,
       );
     const following = followSource(source, {

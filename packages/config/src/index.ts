@@ -4,6 +4,7 @@ export {
   type ConfigOptions,
   type ConfigProblem,
   type ConfigSource,
+  type ConfigVersion,
 } from './config-types.ts';
 export { bindConfig, type Config } from './config.ts';
 export type { Decrypt, EncryptedValue } from './secrets.ts';

@@ -33,6 +33,7 @@ export function statusOf(facts: Facts): InstanceStatus {
   const isHealthy = isConfirmed && problem === null && (unpromoted === null || (isTrialOpen && own?.isBaked === true));
   return {
     version: version?.digest ?? null,
+    keyVersion: version?.keyVersion ?? null,
     rollout,
     state: reason !== null ? 'unhealthy' : isHealthy ? 'healthy' : 'baking',
     reason: reason && shorten(reason),

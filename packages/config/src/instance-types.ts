@@ -41,6 +41,8 @@ export interface PrefixVersion {
   readonly decrypted?: ReadonlyMap<string, Uint8Array> | undefined;
   /** A short hexadecimal digest of the names and values, as in the instance's report. */
   readonly digest: string;
+  /** See {@link InstanceStatus.keyVersion}. */
+  readonly keyVersion: string | null;
   /** The rollout if this is a candidate, which must not outlast the process. It is null for stored values. */
   readonly rollout: string | null;
   /**
@@ -54,6 +56,11 @@ export interface PrefixVersion {
 export interface InstanceStatus {
   /** The digest of the active version, or null if none is active. */
   readonly version: string | null;
+  /**
+   * The version of the newest stored write or delete in the active version, or null if there is none or it is unknown.
+   * `skerry changes --key-version` shows who made that change.
+   */
+  readonly keyVersion: string | null;
   /** The rollout whose candidate is active, or null. */
   readonly rollout: string | null;
   /** `baking` lasts until the first health check passes, and on a candidate until the bake time has passed. */

@@ -1,6 +1,7 @@
 import { deflateSync, inflateSync } from 'node:zlib';
 import { utf8Decode } from '@skerry/base';
 import type { Raw } from './entries.ts';
+import { keyVersionOf } from './key-version.ts';
 import { lostValue, type Knowledge } from './store-state.ts';
 import { entriesOf, versionOf, type Version } from './version.ts';
 
@@ -88,6 +89,11 @@ export function decodeMemory(text: string, values: ReadonlyMap<string, Raw>): Me
 /** Returns the name of the cluster whose values were saved with this `PrefixVersion.memory`, or null if it has none. */
 export function clusterOfMemory(text: string): string | null {
   return decodeMemory(text, new Map())?.cluster ?? null;
+}
+
+/** The newest key version of the values that were saved with the memory. */
+export function savedKeyVersion(memory: Memory | null, decrypts: readonly string[]): string | null {
+  return memory && keyVersionOf(memory.layers, entriesOf(memory.layers, decrypts));
 }
 
 /** The values with the types that they had before they were saved as bytes. */

@@ -51,11 +51,12 @@ export class PrefixVersions {
   convert(version: Version, secrets: Secrets): PrefixVersion {
     const known = this.#converted.get(version);
     if (known?.secrets === secrets) return known.result;
-    const { entries, digest, rollout, memory } = version;
+    const { entries, digest, keyVersion = null, rollout, memory } = version;
     const result = {
       values: bytesOf(entries),
       ...(secrets.size > 0 && { decrypted: bytesOf(withPlaintext(entries, secrets)) }),
       digest,
+      keyVersion,
       rollout,
       get memory() {
         return memory();

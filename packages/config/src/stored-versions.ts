@@ -1,5 +1,6 @@
 import type { InstanceReport } from '@skerry/protocol';
 import type { Feed, FeedBatch } from './feed.ts';
+import { keyVersionOf } from './key-version.ts';
 import { encodeMemory, type Memory } from './memory.ts';
 import { lostValue, noKnowledge, StoreState, type Knowledge, type LayerState } from './store-state.ts';
 import { entriesOf, versionOf, type Version } from './version.ts';
@@ -212,6 +213,7 @@ export class StoredVersions {
     // The session tokens are read only when the memory is saved, because later tokens cover these values too.
     return {
       ...stored,
+      keyVersion: keyVersionOf(layers, entries),
       memory: () => (memory ??= encodeMemory({ cluster, tokens: this.tokens, layers }, stored, this.#decrypts)),
     };
   }

@@ -18,6 +18,8 @@ export interface Version {
   readonly digest: string;
   /** The rollout, if some entries are not the stored ones. */
   readonly rollout: string | null;
+  /** See `keyVersionOf`. A candidate has that of the stored values under it. */
+  readonly keyVersion?: string | null | undefined;
   /** The candidate's effect. It is present if `rollout` is not null. */
   readonly effect?: Effect;
   /** The text to save with stored values (see `memory.ts`). It is empty for a candidate. */
@@ -83,7 +85,12 @@ function conflictOf(keys: readonly string[]): Raw {
 
 /** Changes each layer before they are overlaid, so a candidate's default stays below a stored override, as after the promotion. */
 export function overridden(
-  stored: { readonly layers: HeldLayers; readonly isPrefix: boolean; readonly decrypts: readonly string[] },
+  stored: {
+    readonly layers: HeldLayers;
+    readonly isPrefix: boolean;
+    readonly decrypts: readonly string[];
+    readonly version?: Version;
+  },
   { rollout, effect, values }: Overrides,
 ): Version {
   const layers = stored.layers.map(([target, layer]): HeldLayers[number] => {
@@ -95,5 +102,5 @@ export function overridden(
     }
     return [target, { held }];
   });
-  return { ...versionOf(entriesOf(layers, stored.decrypts), rollout), effect };
+  return { ...versionOf(entriesOf(layers, stored.decrypts), rollout), effect, keyVersion: stored.version?.keyVersion };
 }

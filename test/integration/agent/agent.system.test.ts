@@ -130,16 +130,18 @@ test('an agent retries a failed reload, combines changes that arrive during a re
   host.write('up');
   await agent.until('a retry', () => host.read('loaded') === 'A');
   for (const value of 'BCDEFG') await db.set('busy/main', value);
-  await db.get('busy/main');
+  const { version: keyVersion } = await db.get('busy/main');
   host.write('go');
   await agent.until('the last value', () => host.read('loaded')?.endsWith('G'));
   // The last write can still be on its way to the agent when the first reload ends.
   expect(host.read('loaded')).toMatch(/^AF?G$/);
 
-  await agent.until('health', () => /"state":"healthy".*\n$/.test(agent.stdout));
+  await agent.until('health', () =>
+    new RegExp(`"keyVersion":"${keyVersion}".*"state":"healthy".*\n$`).test(agent.stdout),
+  );
   const { version } = JSON.parse(agent.stdout.trimEnd().split('\n').at(-1) ?? '') as { version: string };
   const text = await metrics();
-  expect(text).toContain(`skerry_agent_version_info{version="${version}",rollout=""} 1`);
+  expect(text).toContain(`skerry_agent_version_info{version="${version}",key_version="${keyVersion}",rollout=""} 1`);
   expect(text).toContain('skerry_agent_state{state="healthy"} 1');
   expect(Number(/^skerry_agent_last_contact\w+ (.*)/m.exec(text)?.[1])).toBeGreaterThan(Date.now() / 1_000 - 60);
 });

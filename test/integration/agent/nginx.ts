@@ -82,7 +82,7 @@ export class WebServer {
 
   get isHealthyOnStoredValues(): boolean {
     const states = this.log.match(/(?<=^\S+ )(?:no version|stored version|candidate).*/gm);
-    return /^stored version \w+: healthy$/.test(states?.at(-1) ?? '');
+    return /^stored version [^:]+: healthy$/.test(states?.at(-1) ?? '');
   }
 
   async stop(): Promise<void> {

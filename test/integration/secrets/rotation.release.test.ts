@@ -144,7 +144,7 @@ test.skipIf(!hasSops || !hasNatsServer || chromiumPath === null)(
     await site.run(`backup save ${backup}`);
 
     await until('the agents to run the promoted version', () =>
-      site.instances.every(({ agent }) => /stored version \w+: healthy\n$/.test(agent.stdout)),
+      site.instances.every(({ agent }) => /stored version [^:]+: healthy\n$/.test(agent.stdout)),
     );
     await untilRunning('new');
     await cluster.level();

@@ -1,4 +1,4 @@
-import { clusterOfMemory, type FollowPrefixOptions, type PrefixVersion } from '@skerry/config';
+import { clusterOfMemory, type FollowPrefixOptions, type InstanceStatus, type PrefixVersion } from '@skerry/config';
 import type { CommandOutput } from './command-output.ts';
 import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
@@ -134,7 +134,8 @@ export class Installer {
   async activate(version: PrefixVersion): Promise<void> {
     const directory = this.#directory;
     const { reloader, log, output } = this.#options;
-    const { digest, rollout, decrypted } = version;
+    const { digest, keyVersion, rollout, decrypted } = version;
+    const labels = { version: digest, keyVersion, rollout };
     output.hasSecrets ||= decrypted !== undefined;
     // The version that an earlier process left is activated without a check.
     this.#warnOfSecrets(version);
@@ -153,8 +154,7 @@ export class Installer {
       await this.discardPlaintext();
       throw error;
     }
-    if (directory.current !== before)
-      log('switched', `switched to ${describeVersion(digest, rollout)}`, { version: digest, rollout });
+    if (directory.current !== before) log('switched', `switched to ${describeVersion(labels)}`, labels);
     // A run with --once and without --reload leaves the reload pending for the next agent. The first version needs no
     // reload, because no application can have read earlier files.
     if (reloader === null && isFirst) directory.state.markReloaded();
@@ -302,7 +302,9 @@ export class Installer {
   }
 }
 
-export function describeVersion(digest: string | null, rollout: string | null): string {
-  if (digest === null) return 'no version';
-  return rollout === null ? `stored version ${digest}` : `candidate ${digest} of rollout ${rollout}`;
+export function describeVersion(labels: Pick<InstanceStatus, 'version' | 'keyVersion' | 'rollout'>): string {
+  const { version, keyVersion, rollout } = labels;
+  if (version === null) return 'no version';
+  const name = keyVersion === null ? version : `${version} (key version ${keyVersion})`;
+  return rollout === null ? `stored version ${name}` : `candidate ${name} of rollout ${rollout}`;
 }

@@ -39,8 +39,9 @@ function registryOf({ status, sinceContactMs, repairs }: AgentStatus): Registry 
   new Counter({ name: 'skerry_agent_repairs_total', help, registers: [registry] }).inc(repairs);
   if (sinceContactMs !== null) gauge('agent_last_contact_timestamp_seconds').set((Date.now() - sinceContactMs) / 1_000);
   if (status === null) return registry;
-  const { version, rollout, state } = status;
-  if (version !== null) gauge('agent_version_info', 'version', 'rollout').set({ version, rollout: rollout ?? '' }, 1);
+  const { version, keyVersion, rollout, state } = status;
+  const labels = { version: version ?? '', key_version: keyVersion ?? '', rollout: rollout ?? '' };
+  if (version !== null) gauge('agent_version_info', ...Object.keys(labels)).set(labels, 1);
   const byState = gauge('agent_state', 'state');
   for (const each of ['baking', 'healthy', 'unhealthy']) byState.set({ state: each }, Number(each === state));
   return registry;

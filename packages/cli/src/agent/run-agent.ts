@@ -206,12 +206,12 @@ class Agent {
       withdraw: () => this.#installer.withdraw(),
       verify: this.#options.onceTimeoutMs === null ? () => this.#installer.verify() : undefined,
       onStatus: (status) => {
-        const { version, rollout, state, reason, note } = status;
+        const { version, state, reason, note } = status;
         // A run of --once explains its outcome with these problems.
         if (state === 'healthy' && this.#options.onceTimeoutMs === null) this.#problems.clear();
         if (version === null && reason === null) return;
         const remark = reason ?? note;
-        log('state', `${describeVersion(version, rollout)}: ${state}${remark === null ? '' : `: ${remark}`}`, status);
+        log('state', `${describeVersion(status)}: ${state}${remark === null ? '' : `: ${remark}`}`, status);
       },
       onProblem: (problem) =>
         this.#onProblem(

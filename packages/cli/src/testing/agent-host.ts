@@ -37,7 +37,7 @@ export function hostOf(layout: LayoutName, defaults: HostOptions = {}, root = cr
 
 export function versionOf(texts: Texts, fields: Partial<PrefixVersion> = {}): PrefixVersion {
   const values = new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
-  return { values, digest: '', rollout: null, memory: '', ...fields };
+  return { values, digest: '', keyVersion: null, rollout: null, memory: '', ...fields };
 }
 
 /** The version that a follower would activate first. Null if there is none, or if it would have to decrypt a file. */
