@@ -21,6 +21,10 @@ The wording of \`detail\` can change between releases. A program should read the
 | \`bytesMax\`, \`setting\` | \`KEY_TOO_LONG\`, \`VALUE_TOO_LARGE\`, \`TXN_TOO_LARGE\`, \`LIMIT_EXCEEDED\` | The size limit, and the setting that raises it |
 | \`count\`, \`countMin\` | \`SCHEMA_VIOLATION\` | How many stored values violate a new schema: exactly, or at least |
 | \`route\` | \`NOT_FOUND\` | The path, if the HTTP API has no such route |
+| \`rule\`, \`key\`, \`message\` | \`PROTECTED\`, \`FROZEN\` | The name of the rule, the key that it covers, and its message |
+| \`untilMs\` | \`FROZEN\` | The end of the freeze, in milliseconds since the Unix epoch |
+| \`reason\` | \`PROTECTED\` | \`direct\` for a write without a rollout; \`not-a-promotion\`, \`too-early\` or \`failed\` for a promotion; \`evidence\` for a delete of a rollout's abort, promotion or failure |
+| \`remainingMs\` | \`PROTECTED\` | With \`too-early\`: how much longer the rollout must last |
 
 ## Indefinite errors
 

@@ -14,6 +14,18 @@ export interface ErrorDetails {
   readonly countMin?: number;
   /** `NOT_FOUND`: the path, if the HTTP API has no such route. */
   readonly route?: string;
+  /** `PROTECTED`, `FROZEN`: the name of the rule. */
+  readonly rule?: string;
+  /** With `rule`: the key that it covers. Absent for a range. */
+  readonly key?: string;
+  /** With `rule`: its message, if it has one. */
+  readonly message?: string;
+  /** `FROZEN`: the end of the freeze, in milliseconds since the Unix epoch. */
+  readonly untilMs?: number;
+  /** `PROTECTED`: `direct`, `not-a-promotion`, `too-early`, `failed` or `evidence`. */
+  readonly reason?: string;
+  /** With the reason `too-early`: how much longer the rollout must last. */
+  readonly remainingMs?: number;
 }
 
 /** The type of each field. A reader skips the fields that it does not know, so adding one needs no new feature of the protocol. */
@@ -25,4 +37,10 @@ export const errorDetailTypes: Readonly<Record<keyof ErrorDetails, 'string' | 'n
   count: 'number',
   countMin: 'number',
   route: 'string',
+  rule: 'string',
+  key: 'string',
+  message: 'string',
+  untilMs: 'number',
+  reason: 'string',
+  remainingMs: 'number',
 };

@@ -212,6 +212,13 @@ const otherErrors = {
     definite: true,
     retry: 'no',
   },
+  PROTECTED: {
+    text: 'The key is protected, so it changes only through a staged rollout.',
+    httpStatus: 403,
+    definite: true,
+    retry: 'no',
+  },
+  FROZEN: { text: 'The key is frozen.', httpStatus: 403, definite: true, retry: 'no' },
 
   // Errors that only the HTTP APIs return.
   NOT_FOUND: { text: 'The requested resource does not exist.', httpStatus: 404, definite: true, retry: 'no' },

@@ -35,6 +35,8 @@ export type ReadOperation =
       readonly limit: number;
       readonly consistent: boolean;
       readonly keysOnly: boolean;
+      /** The caller will delete the listed keys, so the node refuses the listing as it would a range delete. The server removes this field. */
+      readonly toDelete?: true;
     }
   /**
    * Lists conflicts, newest first. `before` is the `next` of an earlier response, or a comma-separated list of
@@ -64,6 +66,8 @@ export type WriteOperation =
       readonly message?: string;
       /** Skips schema validation. An update, swap or transaction can also set it. The server removes this field. */
       readonly skipSchema?: true;
+      /** The reason to skip protections and freezes. Every write of keys except a program can have one. The server removes this field. */
+      readonly bypass?: string;
     }
   /** Deletes a key of any type. */
   | {
@@ -74,6 +78,7 @@ export type WriteOperation =
       readonly message?: string;
       /** Removes only the writes of other regions, from cluster version 0.4. Its ticket cannot be resolved. */
       readonly remoteOnly?: boolean;
+      readonly bypass?: string;
     }
   /** Changes a value of any type except the register. Fails with WRONG_TYPE if the key exists with a different type. */
   | {
@@ -83,6 +88,7 @@ export type WriteOperation =
       readonly consistent: boolean;
       readonly w?: number;
       readonly skipSchema?: true;
+      readonly bypass?: string;
     }
   | {
       readonly kind: 'swap';
@@ -92,6 +98,7 @@ export type WriteOperation =
       readonly lease?: string;
       readonly message?: string;
       readonly skipSchema?: true;
+      readonly bypass?: string;
     }
   | {
       readonly kind: 'txn';
@@ -100,6 +107,7 @@ export type WriteOperation =
       readonly otherwise: readonly TxnOperation[];
       readonly message?: string;
       readonly skipSchema?: true;
+      readonly bypass?: string;
     }
   /** Erases the key's past values from the history of every region. The server erases them from the rollout records too. */
   | { readonly kind: 'purge'; readonly key: string }

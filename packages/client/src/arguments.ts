@@ -123,6 +123,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     atomic: yesOrNo,
     enabled: yesOrNo,
     skipSchema: yesOrNo,
+    bypass: orNull(text),
     revision: orNull(number),
     message: orNull(text),
     ifVersion: textOrNull,

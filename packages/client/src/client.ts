@@ -5,6 +5,9 @@
  */
 import type { NodeId, RegionId } from '@skerry/base';
 import type {
+  ChangeRule,
+  ChangeRuleInput,
+  ChangeRuleName,
   ClientLimits,
   HistoryStatus,
   LockRegionRule,
@@ -24,6 +27,12 @@ import type { Regions } from './failover/regions.ts';
 import { listenForWrongCluster } from './failover/wrong-cluster.ts';
 import type { Host, Runtime } from './host.ts';
 import { CallRunner, itself, type CallDefaults, type ReadOfKey } from './operations/call-runner.ts';
+import {
+  deleteChangeRule,
+  listChangeRules,
+  setChangeRule,
+  type ChangeRuleResponse,
+} from './operations/change-rules.ts';
 import { deletePrefix } from './operations/delete-prefix.ts';
 import type {
   DiffOptions,
@@ -57,6 +66,7 @@ import type {
   CallOptions,
   ConflictPage,
   ConflictsOptions,
+  ConsistencyOptions,
   DeleteOptions,
   DeletePrefixOptions,
   DeletePrefixResponse,
@@ -216,6 +226,7 @@ export class Client extends TypedValues {
   /**
    * Deletes every key that starts with `prefix`, in batches. An empty prefix requires `all: true`. The call is not
    * atomic: keys written meanwhile may survive, and an aborted or timed-out call may have deleted some keys.
+   * It deletes nothing if the prefix could contain a protected or frozen key.
    */
   deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
     return deletePrefix({ db: this, calls: this.#calls, nowMs: () => this.#host.nowMs() }, prefix, options);
@@ -362,6 +373,23 @@ export class Client extends TypedValues {
     options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal' | 'failover'> = {},
   ): Promise<Validation[]> {
     return validateValues(this.#calls, values, options);
+  }
+
+  // Protections and freezes
+
+  /** Lists the rules that can cover keys which the token may read or write: the freezes, also ended ones, and then the protections. */
+  changeRules(options: ConsistencyOptions = {}): Promise<ChangeRule[]> {
+    return listChangeRules(this.#calls, options);
+  }
+
+  /** Creates or replaces a protection or a freeze. It needs the right to operate, and cluster version 0.6. */
+  setChangeRule(rule: ChangeRuleInput, options: CallOptions = {}): Promise<ChangeRuleResponse> {
+    return setChangeRule(this.#calls, rule, options);
+  }
+
+  /** Deletes a protection or a freeze, if it exists. It needs the right to operate. */
+  deleteChangeRule(rule: ChangeRuleName, options: CallOptions = {}): Promise<ChangeRuleResponse> {
+    return deleteChangeRule(this.#calls, rule, options);
   }
 
   // Cluster administration

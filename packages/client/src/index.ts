@@ -10,6 +10,7 @@ export { Receipt } from './operations/receipt.ts';
 export { notText } from './values.ts';
 export { TxnBuilder, type Txn, type TxnAction, type TxnCompare, type TxnResponse } from './operations/txn.ts';
 export type {
+  BypassOptions,
   CallOptions,
   Conflict,
   ConflictPage,
@@ -47,12 +48,19 @@ export type {
   WriteResponse,
 } from './types.ts';
 export type * from './operations/history-types.ts';
+export type { ChangeRuleResponse } from './operations/change-rules.ts';
 export type { ValueToValidate } from './operations/validate.ts';
 export type {
+  ChangeRule,
+  ChangeRuleInput,
+  ChangeRuleName,
   ClientLimits,
   ErrorDetails,
+  Freeze,
   HistoryStatus,
   LockRegionRule,
+  Protection,
+  RuleScope,
   SkippedKey,
   Validation,
   Violation,

@@ -166,11 +166,20 @@ export interface SchemaOptions {
   readonly skipSchema?: boolean;
 }
 
+/** Options for writes that a protection or a freeze can refuse. */
+export interface BypassOptions {
+  /**
+   * The reason to write despite protections and freezes, in at most 256 bytes. This needs the right to bypass on the keys. The reason
+   * goes to the audit log, and to the start of the history's message.
+   */
+  readonly bypass?: string;
+}
+
 /** Options for `db.txn()`. */
-export interface TxnOptions extends CallOptions, MessageOptions, SchemaOptions {}
+export interface TxnOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions {}
 
 /** Options for writing a value of any type. */
-export interface UpdateOptions extends ConsistencyOptions {
+export interface UpdateOptions extends ConsistencyOptions, BypassOptions {
   /** The number of replicas that must store a quorum-less write durably before it returns. The default is 1; too many means all. */
   readonly w?: number;
 }
@@ -185,7 +194,7 @@ export interface SetOptions extends UpdateOptions, MessageOptions, SchemaOptions
 }
 
 /** Options for `db.swap()`. */
-export interface SwapOptions extends CallOptions, MessageOptions, SchemaOptions {
+export interface SwapOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions {
   /** The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. */
   readonly lease?: string;
 }

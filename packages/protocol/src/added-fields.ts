@@ -27,6 +27,9 @@ export const forceFeature = 'force';
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write. */
 export const schemasFeature = 'schemas';
 
+/** A client knows the codes `PROTECTED` and `FROZEN`. A node accepts `bypass` on a write, and `toDelete` on a listing. */
+export const rulesFeature = 'rules';
+
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
@@ -57,7 +60,7 @@ export function renewalTimeIn(features: readonly string[]): number | null {
 /** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
 export const nodeFeatures: FeaturesMessage = {
   kind: 'features',
-  features: [afterFeature, regionsFeature, historyFeature, wholeFeature, forceFeature],
+  features: [afterFeature, regionsFeature, historyFeature, wholeFeature, forceFeature, rulesFeature],
 };
 
 /** Returns the response as a client that has not announced {@link indirectFeature} can read it. A relayed region stays `up`. */

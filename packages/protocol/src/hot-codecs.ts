@@ -14,7 +14,7 @@ const depth = 3;
 /** The layouts as they were when this file was generated. */
 export const generatedShapes: Readonly<Record<string, string>> = {
   Get: '0 key consistent r?',
-  Set: '1 key value consistent w? lease? message+ skipSchema+',
+  Set: '1 key value consistent w? lease? message+ skipSchema+ bypass+',
   WriteId: '- client sequence answeredBelow retry',
   KeyAnswer: '0 valid timeout value version outcome? receipt? ticket? view? behind? replicatedTo+ stalenessMs+',
 };
@@ -54,12 +54,14 @@ const wOfSet = fieldAt(hotLayouts.Set, 3);
 const leaseOfSet = fieldAt(hotLayouts.Set, 4);
 const messageOfSet = fieldAt(hotLayouts.Set, 5);
 const skipSchemaOfSet = fieldAt(hotLayouts.Set, 6);
+const bypassOfSet = fieldAt(hotLayouts.Set, 7);
 
 export function writeSet(writer: ByteWriter, given: object): void {
   const value = given as Fields;
   let count = 6;
   if (value['message'] !== undefined) count = 7;
   if (value['skipSchema'] !== undefined) count = 8;
+  if (value['bypass'] !== undefined) count = 9;
   writeArrayHead(writer, count);
   writeWire(writer, 1);
   writeWire(writer, value['key'] === undefined ? null : keyOfSet.write(value['key']));
@@ -71,10 +73,12 @@ export function writeSet(writer: ByteWriter, given: object): void {
   writeWire(writer, value['message'] === undefined ? null : messageOfSet.write(value['message']));
   if (count === 7) return;
   writeWire(writer, value['skipSchema'] === undefined ? null : skipSchemaOfSet.write(value['skipSchema']));
+  if (count === 8) return;
+  writeWire(writer, value['bypass'] === undefined ? null : bypassOfSet.write(value['bypass']));
 }
 
 export function readSet(reader: WireReader, count: number): object | null {
-  if (count < 5 || count > 7) return null;
+  if (count < 5 || count > 8) return null;
   const key = reader.value(depth);
   const value = reader.value(depth);
   const consistent = reader.value(depth);
@@ -82,6 +86,7 @@ export function readSet(reader: WireReader, count: number): object | null {
   const lease = reader.value(depth);
   const message = count <= 5 ? null : reader.value(depth);
   const skipSchema = count <= 6 ? null : reader.value(depth);
+  const bypass = count <= 7 ? null : reader.value(depth);
   const read: Fields = {
     kind: 'set',
     key: keyOfSet.read(key),
@@ -92,6 +97,7 @@ export function readSet(reader: WireReader, count: number): object | null {
   if (lease !== null) read['lease'] = leaseOfSet.read(lease);
   if (message !== null) read['message'] = messageOfSet.read(message);
   if (skipSchema !== null) read['skipSchema'] = skipSchemaOfSet.read(skipSchema);
+  if (bypass !== null) read['bypass'] = bypassOfSet.read(bypass);
   return read;
 }
 

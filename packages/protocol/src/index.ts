@@ -44,6 +44,7 @@ export {
   regionsFeature,
   renewalField,
   renewalTimeIn,
+  rulesFeature,
   schemasFeature,
   wholeFeature,
   knowsAddedFields,
@@ -123,6 +124,7 @@ export {
   type HttpViolation,
   type HttpViolationsResponse,
 } from './http-schemas.ts';
+export { httpFreezeBodySchema, httpProtectionBodySchema, type HttpRulesResponse } from './http-rules.ts';
 export { httpValueRoutes, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
 export { hasFlags, isFlags, noKey } from '@skerry/api';

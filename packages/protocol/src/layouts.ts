@@ -133,6 +133,7 @@ const memberSpec: RecordField<MemberSpec> = record<MemberSpec>('new member', {
 
 const message = added(text);
 const skipSchema = added(yes);
+const bypass = added(text);
 
 export const operationLayout: UnionField<Operation | ControlOperation> = union<Operation | ControlOperation>(
   'operation',
@@ -148,14 +149,18 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
         lease: optional(lease),
         message,
         skipSchema,
+        bypass,
       },
     ],
     swap: [
       2,
-      { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease), message, skipSchema },
+      { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease), message, skipSchema, bypass },
     ],
-    delete: [3, { key: keyText, consistent: bool, w: optional(positive), message, remoteOnly: added(bool) }],
-    list: [4, { prefix: keyText, after: keyText, limit: positive, consistent: bool, keysOnly: bool }],
+    delete: [3, { key: keyText, consistent: bool, w: optional(positive), message, remoteOnly: added(bool), bypass }],
+    list: [
+      4,
+      { prefix: keyText, after: keyText, limit: positive, consistent: bool, keysOnly: bool, toDelete: added(yes) },
+    ],
     txn: [
       5,
       {
@@ -164,6 +169,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
         otherwise: list(txnOperationLayout),
         message,
         skipSchema,
+        bypass,
       },
     ],
     watch: [6, { key: keyText, prefix: bool, cursor: textOrNil, whole: added(wholeRequestLayout) }],
@@ -177,7 +183,10 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     transferLeadership: [14, { partition: nullable(integer(0, 65_535)), to: nullable(nodeName) }],
     changeMembers: [15, { add: list(memberSpec), remove: list(nodeName), force: added(yes) }],
     read: [16, { key: keyText, type: valueType, consistent: bool, r: optional(positive) }],
-    update: [17, { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive), skipSchema }],
+    update: [
+      17,
+      { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive), skipSchema, bypass },
+    ],
     regions: [18, {}],
     addRegion: [19, { region: regionName, urls: list(text) }],
     evictRegion: [20, { region: regionName }],

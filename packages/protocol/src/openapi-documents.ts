@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { httpDocumentResponseSchema } from './http.ts';
 import {
   blocking,
+  bypass,
   consistent,
   copies,
   flag,
@@ -58,7 +59,7 @@ export const documentOperations: JsonObject = {
     ...operation(
       'patchDocument',
       'Edit or create a document with JSON Merge Patch (RFC 7396) or JSON Patch (RFC 6902). The edit merges with concurrent edits.',
-      [consistent, blocking, timeout, regions, copies('w'), idempotencyKey, session],
+      [consistent, blocking, timeout, regions, copies('w'), bypass, idempotencyKey, session],
       writeAnswers,
     ),
     requestBody: {

@@ -3,6 +3,7 @@ import { httpHistoryResponseSchema, httpRollbackResponseSchema } from './http-hi
 import { httpPurgeResponseSchema } from './http.ts';
 import {
   blocking,
+  bypass,
   consistent,
   count,
   flag,
@@ -63,6 +64,7 @@ const rollback = [
   query('dryRun', flag, 'Return the changes without writing them.'),
   message,
   skipSchema,
+  bypass,
   blocking,
   timeout,
   regions,

@@ -49,6 +49,11 @@ export const skipSchema: JsonObject = query(
   flag,
   'Write without validating against schemas. Requires the right to operate, and is audited.',
 );
+export const bypass: JsonObject = query(
+  'bypass',
+  { ...text, minLength: 1, maxLength: 256 },
+  'The reason to write despite protections and freezes. Requires the right to bypass on the keys, and is audited.',
+);
 export const raw: JsonObject = query('raw', flag, 'Return only the value, regardless of the Accept header.');
 export const copies = (name: 'r' | 'w'): JsonObject =>
   query(

@@ -8,6 +8,7 @@ import {
 } from './http-transactions.ts';
 import {
   blocking,
+  bypass,
   idempotencyKey,
   json,
   operation,
@@ -44,7 +45,7 @@ export const transactionPaths: JsonObject = {
       ...operation(
         'runTransaction',
         'Atomically run the operations in then if all conditions hold, and otherwise those in else.',
-        [blocking, timeout, regions, skipSchema, idempotencyKey, session],
+        [blocking, timeout, regions, skipSchema, bypass, idempotencyKey, session],
         { 200: { description: 'The branch that ran, and its results.', content: json('TxnResponse') } },
       ),
       requestBody: { required: true, content: json('TxnBody') },

@@ -13,6 +13,7 @@ import { httpBodySchema, httpConflictsResponseSchema, httpRegionsResponseSchema 
 import { historyPaths, historySchemas, message, revision } from './openapi-history.ts';
 import {
   blocking,
+  bypass,
   bytes,
   consistent,
   copies,
@@ -47,6 +48,7 @@ import { documentOperations, documentSchemas } from './openapi-documents.ts';
 import { transactionPaths, transactionSchemas } from './openapi-transactions.ts';
 import { jsonSchemaOf } from './json-schema.ts';
 import { statusAnswerSchema } from './status-schema.ts';
+import { rulePaths, ruleSchemas } from './openapi-rules.ts';
 import { schemaPaths, schemaSchemas } from './openapi-schemas.ts';
 
 interface ValueRoute extends HttpRoute {
@@ -80,6 +82,7 @@ const schemas: Readonly<Record<string, z.ZodType>> = {
   ...transactionSchemas,
   ...historySchemas,
   ...schemaSchemas,
+  ...ruleSchemas,
   ConflictsResponse: httpConflictsResponseSchema,
   RegionsResponse: httpRegionsResponseSchema,
   StatusResponse: statusAnswerSchema,
@@ -118,6 +121,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
               ttl,
               message,
               skipSchema,
+              bypass,
               ifMatch,
               ifNoneMatch,
               idempotencyKey,
@@ -134,7 +138,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
         delete: operation(
           'deleteKey',
           'Delete a key of any type.',
-          [consistent, blocking, timeout, regions, copies('w'), message, ifMatch, idempotencyKey, session],
+          [consistent, blocking, timeout, regions, copies('w'), message, bypass, ifMatch, idempotencyKey, session],
           writeAnswers,
         ),
       },
@@ -152,6 +156,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
               ttl,
               message,
               skipSchema,
+              bypass,
               ifMatch,
               ifNoneMatch,
               idempotencyKey,
@@ -198,6 +203,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
           [
             { ...query('prefix', text), required: true },
             query('all', flag, 'Must be true if the prefix is empty, which deletes every key.'),
+            bypass,
             blocking,
             timeout,
             regions,
@@ -211,6 +217,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
       ...transactionPaths,
       ...historyPaths,
       ...schemaPaths,
+      ...rulePaths,
       '/v1/regions': {
         get: operation('listRegions', 'List the regions and the replication lag in both directions.', [timeout], {
           200: { description: 'All known regions.', content: json('RegionsResponse') },
@@ -285,7 +292,7 @@ function value({ name, shows, does, method, type }: ValueRoute): JsonObject {
       ...operation(
         `change${name}`,
         `${does} Fails with WRONG_TYPE if the key holds a different type.`,
-        [consistent, blocking, timeout, regions, copies('w'), idempotencyKey, session],
+        [consistent, blocking, timeout, regions, copies('w'), bypass, idempotencyKey, session],
         type === 'boundedCounter' ? { ...writeAnswers, 409: declined } : writeAnswers,
       ),
       requestBody: { required: true, content: json(`${name}Body`) },

@@ -1,21 +1,26 @@
 import {
   decodeServerFrame,
-  encodeFrame,
-  ProtocolError,
   detailsFeature,
+  encodeFrame,
   forceFeature,
   indirectFeature,
   isPacingMessage,
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
-  pacingFeature,
-  protocolVersion,
   lifeIn,
+  pacingFeature,
+  ProtocolError,
+  protocolVersion,
   regionRemovedFeature,
   renewalTimeIn,
+  rulesFeature,
   schemasFeature,
   smallPiecesFeature,
+  votersIn,
+  wholeFeature,
+  withoutRuleFields,
+  type AnnouncedVoters,
   type ClientMessage,
   type ErrorCode,
   type GoodbyeMessage,
@@ -23,10 +28,7 @@ import {
   type RequestId,
   type RequestMessage,
   type ServerMessage,
-  votersIn,
-  type AnnouncedVoters,
   type WelcomeMessage,
-  wholeFeature,
 } from '@skerry/protocol';
 import type { Host } from '../host.ts';
 import type { TokenSocket } from './access-token.ts';
@@ -126,7 +128,8 @@ export class Link {
   #hasSentFeatures = false;
   /** True once the node has announced the features of 0.5, the oldest release that this client supports. */
   #isSupported = false;
-  #acceptsForce = false;
+  /** False for a node of 0.5. */
+  #acceptsNewFields = false;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
   #queue: ClientMessage[] = [];
@@ -242,7 +245,7 @@ export class Link {
    */
   send(original: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
-    const message = this.#acceptsForce ? original : withoutForce(original);
+    const message = this.#acceptsNewFields ? original : forPreviousRelease(original);
     if (!this.#hasSentFeatures && message.kind === 'request') this.#sendFeatures();
     if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
     // A single request may be as large as the frame limit, so send the earlier messages in a separate frame.
@@ -264,7 +267,7 @@ export class Link {
 
   #sendFeatures(): void {
     this.#hasSentFeatures = true;
-    const features = [schemasFeature, indirectFeature, detailsFeature];
+    const features = [schemasFeature, indirectFeature, detailsFeature, rulesFeature];
     if (this.#pacer !== null) features.push(pacingFeature, ...(this.isShortSighted ? [smallPiecesFeature] : []));
     this.#queue.push({ kind: 'features', features });
   }
@@ -389,7 +392,7 @@ export class Link {
     for (const message of messages) {
       if (message.kind !== 'features') continue;
       this.#isSupported ||= message.features.includes(wholeFeature);
-      this.#acceptsForce ||= message.features.includes(forceFeature);
+      this.#acceptsNewFields ||= [forceFeature, rulesFeature].every((one) => message.features.includes(one));
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
@@ -492,9 +495,11 @@ function isUrgent(message: ClientMessage): boolean {
   return message.kind === 'ping' || message.kind === 'token' || isRenewalRequest(message);
 }
 
-/** A node of 0.5 rejects the field `force`, and makes every change of members as if it were set. */
-function withoutForce(message: ClientMessage): ClientMessage {
-  if (message.kind !== 'request' || message.operation.kind !== 'changeMembers') return message;
+/** Removes the fields that a node of 0.5 rejects. Such a node has no protections or freezes, and forces every change of members. */
+function forPreviousRelease(message: ClientMessage): ClientMessage {
+  if (message.kind !== 'request') return message;
+  if (message.operation.kind !== 'changeMembers')
+    return { ...message, operation: withoutRuleFields(message.operation) };
   const { force: _, ...operation } = message.operation;
   return { ...message, operation };
 }

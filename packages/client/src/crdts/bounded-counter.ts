@@ -1,5 +1,5 @@
 import { checkAmount, viewOf, Handle, type ViewOf } from './typed.ts';
-import type { CallOptions, Followed, FollowOptions, ReadOptions, Response } from '../types.ts';
+import type { BypassOptions, CallOptions, Followed, FollowOptions, ReadOptions, Response } from '../types.ts';
 import { responseOf, type KeyResult } from '../values.ts';
 
 /** The amount that remains in a bounded counter. */
@@ -26,7 +26,7 @@ export class BoundedCounter extends Handle<'boundedCounter'> {
   }
 
   /** Adds `amount` (1 by default) to the share of the current region. */
-  add(amount: number | bigint = 1, options: CallOptions = {}): Promise<Response<Left>> {
+  add(amount: number | bigint = 1, options: CallOptions & BypassOptions = {}): Promise<Response<Left>> {
     return this.#change('add', amount, options);
   }
 
@@ -36,12 +36,12 @@ export class BoundedCounter extends Handle<'boundedCounter'> {
    * If the region's share is too small, `valid` is false, `outcome` is `refused`, and `value` shows what remains. If
    * `value.total` is large enough, the region has requested more from the other regions, so retry shortly.
    */
-  take(amount: number | bigint = 1, options: CallOptions = {}): Promise<Response<Left>> {
+  take(amount: number | bigint = 1, options: CallOptions & BypassOptions = {}): Promise<Response<Left>> {
     return this.#change('take', amount, options);
   }
 
   /** Requests shares from other regions until this region has `amount`. Returns without waiting for the transfer. */
-  gather(amount: number | bigint, options: CallOptions = {}): Promise<Response<Left>> {
+  gather(amount: number | bigint, options: CallOptions & BypassOptions = {}): Promise<Response<Left>> {
     return this.#change('gather', amount, options);
   }
 

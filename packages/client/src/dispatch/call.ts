@@ -1,5 +1,12 @@
 import { assert, backoffMs, type Random } from '@skerry/base';
-import { errorEntry, withInferredDetails, type Answer, type ErrorCode, type ErrorDetails } from '@skerry/protocol';
+import {
+  errorEntry,
+  isAdmitRefusal,
+  withInferredDetails,
+  type Answer,
+  type ErrorCode,
+  type ErrorDetails,
+} from '@skerry/protocol';
 import type { RetryBudget } from './retry-budget.ts';
 
 /**
@@ -60,8 +67,8 @@ export class Call {
     if (answer.kind !== 'error') return this.#settle({ kind: 'answer', answer });
     this.#phase = 'waiting';
     if (this.#options.write && (answer.ticket !== undefined || answer.code === 'STOPPING')) this.#mayBeApplied = true;
-    // A node reports a violation without a ticket only once it knows that no earlier attempt can be applied.
-    else if (answer.code === 'SCHEMA_VIOLATION') this.#mayBeApplied = false;
+    // A node reports such a refusal without a ticket only once it knows that no earlier attempt can be applied.
+    else if (isAdmitRefusal(answer.code)) this.#mayBeApplied = false;
     if (answer.code === 'SESSION_EXPIRED' && !this.#mayBeApplied) {
       const greeting = greetings[this.#renewals++];
       if (greeting !== undefined) return { kind: 'renew', greeting };

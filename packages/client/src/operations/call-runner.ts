@@ -1,5 +1,7 @@
 import { isWellFormed, type RegionId } from '@skerry/base';
 import {
+  bypassing,
+  bypassProblem,
   checkOperation,
   ProtocolError,
   queueOf,
@@ -17,6 +19,7 @@ import type { Regions } from '../failover/regions.ts';
 import { SeenVersions } from '../session/seen.ts';
 import { isQuorumless, traitsOf } from '../dispatch/traits.ts';
 import type {
+  BypassOptions,
   CallOptions,
   CatchUpOptions,
   MessageOptions,
@@ -54,6 +57,12 @@ function withMessage(operation: Operation | ControlOperation, message: string): 
   return kind === 'set' || kind === 'delete' || kind === 'swap' || kind === 'txn'
     ? { ...operation, message }
     : operation;
+}
+
+function withBypass(operation: Operation | ControlOperation, reason: string): Operation | ControlOperation {
+  const problem = bypassProblem(reason);
+  if (problem !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail: problem });
+  return bypassing(operation, reason);
 }
 
 /** The identity function, for callers that want a result unchanged. */
@@ -216,13 +225,14 @@ export class CallRunner {
 
   #requestOf(
     given: Operation | ControlOperation,
-    options: CallOptions & CatchUpOptions & MessageOptions & SchemaOptions,
+    options: CallOptions & CatchUpOptions & MessageOptions & SchemaOptions & BypassOptions,
     region: RegionId | null,
   ): CallRequest {
     checkKinds(options);
-    const { blocking = true, timeoutMs = timeoutMsDefault, catchUpMs, signal, failover, message } = options;
+    const { blocking = true, timeoutMs = timeoutMsDefault, catchUpMs, signal, failover, message, bypass } = options;
     const noted = message == null ? given : withMessage(given, message);
-    const operation = options.skipSchema === true ? skippingSchemas(noted) : noted;
+    const exempt = bypass == null ? noted : withBypass(noted, bypass);
+    const operation = options.skipSchema === true ? skippingSchemas(exempt) : exempt;
     const traits = traitsOf(operation, this.partitionCount);
     const { partition, others, write, resolvable, repeatable, patient, shows, byLeader, bytes } = traits;
     return {
@@ -241,7 +251,7 @@ export class CallRunner {
       patient,
       shows,
       byLeader,
-      bytes: bytes + 3 * (message?.length ?? 0),
+      bytes: bytes + 3 * ((message?.length ?? 0) + (bypass?.length ?? 0)),
     };
   }
 }

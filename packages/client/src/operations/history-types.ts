@@ -1,5 +1,6 @@
 import type { HistoryEntry, Outcome, SkippedKey } from '@skerry/protocol';
 import type {
+  BypassOptions,
   CallOptions,
   ConsistencyOptions,
   Form,
@@ -84,7 +85,8 @@ export interface DiffResponse<V = string> {
 }
 
 /** Options for `db.rollback()`. Without `revision` and `time`, a single key returns to its last different value. */
-export interface RollbackOptions<F extends Form = Form> extends DiffOptions<F>, MessageOptions, SchemaOptions {
+export interface RollbackOptions<F extends Form = Form>
+  extends DiffOptions<F>, MessageOptions, SchemaOptions, BypassOptions {
   /** Must be true if the prefix is empty, which rolls back every key. A dry run does not need it. */
   readonly all?: boolean;
   /** If true, the call only reports what it would change. The default is false. */

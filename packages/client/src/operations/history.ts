@@ -30,7 +30,7 @@ const pageLimitDefault = 256;
 const callNames = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions'];
 const historyNames = ['prefix', 'since', 'limit', 'before', 'consistent', 'as', ...callNames];
 const diffNames = ['prefix', 'revision', 'time', 'as', ...callNames];
-const rollbackNames = ['dryRun', 'atomic', 'all', 'ifVersion', 'message', 'skipSchema', ...diffNames];
+const rollbackNames = ['dryRun', 'atomic', 'all', 'ifVersion', 'message', 'skipSchema', 'bypass', ...diffNames];
 
 /** Implements `Client.history`. */
 export async function readHistory<F extends Form>(

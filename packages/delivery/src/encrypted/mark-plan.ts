@@ -1,5 +1,4 @@
-import { isEncryptionFormat, type EncryptionFormat, type PrefixSchema } from '@skerry/protocol';
-import { KeyPatterns } from '@skerry/schemas';
+import { isEncryptionFormat, KeyPatterns, type EncryptionFormat, type PrefixSchema } from '@skerry/protocol';
 import type { Plan } from '../plan-types.ts';
 import { plaintextIn } from './findings.ts';
 import { encryptionOfValues, plainTwinsOf } from './names.ts';

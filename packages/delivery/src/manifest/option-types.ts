@@ -1,5 +1,6 @@
 import { isWellFormed, parseQuantity } from '@skerry/base';
-import { alternatives, isRecord, patternProblem, quoted } from '@skerry/schemas';
+import { patternProblem } from '@skerry/protocol';
+import { alternatives, isRecord, quoted } from '@skerry/schemas';
 import { parseAmount, parseStage, type Amount, type Stage } from '../rollout/settings.ts';
 import type { Place } from './mistakes.ts';
 import { nearest } from './nearest.ts';

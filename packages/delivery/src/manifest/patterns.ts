@@ -1,4 +1,5 @@
-import { KeyPatterns, runWithin } from '@skerry/schemas';
+import { KeyPatterns } from '@skerry/protocol';
+import { runWithin } from '@skerry/schemas';
 import { excluding } from '../exclude.ts';
 import type { Mistakes } from './mistakes.ts';
 import { isBound, substitute, type Template, type Variables } from './templates.ts';

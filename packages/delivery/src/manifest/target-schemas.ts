@@ -5,10 +5,11 @@ import {
   formatOfKey,
   isEncryptionFormat,
   jsonSchemaConflict,
+  patternProblem,
   prefixSchemaName,
   schemaRecordLimits,
 } from '@skerry/protocol';
-import { patternProblem, quoted } from '@skerry/schemas';
+import { quoted } from '@skerry/schemas';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Target, TargetSchema } from '../repository/repository-types.ts';
 import { placeholderOf } from '../worktree/contents.ts';

@@ -134,24 +134,27 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   record({ kind: kind('get'), key: text, consistent: fc.boolean() }, { r: positive }),
   record(
     { kind: kind('set'), key: text, value: bytes, consistent: fc.boolean() },
-    { w: positive, lease, message: text, skipSchema },
+    { w: positive, lease, message: text, skipSchema, bypass: text },
   ),
   record(
     { kind: kind('swap'), key: text, newValue: nullable(bytes), oldValue: nullable(bytes) },
-    { lease, message: text, skipSchema },
+    { lease, message: text, skipSchema, bypass: text },
   ),
-  record({ kind: kind('delete'), key: text, consistent: fc.boolean() }, { w: positive, message: text }),
-  fc.record({
-    kind: kind('list'),
-    prefix: text,
-    after: text,
-    limit: positive,
-    consistent: fc.boolean(),
-    keysOnly: fc.boolean(),
-  }),
+  record({ kind: kind('delete'), key: text, consistent: fc.boolean() }, { w: positive, message: text, bypass: text }),
+  record(
+    {
+      kind: kind('list'),
+      prefix: text,
+      after: text,
+      limit: positive,
+      consistent: fc.boolean(),
+      keysOnly: fc.boolean(),
+    },
+    { toDelete: fc.constant(true as const) },
+  ),
   record(
     { kind: kind('txn'), compares: few(compare), then: few(txnOperation), otherwise: few(txnOperation) },
-    { message: text, skipSchema },
+    { message: text, skipSchema, bypass: text },
   ),
   record({ kind: kind('watch'), key: text, prefix: fc.boolean(), cursor: nullable(text) }, { whole: wholeRequest }),
   fc.record({ kind: kind('receipt'), receipt: text, wait: fc.boolean() }),
@@ -187,7 +190,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   record({ kind: kind('read'), key: text, type: valueType, consistent: fc.boolean() }, { r: positive }),
   record(
     { kind: kind('update'), key: text, change: valueChange, consistent: fc.boolean() },
-    { w: positive, skipSchema },
+    { w: positive, skipSchema, bypass: text },
   ),
   fc.record({ kind: kind('regions') }),
   fc.record({ kind: kind('addRegion'), region, urls: few(text) }),

@@ -144,6 +144,7 @@ const memberSpec = z.strictObject({
 });
 
 const message = text.exactOptional();
+const bypass = text.exactOptional();
 const skipSchema = z.literal(true).exactOptional();
 const historyQuery = { key, prefix: z.boolean(), limit: positive, consistent: z.boolean() };
 
@@ -158,6 +159,7 @@ const operation = z.discriminatedUnion('kind', [
     lease: lease.exactOptional(),
     message,
     skipSchema,
+    bypass,
   }),
   z.strictObject({
     kind: z.literal('swap'),
@@ -167,6 +169,7 @@ const operation = z.discriminatedUnion('kind', [
     lease: lease.exactOptional(),
     message,
     skipSchema,
+    bypass,
   }),
   z.strictObject({
     kind: z.literal('delete'),
@@ -175,6 +178,7 @@ const operation = z.discriminatedUnion('kind', [
     w: positive.exactOptional(),
     message,
     remoteOnly: z.boolean().exactOptional(),
+    bypass,
   }),
   z.strictObject({
     kind: z.literal('list'),
@@ -183,6 +187,7 @@ const operation = z.discriminatedUnion('kind', [
     limit: positive,
     consistent: z.boolean(),
     keysOnly: z.boolean(),
+    toDelete: z.literal(true).exactOptional(),
   }),
   z.strictObject({
     kind: z.literal('txn'),
@@ -191,6 +196,7 @@ const operation = z.discriminatedUnion('kind', [
     otherwise: z.array(txnOperation),
     message,
     skipSchema,
+    bypass,
   }),
   z.strictObject({
     kind: z.literal('watch'),
@@ -229,6 +235,7 @@ const operation = z.discriminatedUnion('kind', [
     consistent: z.boolean(),
     w: positive.exactOptional(),
     skipSchema,
+    bypass,
   }),
   z.strictObject({ kind: z.literal('regions') }),
   z.strictObject({ kind: z.literal('addRegion'), region, urls: z.array(text) }),

@@ -1,30 +1,32 @@
 import {
   decodeClientFrame,
   detailsFeature,
+  indirectFeature,
+  isPacingMessage,
+  isRenewal,
+  isRuleRefusal,
+  knowsAddedFields,
+  knowsLaterTypes,
+  PacedReceiver,
+  pacingFeature,
+  ProtocolError,
+  protocolVersion,
+  renewalField,
+  rulesFeature,
+  schemasFeature,
+  smallPiecesFeature,
+  withoutAddedFields,
+  withoutDetails,
+  withoutIndirect,
   type ClientMessage,
   type ErrorCode,
   type FeaturesMessage,
   type HelloMessage,
-  isPacingMessage,
-  isRenewal,
-  PacedReceiver,
-  pacingFeature,
-  ProtocolError,
-  indirectFeature,
-  knowsAddedFields,
-  knowsLaterTypes,
-  protocolVersion,
   type RefusedRequest,
-  renewalField,
   type RequestId,
   type RequestMessage,
-  schemasFeature,
-  smallPiecesFeature,
   type SeenMessage,
   type ServerMessage,
-  withoutAddedFields,
-  withoutDetails,
-  withoutIndirect,
 } from '@skerry/protocol';
 import { closeReason } from '@skerry/sockets';
 import type { NodeAnswer, WatchPage } from '@skerry/replica';
@@ -102,6 +104,7 @@ export class ClientConnection implements RequestOwner {
   /** True once the client has announced that it can read the response fields that were added after 0.2. */
   #knowsAddedFields = false;
   #knowsSchemas = false;
+  #knowsRules = false;
   #knowsIndirect = false;
   #knowsDetails = false;
   #sentFeatures: ServerMessage | null = null;
@@ -182,6 +185,8 @@ export class ClientConnection implements RequestOwner {
     const answer = this.#knowsDetails ? full : withoutDetails(full);
     if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && !this.#knowsSchemas)
       return { ...answer, code: 'BAD_REQUEST', detail: `${answer.code}: ${answer.detail}` };
+    if (answer.kind === 'error' && isRuleRefusal(answer.code) && !this.#knowsRules)
+      return { ...answer, code: 'FORBIDDEN', detail: `${answer.code}: ${answer.detail}` };
     const known = this.#knowsIndirect ? answer : withoutIndirect(answer);
     return this.#knowsAddedFields ? known : withoutAddedFields(known);
   }
@@ -353,6 +358,7 @@ export class ClientConnection implements RequestOwner {
         // This message replaces the two special `cancel` messages above, with which earlier clients announce their
         // capabilities.
         this.#knowsSchemas = message.features.includes(schemasFeature);
+        this.#knowsRules = message.features.includes(rulesFeature);
         this.#knowsIndirect = message.features.includes(indirectFeature);
         this.#knowsDetails = message.features.includes(detailsFeature);
         this.#outbox.isLegacyClient = false;

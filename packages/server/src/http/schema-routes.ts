@@ -3,6 +3,8 @@ import {
   httpSchemaBodySchema,
   isEncryptionFormat,
   jsonSchemaConflict,
+  patternProblem,
+  prefixesOf,
   violationText,
   type HttpSchemaResponse,
   type HttpSchemasResponse,
@@ -19,7 +21,7 @@ import type { NodeAccess } from '../rules/node-access.ts';
 import { schemaPrefix } from '../access/records.ts';
 import { type Rights } from '../access/rights.ts';
 import { pollUntil } from '../runtime/poll.ts';
-import { childOf, exactJson, ParseError, parseJson, patternProblem, prefixesOf } from '@skerry/schemas';
+import { childOf, exactJson, ParseError, parseJson } from '@skerry/schemas';
 import { inForceMsMax, SchemaTable } from '../schemas/schema-table.ts';
 import type { Schema } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';

@@ -2,12 +2,12 @@ import { compareText } from '@skerry/base';
 import {
   decodeSchemaRecord,
   encryptionOf,
+  KeyPatterns,
   parseRecordKey,
   prefixSchemaName,
   type EncryptionFormat,
   type SchemaRecord,
 } from '@skerry/protocol';
-import { KeyPatterns } from '@skerry/schemas';
 import { schemaRecordsPrefix } from '../access/schema-changes.ts';
 import type { Schema } from './schema.ts';
 

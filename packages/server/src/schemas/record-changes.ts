@@ -1,11 +1,11 @@
 import {
   decodeSchemaRecord,
   jsonSchemaConflict,
+  patternProblem,
   schemaRecordLimits,
   type SchemaRecord,
   type TxnOperation,
 } from '@skerry/protocol';
-import { patternProblem } from '@skerry/schemas';
 import { isChange, placeOf, type RecordPlace } from '../access/schema-changes.ts';
 
 /** A well-formed change. A null record deletes the key. */

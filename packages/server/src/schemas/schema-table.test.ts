@@ -1,6 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import { encodeSchemaRecord, schemaKeys } from '@skerry/protocol';
-import { KeyPatterns } from '@skerry/schemas';
+import { encodeSchemaRecord, KeyPatterns, schemaKeys } from '@skerry/protocol';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { schemaPrefix, type RuleChange } from '../access/records.ts';
 import { SchemaTable } from './schema-table.ts';

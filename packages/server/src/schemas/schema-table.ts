@@ -1,6 +1,5 @@
 import { compareText, equalBytes } from '@skerry/base';
-import { prefixesAbove, valueFormats } from '@skerry/protocol';
-import { KeyPatterns } from '@skerry/schemas';
+import { KeyPatterns, prefixesAbove, valueFormats } from '@skerry/protocol';
 import { z } from 'zod';
 import { parseJson, schemaPrefix, type RuleChange } from '../access/records.ts';
 import { byName, prefixOfCurrent, PrefixSchemas } from './prefix-schemas.ts';

@@ -1,5 +1,5 @@
 import { isWellFormed, utf8Length, withoutNested } from '@skerry/base';
-import { systemPrefix } from '@skerry/protocol';
+import { systemPrefix } from './system-keys.ts';
 
 const patternBytesMax = 512;
 const wildcardsMax = 8;
@@ -7,6 +7,12 @@ const slash = '/'.charCodeAt(0);
 
 /** No pattern matches the system keys, or the keys of locks, elections and `getLastLog`. */
 const exemptPrefixes = [systemPrefix, 'skerry/lock/', 'skerry/election/', 'skerry/last-log/'];
+
+const none: readonly never[] = [];
+
+function isExempt(key: string): boolean {
+  return exemptPrefixes.some((prefix) => key.startsWith(prefix));
+}
 
 /** Returns why the text is not a valid pattern, or null if it is valid. */
 export function patternProblem(pattern: string): string | null {
@@ -70,10 +76,26 @@ export class KeyPatterns<T> {
 
   /** The values of the patterns that match, each once. */
   match(key: string): readonly T[] {
+    const states = this.#statesAfter(key);
+    if (states.every(({ values }) => values.length === 0) || isExempt(key)) return none;
+    return [...new Set(states.flatMap(({ values }) => values))];
+  }
+
+  /** True if a pattern matches some key that starts with `prefix`. */
+  matchesSomeUnder(prefix: string): boolean {
+    return this.#statesAfter(prefix).length > 0 && !isExempt(prefix);
+  }
+
+  /** True if one pattern matches every key that starts with `prefix`, apart from the keys that no pattern matches. */
+  matchesAllUnder(prefix: string): boolean {
+    return this.#statesAfter(prefix).some(({ wildcard, values }) => wildcard === '**' && values.length > 0);
+  }
+
+  #statesAfter(text: string): readonly State<T>[] {
     this.#beginStep();
     this.#enter(this.#start);
-    for (let at = 0; at < key.length && this.#nextCount > 0; at++) {
-      const unit = key.charCodeAt(at);
+    for (let at = 0; at < text.length && this.#nextCount > 0; at++) {
+      const unit = text.charCodeAt(at);
       const count = this.#beginStep();
       for (let index = 0; index < count; index++) {
         const state = this.#states[index] as State<T>;
@@ -81,10 +103,7 @@ export class KeyPatterns<T> {
         this.#enter(state.next.get(unit) ?? null);
       }
     }
-    const states = this.#nextStates.slice(0, this.#nextCount);
-    if (states.every(({ values }) => values.length === 0)) return [];
-    if (exemptPrefixes.some((prefix) => key.startsWith(prefix))) return [];
-    return [...new Set(states.flatMap(({ values }) => values))];
+    return this.#nextCount === 0 ? none : this.#nextStates.slice(0, this.#nextCount);
   }
 
   /** Returns the number of states that the previous step entered. */

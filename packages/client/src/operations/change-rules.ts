@@ -1,0 +1,80 @@
+import {
+  changeRuleKey,
+  changeRuleNameProblem,
+  changeRuleProblem,
+  changeRulesIn,
+  changeRulesPrefix,
+  encodeChangeRule,
+  type ChangeRule,
+  type ChangeRuleInput,
+  type ChangeRuleName,
+} from '@skerry/protocol';
+import { wrongKind } from '../arguments.ts';
+import { SkerryError } from '../errors.ts';
+import type { CallOptions, ConsistencyOptions, Page, WriteResponse } from '../types.ts';
+import { responseOf } from '../values.ts';
+import type { CallRunner } from './call-runner.ts';
+import { listKeys } from './pages.ts';
+
+/** The result of `db.setChangeRule()` and `db.deleteChangeRule()`. With `regions`, `replicatedTo` names the regions that have the change. */
+export type ChangeRuleResponse = WriteResponse;
+
+/** Implements `Client.changeRules`. A node of 0.5 hides these keys, so it lists no rule. */
+export async function listChangeRules(calls: CallRunner, options: ConsistencyOptions): Promise<ChangeRule[]> {
+  const rules: ChangeRule[] = [];
+  for (let after: string | null = ''; after !== null;) {
+    const query = { ...options, after, limit: 1_000, as: 'bytes' } as const;
+    const page: Page<Uint8Array> = await listKeys(calls, changeRulesPrefix, query);
+    if (page.timeout) throw new SkerryError({ code: 'TIMEOUT', detail: 'while listing the protections and freezes' });
+    rules.push(...changeRulesIn(page.entries));
+    after = page.next;
+  }
+  return rules;
+}
+
+/** Implements `Client.setChangeRule`. */
+export async function setChangeRule(
+  calls: CallRunner,
+  rule: ChangeRuleInput,
+  options: CallOptions,
+): Promise<ChangeRuleResponse> {
+  requireValid(rule, changeRuleProblem);
+  return write(
+    calls,
+    { kind: 'set', key: changeRuleKey(rule), value: encodeChangeRule(rule), consistent: true },
+    options,
+  );
+}
+
+/** Implements `Client.deleteChangeRule`. */
+export async function deleteChangeRule(
+  calls: CallRunner,
+  rule: ChangeRuleName,
+  options: CallOptions,
+): Promise<ChangeRuleResponse> {
+  requireValid(rule, changeRuleNameProblem);
+  return write(calls, { kind: 'delete', key: changeRuleKey(rule), consistent: true }, options);
+}
+
+function requireValid<Rule>(rule: Rule, problemOf: (rule: Rule) => string | null): void {
+  if (typeof rule !== 'object' || rule === null) throw wrongKind('rule', 'an object with a kind and a name', rule);
+  const detail = problemOf(rule);
+  if (detail !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail });
+}
+
+async function write(
+  calls: CallRunner,
+  operation: Parameters<CallRunner['call']>[0],
+  options: CallOptions,
+): Promise<ChangeRuleResponse> {
+  try {
+    return await calls.call(operation, options, (answer) => responseOf<never>({ ...answer, value: null }, null));
+  } catch (error) {
+    // A node of 0.5 refuses the key as a system key. A later node names the action that the token lacks.
+    if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN' || error.details.action !== undefined)
+      throw error;
+    const detail =
+      'protections and freezes need cluster version 0.6 or later; upgrade every node, then run skerry upgrade finalize';
+    throw new SkerryError({ code: 'UPGRADE_FIRST', detail, definite: error.definite, region: error.region });
+  }
+}
