@@ -3,6 +3,7 @@ import type {
   ArchivedChanges,
   CandidateChange,
   CurrentRollout,
+  FailureMark,
   InstanceFailure,
   InstanceReport,
   RollCall,
@@ -11,6 +12,7 @@ import type {
   RolloutPromotion,
   RolloutStart,
   RolloutSelection,
+  SlotClaim,
   StopNotice,
 } from './rollouts.ts';
 
@@ -109,6 +111,26 @@ export const readInstanceReport: RecordReader<InstanceReport> = readerOf<Instanc
   runs: optional(text),
   confirms: optional(listOf(id)),
   recovering: oneOf(undefined, true),
+  maxUnavailable: optional(amount),
+  restartMs: optional(amount),
+  waiting: optional(text),
+  hasSlot: oneOf(undefined, true),
+  starting: oneOf(undefined, true),
+  withoutSlot: oneOf(undefined, true),
+});
+export const readSlotClaim: RecordReader<SlotClaim> = readerOf<SlotClaim>({
+  name: text,
+  region: text,
+  version: text,
+  held: flag,
+  tries: amount,
+  sinceMs: amount,
+  marked: flag,
+});
+export const readFailureMark: RecordReader<FailureMark> = readerOf<FailureMark>({
+  name: text,
+  reason: text,
+  failures: amount,
 });
 export const readStopNotice: RecordReader<StopNotice> = readerOf<StopNotice>({
   name: text,

@@ -58,6 +58,15 @@ export interface RolloutKeys {
   stopped(processId: string): string;
   /** Exists once an instance has registered. It has no lease, and its name has one segment, so that the cleanup of 0.5 keeps it. */
   readonly seen: string;
+  /**
+   * A place in the queue of a region's instances that wait for a restart slot. Like claims and failure marks, it has its own lease, and
+   * a name of one segment, so that the cleanup of 0.5 keeps it.
+   */
+  queue(region: string, lane: string, place: string): string;
+  /** A {@link SlotClaim}. */
+  claim(id: string): string;
+  /** A {@link FailureMark} of the version with this digest. */
+  mark(digest: string, id: string): string;
 }
 
 export function rolloutKeys(prefix: string): RolloutKeys {
@@ -85,6 +94,9 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     failure: (id, instance) => recordKey('report', prefix, `failure/${id}/${instance}`),
     stopped: (processId) => recordKey('report', prefix, `stopped/${processId}`),
     seen: recordKey('report', prefix, 'seen'),
+    queue: (region, lane, place) => recordKey('report', prefix, `queue:${region}:${lane}:${place}`),
+    claim: (id) => recordKey('report', prefix, `claim:${id}`),
+    mark: (digest, id) => recordKey('report', prefix, `mark:${digest}:${id}`),
   };
 }
 
@@ -228,6 +240,55 @@ export interface InstanceReport {
    * `baking`, but its bake time has not started.
    */
   readonly recovering?: true;
+  /** The instance's budget: how many instances may restart at a time. Absent if it has none. */
+  readonly maxUnavailable?: number;
+  /** How long a switch may take: the sum of the stop timeout, the start timeout and the minimum healthy time. Absent if it is 0. */
+  readonly restartMs?: number;
+  /**
+   * Why a switch that is due has not begun: a {@link WaitReason}, or a reason of a later release. The other fields still describe
+   * the version that runs.
+   */
+  readonly waiting?: string;
+  /** The instance holds a restart slot. */
+  readonly hasSlot?: true;
+  /** An instance with a budget is switching, or its version has neither started nor timed out yet. */
+  readonly starting?: true;
+  /** The latest switch needed a slot, and was made without one for lack of a connection or a quorum. */
+  readonly withoutSlot?: true;
+}
+
+/**
+ * Why an instance with a budget delays a switch.
+ * - `slot`: other instances hold the restart slots, or are ahead in the queue.
+ * - `start`: the version that the instance last switched to is still starting.
+ * - `failure`: the stored version did not start here or elsewhere, so one instance at a time tries it.
+ * - `quorum`: the instance has no connection or no quorum, so it cannot claim a slot.
+ */
+export type WaitReason = 'slot' | 'start' | 'failure' | 'quorum';
+
+/** The claim of an instance that holds a restart slot, or is the first in its region's queue for one (I32). */
+export interface SlotClaim {
+  readonly name: string;
+  /** The region that holds the lease. The claim is ignored while that region is down. */
+  readonly region: string;
+  /** The digest of the version to switch to. */
+  readonly version: string;
+  /** The instance holds a slot, or is verifying that it may. Only this field decides safety. */
+  readonly held: boolean;
+  /** How often that version did not start on the instance. Claims are served in the order of this field, and then of `sinceMs`. */
+  readonly tries: number;
+  /** The store's time at which the instance began to wait. */
+  readonly sinceMs: number;
+  /** The version has a failure mark, so the claim may be pausing, and precedes only claims for the same version. */
+  readonly marked: boolean;
+}
+
+/** A stored version did not start on an instance with a budget. While a mark exists, one instance at a time tries that version. */
+export interface FailureMark {
+  readonly name: string;
+  readonly reason: string;
+  /** How many starts of the version have failed in a row, on all instances. It determines the backoff. */
+  readonly failures: number;
 }
 
 /**

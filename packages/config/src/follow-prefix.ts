@@ -121,6 +121,10 @@ class Follower implements PrefixFollower {
     return this.#contactMs === null ? null : this.#runtime.nowMs() - this.#contactMs;
   }
 
+  exited(reason: string): void {
+    this.#options.command?.onEnd(reason);
+  }
+
   async close(): Promise<void> {
     await this.#stop();
     await this.#following;

@@ -1,5 +1,5 @@
 import type { Client, Runtime, SkerryError } from '@skerry/client';
-import type { EncryptionFormat } from '@skerry/protocol';
+import type { EncryptionFormat, WaitReason } from '@skerry/protocol';
 import type { Decrypt } from './secrets.ts';
 
 /** The parts of a client that an instance uses. */
@@ -7,7 +7,7 @@ export type InstanceClient = Pick<
   Client,
   'watch' | 'close' | 'home' | 'lease' | 'get' | 'list' | 'set' | 'runtime' | 'connection'
 > &
-  Partial<Pick<Client, 'watchWhole' | 'inRegion' | 'failover' | 'cluster' | 'onWrongCluster'>>;
+  Partial<Pick<Client, 'watchWhole' | 'inRegion' | 'failover' | 'cluster' | 'onWrongCluster' | 'delete' | 'regions'>>;
 
 /** Makes a binding an instance, which reports its state and takes part in staged rollouts. */
 export interface RolloutOptions {
@@ -69,9 +69,57 @@ export interface InstanceStatus {
   readonly reason: string | null;
   /**
    * A notice for operators that is not a failure: the instance holds values that its region lacks, or has repaired this
-   * version.
+   * version, or delays a switch.
    */
   readonly note: string | null;
+  /** Why a switch that is due has not begun. This and the following fields appear only with a budget. */
+  readonly waiting?: WaitReason;
+  /** The instance holds a restart slot. */
+  readonly hasSlot?: true;
+  /** The instance is switching, or its version has neither started nor timed out yet. */
+  readonly starting?: true;
+  /** The latest switch needed a slot, and was made without one for lack of a connection or a quorum. */
+  readonly withoutSlot?: true;
+}
+
+/** Describes a process that the caller of `followPrefix` supervises. `activate` must start it whenever it is not running. */
+export interface CommandOptions {
+  /** How long to wait for Skerry before the first start uses `initial`, in milliseconds. */
+  readonly waitMs: number;
+  /** How long `activate` may need to stop the process, in milliseconds. A stage adds it to its deadline. */
+  readonly stopTimeoutMs: number;
+  /**
+   * Called once if the process is not running and the follower will not start it: it exited after its version had started, or no version
+   * is left to start. The follower then runs no more steps, and `close()` stores no stop notice.
+   */
+  readonly onEnd: (reason: string) => void;
+}
+
+/** Options for applications that a switch restarts. */
+export interface RestartOptions {
+  /**
+   * After a switch, missed health checks do not count until one passes, or until this many milliseconds have passed. The default is
+   * 60000 with `command`, and otherwise 0.
+   */
+  readonly startTimeoutMs?: number | undefined;
+  /**
+   * The budget: how many instances of the prefix may restart at a time. The default is 1 with `command`, and otherwise there is no
+   * budget. Without `command`, a budget needs `health`. With a budget, `keep` receives a version only after it has started, and
+   * `activate` must not save it.
+   */
+  readonly maxUnavailable?: number | undefined;
+  /** With a budget, a version has started once its health checks have passed for this many milliseconds. The default is 10000. */
+  readonly minHealthyMs?: number | undefined;
+  /**
+   * How long an instance without a connection or a quorum waits for a slot, in milliseconds. It then switches at a random moment within ten
+   * times as long. The backoff after a failed start grows from a third of this time to ten times as long. The default is 30000.
+   */
+  readonly patienceMs?: number | undefined;
+  /**
+   * Set this if `activate` starts a process. The first start then uses the stored values, and `initial` only if they do not arrive or
+   * do not start. A version without keys fails its check, and `close()` does not return from a candidate.
+   */
+  readonly command?: CommandOptions | undefined;
 }
 
 /** A problem of an instance. The instance continues, and retries what can be retried. */
@@ -87,6 +135,8 @@ export interface InstanceProblem {
    * - `report`: the instance cannot register or report, so it takes no part in rollouts.
    * - `check`, `activate`, `keep`: that step failed on stored values.
    * - `candidate`: a candidate failed, and the instance returns to stored values.
+   * - `start`: a stored version did not start, and the instance returns to the last good one.
+   * - `slot`: the instance cannot claim a restart slot, or switches without one.
    */
   readonly kind:
     | 'unreachable'
@@ -98,7 +148,9 @@ export interface InstanceProblem {
     | 'check'
     | 'activate'
     | 'keep'
-    | 'candidate';
+    | 'candidate'
+    | 'start'
+    | 'slot';
   /** A description of the problem. */
   readonly message: string;
   /** The code of the client's error, if one caused the problem. */
@@ -111,7 +163,7 @@ export interface InstanceProblem {
  * The steps `check`, `activate`, `keep`, `withdraw` and `verify` run one at a time, and changes that arrive meanwhile are combined. A step fails
  * by throwing, and must limit its own duration.
  */
-export interface FollowPrefixOptions extends RolloutOptions {
+export interface FollowPrefixOptions extends RolloutOptions, RestartOptions {
   /**
    * Directories of the prefix to merge, such as `['default', '{region}']`. A key in a later directory replaces the key of the same
    * name in an earlier one, and `{region}` stands for the client's home region. By default, the whole prefix is followed.
@@ -156,9 +208,14 @@ export interface FollowPrefixOptions extends RolloutOptions {
    */
   readonly activate: (version: PrefixVersion, signal: AbortSignal) => void | Promise<void>;
   /**
+   * With a budget, returns false if a switch to this checked version does not restart the application, and so needs no slot. By
+   * default, every switch restarts it.
+   */
+  readonly restarts?: ((version: PrefixVersion) => boolean) | undefined;
+  /**
    * Saves checked stored values as the next process's `initial` and `memory`, and as the version to return to. It follows the
    * activation of stored values, a promotion, and a change of the memory alone. While a candidate runs, it receives each new
-   * stored version without an activation. It never receives a candidate. A failure is retried with a backoff.
+   * stored version without an activation, unless the instance has a budget. It never receives a candidate. A failure is retried with a backoff.
    */
   readonly keep?: ((version: PrefixVersion) => void | Promise<void>) | undefined;
   /**
@@ -191,6 +248,11 @@ export interface PrefixFollower {
    * reason. It also resolves with a reason on `close()`.
    */
   readonly synced: Promise<string | null>;
+  /**
+   * Reports that the process of `command` has exited by itself. On a candidate, or before a version has started, that version has failed,
+   * and the follower returns from it. Otherwise the follower calls {@link CommandOptions.onEnd}.
+   */
+  exited(reason: string): void;
   /**
    * Returns from a candidate to the last good stored version, unregisters, and stops. A rollout then replaces the instance, unless the
    * latest health check of its candidate missed. If the source was a function, this also closes its client.
