@@ -40,6 +40,11 @@ describe('a region counts as down', () => {
     expect(goneAfterMs({ 'ws://a/': refused })).toBe(3 * goneMs);
   });
 
+  it('just as soon if the timers of a busy client process are a little late', () => {
+    expect(goneAfterMs(allRefuse, { everyMs: 2.5 * lookEveryMs })).toBe(goneMs);
+    expect(goneAfterMs(oneIsSilent, { everyMs: 2.5 * lookEveryMs })).toBe(3 * goneMs);
+  });
+
   it('later if the client process is often paused', () => {
     expect(goneAfterMs(allRefuse, { everyMs: 4 * lookEveryMs })).toBe(4 * goneMs);
   });

@@ -1,8 +1,9 @@
+import { ownPauseMs } from '../connection/keepalive.ts';
 import type { LinkEnd } from '../connection/link.ts';
 
 /**
- * The interval between checks of an unresponsive region. A late check means that this process was not running, so at
- * most this much of the time between two checks counts against the region.
+ * The interval between checks of an unresponsive region. A check that is over `ownPauseMs` late means that this process
+ * was not running, so only this much of that time counts against the region. A busy process still reads its sockets.
  */
 export const lookEveryMs = 50;
 /**
@@ -51,7 +52,8 @@ export class Absence {
   }
 
   look(nowMs: number, { heardMs, witnessHeardMs }: Evidence): void {
-    const ranMs = Math.min(nowMs - this.#lookedMs, lookEveryMs);
+    const elapsedMs = nowMs - this.#lookedMs;
+    const ranMs = elapsedMs > lookEveryMs + ownPauseMs ? lookEveryMs : elapsedMs;
     this.#lookedMs = nowMs;
     if (heardMs > this.#heardMs) {
       this.#heardMs = heardMs;
