@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
 import { addCounts, noTests, summaryLine } from './counts.mjs';
-import { slowestLines } from './report.mjs';
+import { failureLines, slowestLines } from './report.mjs';
 import { countsOf, runCounted } from './steps.mjs';
 
 /**
@@ -22,8 +22,8 @@ import { countsOf, runCounted } from './steps.mjs';
  */
 export async function runCi({ first, install, foreground, background }) {
   const directory = createTestDirectory('ci');
-  const timesFile = join(directory, 'times.jsonl');
-  writeFileSync(timesFile, '');
+  const files = { foreground: join(directory, 'foreground.jsonl'), background: join(directory, 'background.jsonl') };
+  for (const file of Object.values(files)) writeFileSync(file, '');
   const installing = countsOf(() => install().then(() => noTests));
   let total = noTests;
   const lines = new Map([first, foreground, ...background].map((command) => [command, `${command}: not run`]));
@@ -31,7 +31,9 @@ export async function runCi({ first, install, foreground, background }) {
   const runCommand = async (command, isBackground = false) => {
     const startMs = performance.now();
     const counts = await runCounted([...(isBackground ? ['nice', '-n', '10'] : []), 'sh', '-c', command], {
-      env: isBackground ? { SKERRY_TEST_BACKGROUND: '1' } : { SKERRY_TEST_TIMES: timesFile },
+      env: isBackground
+        ? { SKERRY_TEST_BACKGROUND: '1', SKERRY_TEST_RESULTS: files.background }
+        : { SKERRY_TEST_RESULTS: files.foreground },
       isBuffered: isBackground,
     });
     total = addCounts(total, counts);
@@ -50,10 +52,23 @@ export async function runCi({ first, install, foreground, background }) {
   if (installed.failed > 0) lines.set('installation', 'Installing the system programs failed.');
   total = addCounts(total, installed);
 
-  const times = readFileSync(timesFile, 'utf8').split('\n').slice(0, -1);
+  const timed = readResults(files.foreground);
+  const failures = failureLines([...timed, ...readResults(files.background)]);
   removeTestDirectory(directory);
-  console.log(['\nSlowest test files:', ...slowestLines(times.map((line) => JSON.parse(line)))].join('\n'));
+  console.log(['\nSlowest test files:', ...slowestLines(timed)].join('\n'));
+  if (failures.length > 0) console.log(`\n${failures.join('\n')}`);
   console.log(`\n${[...lines.values()].join('\n')}\nTotal time: ${Math.round(process.uptime())} s`);
   console.log(`\n${total.passed} passed, ${total.failed} failed`);
   return total.failed === 0 ? 0 : 1;
+}
+
+/**
+ * @param {string} file
+ * @returns {Pick<import('./report.mjs').FileResult, 'path' | 'durationMs' | 'failures'>[]}
+ */
+function readResults(file) {
+  return readFileSync(file, 'utf8')
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
 }

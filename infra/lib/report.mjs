@@ -10,7 +10,8 @@ import { noTests, oneFailure } from './counts.mjs';
  * @property {string | null} [note] Why the test was skipped, unless its name says so.
  * @property {{ compat?: CompatMeta }} meta
  * @typedef {{ path: string, durationMs: number }} FileTime
- * @typedef {FileTime & { hasFailed: boolean, tests: TestResult[] }} FileResult
+ * @typedef {{ name: string, message: string, line: number | null }} Failure
+ * @typedef {FileTime & { hasFailed: boolean, tests: TestResult[], failures?: Failure[] }} FileResult
  * @typedef {readonly FileResult[]} Report
  */
 
@@ -57,6 +58,21 @@ export function skippedLines(report) {
       .filter(({ status }) => status === 'skipped')
       .map(({ name, note }) => `Skipped: ${path} > ${name}${note == null ? '' : ` [${note}]`}`),
   );
+}
+
+/**
+ * The first ten failures, each with the start of its message. They end the output of CI, of which a host may keep only the end.
+ * @param {readonly Pick<FileResult, 'path' | 'failures'>[]} files
+ */
+export function failureLines(files) {
+  const all = files.flatMap(({ path, failures = [] }) => failures.map((failure) => ({ path, ...failure })));
+  const charactersMax = 6_000 / Math.min(all.length, 10);
+  return all
+    .slice(0, 10)
+    .flatMap(({ path, line, name, message }) => [
+      `Failed: ${path}${line === null ? '' : `:${line}`} > ${name}`,
+      message.slice(0, charactersMax).replaceAll(/^/gm, '  '),
+    ]);
 }
 
 /**

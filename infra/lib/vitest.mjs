@@ -8,8 +8,8 @@ import { countsOfReport, skippedLines } from './report.mjs';
 /** @import { Report } from './report.mjs' */
 
 /**
- * Runs vitest, lists the skipped tests, and resolves to the report and its counts. If `SKERRY_TEST_TIMES` names a file,
- * the time of each test file is appended to it as a line of JSON.
+ * Runs vitest, lists the skipped tests, and resolves to the report and its counts. If `SKERRY_TEST_RESULTS` names a file,
+ * the time and the failures of each test file are appended to it as a line of JSON.
  * @param {readonly string[]} args
  * @param {{ env?: Record<string, string>, quiet?: boolean }} [options]
  */
@@ -26,10 +26,10 @@ export async function vitestReport(args, { env = {}, quiet = false } = {}) {
   // A name pattern skips every test that it does not match.
   const isFiltered = args.some((arg) => /^(?:-t|--testNamePattern)\b/.test(arg));
   if (!isFiltered) for (const line of skippedLines(report ?? [])) console.log(line);
-  const timesFile = process.env['SKERRY_TEST_TIMES'];
-  if (timesFile !== undefined)
-    for (const { path, durationMs } of report ?? [])
-      appendFileSync(timesFile, `${JSON.stringify({ path, durationMs })}\n`);
+  const resultsFile = process.env['SKERRY_TEST_RESULTS'];
+  if (resultsFile !== undefined)
+    for (const { path, durationMs, failures } of report ?? [])
+      appendFileSync(resultsFile, `${JSON.stringify({ path, durationMs, failures })}\n`);
   if (code === 0) removeTestDirectory(directory);
   else console.log(`The report and the temporary files of the failed run are in ${directory}`);
   return { counts: countsOfReport(report, code), report };

@@ -6,11 +6,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { root } from '../../infra/lib/process.mjs';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 
+const lib = `const lib = (name) => import(${JSON.stringify(join(root, 'infra', 'lib'))} + '/' + name);`;
+
 /** Runs the statements as a module, in which `lib` imports a file of `infra/lib`. */
 function runModule(text: string): { status: number | null; lines: string[] } {
-  const lib = `const lib = (name) => import(${JSON.stringify(join(root, 'infra', 'lib'))} + '/' + name);`;
-  // The times of the nested run do not belong in those of this run.
-  const { SKERRY_TEST_TIMES: _, ...env } = process.env;
+  // The results of the nested run do not belong in those of this run.
+  const { SKERRY_TEST_RESULTS: _, ...env } = process.env;
   const { status, stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', lib + text], {
     encoding: 'utf8',
     env,
@@ -55,7 +56,7 @@ test('CI fails, without running the system tests, if the installation fails', ()
   expect(lines).toContain('echo later: not run');
 });
 
-test('an expected failure counts as skipped, skipped tests are listed with their reasons, and an unhandled error fails its file', () => {
+test('an expected failure counts as skipped, skipped tests are listed with their reasons, an unhandled error fails its file, and CI ends by naming the failures', () => {
   const directory = createTestDirectory('report');
   onTestFinished(() => removeTestDirectory(directory));
   writeFileSync(
@@ -72,12 +73,20 @@ test('an expected failure counts as skipped, skipped tests are listed with their
   writeFileSync(join(directory, 'a.test.mjs'), tests.join('\n'));
   const leak = "test('leaks', () => { Promise.reject(new Error('unhandled')); return new Promise(setImmediate); });";
   writeFileSync(join(directory, 'b.test.mjs'), leak);
-  const { lines } = runModule(`
+  const script = join(directory, 'run.mjs');
+  writeFileSync(
+    script,
+    `${lib}
     const { counts } = await (await lib('vitest.mjs')).vitestReport(['--root', ${JSON.stringify(directory)}]);
-    console.log(JSON.stringify(counts));`);
+    console.log((await lib('counts.mjs')).summaryLine(counts));`,
+  );
+  const { lines } = ci({ background: [`'${process.execPath}' '${script}'`] });
   expect(lines.filter((line) => line.startsWith('Skipped'))).toEqual([
     'Skipped: a.test.mjs > is broken [expected failure]',
     'Skipped: a.test.mjs > mounts [needs root]',
   ]);
-  expect(JSON.parse(lines.at(-1)!)).toEqual({ passed: 2, failed: 2, skipped: 2 });
+  expect(lines.at(-1)).toBe('4 passed, 2 failed');
+  const end = lines.slice(lines.indexOf('Slowest test files:')).join('\n');
+  expect(end).toContain('Failed: a.test.mjs > was fixed\n  Expect test to fail');
+  expect(end).toContain('Failed: b.test.mjs > unhandled error\n  unhandled');
 });
