@@ -114,6 +114,7 @@ export const readInstanceReport: RecordReader<InstanceReport> = readerOf<Instanc
   maxUnavailable: optional(amount),
   restartMs: optional(amount),
   waiting: optional(text),
+  forCandidate: oneOf(undefined, true),
   hasSlot: oneOf(undefined, true),
   starting: oneOf(undefined, true),
   withoutSlot: oneOf(undefined, true),

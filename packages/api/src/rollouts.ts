@@ -249,6 +249,8 @@ export interface InstanceReport {
    * the version that runs.
    */
   readonly waiting?: string;
+  /** The instance has the stored version, and waits or switches only to run the candidate of an open rollout. */
+  readonly forCandidate?: true;
   /** The instance holds a restart slot. */
   readonly hasSlot?: true;
   /** An instance with a budget is switching, or its version has neither started nor timed out yet. */

@@ -65,7 +65,14 @@ test('the overview ignores superseded instance reports, and counts the instances
   await putRecords(root, [{ set: rolloutKeys('count/').report('broken'), value: '{' }]);
   const counts = { instances: 7, baking: 1, unhealthy: 2, unknown: 2 };
   expect((await readOverview(root)).prefixes).toEqual([
-    { prefix: 'count/', applied: null, ...counts, expected: 1, rollout: { state: 'none' } },
+    {
+      prefix: 'count/',
+      applied: null,
+      ...counts,
+      expected: 1,
+      backlog: { count: 0, groups: [] },
+      rollout: { state: 'none' },
+    },
   ]);
 });
 

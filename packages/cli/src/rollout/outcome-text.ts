@@ -1,4 +1,5 @@
 import {
+  backlogText,
   describeGaps,
   listText,
   shellWord as quoted,
@@ -29,8 +30,9 @@ export function failureText({ name, region, reason, afterMs }: FailedInstance): 
   return visible(`${name}${region === null ? '' : ` (${region})`} failed${after}: ${reason}`);
 }
 
-export function tallyText({ healthy, selected, gone, stopped }: Tally): string {
-  return `${healthy} of ${selected} healthy${gone === 0 ? '' : `, ${gone} gone`}${stopped === 0 ? '' : `, ${stopped} stopped`}`;
+export function tallyText({ healthy, selected, waiting, gone, stopped }: Tally): string {
+  const others = Object.entries({ waiting, gone, stopped }).filter(([, count]) => count > 0);
+  return [`${healthy} of ${selected} healthy`, ...others.map(([label, count]) => `${count} ${label}`)].join(', ');
 }
 
 export function gapLines(gaps: Gaps): string[] {
@@ -47,12 +49,14 @@ export function outcomeText(outcome: RolloutOutcome): string {
 }
 
 export function outcomeLines(outcome: RolloutOutcome): string[] {
-  const { failure, abort, state } = outcome;
+  const { failure, abort, state, backlog, prefix } = outcome;
   const lines: string[] = [];
   if (failure !== null) lines.push(`  ${failureText(failure)}`);
   else if (abort !== null)
     lines.push(`  reason: ${visible(abort.reason)}${abort.author === null ? '' : ` (${visible(abort.author)})`}`);
   lines.push(...(state === 'aborted' ? aftermathLines(outcome) : proofLines(outcome)), endingText(outcome));
+  if (backlog.count > 0)
+    lines.push(`${visible(backlogText(backlog))}. Check with: skerry rollout status ${shellWord(prefix)}`);
   return lines;
 }
 
@@ -68,10 +72,11 @@ function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed, stopped }
   ];
 }
 
-function aftermathLines({ stuck, unknown, stopped }: RolloutOutcome): string[] {
+function aftermathLines({ returning, stuck, unknown, stopped }: RolloutOutcome): string[] {
   const shown = stuck.slice(0, namesShownMax).map(({ name, reason }) => `  ${visible(`${name} is stuck: ${reason}`)}`);
   return [
     ...listLine('  stopped', [...new Set(stopped)]),
+    ...listLine('  returning', returning),
     ...shown,
     ...listLine(
       '  also stuck',
@@ -104,21 +109,22 @@ function endingText(outcome: RolloutOutcome): string {
 }
 
 /** Describes the instances after an abort. An instance counts as reverted only after it has reported its return. */
-function returnedText({ selected, returned, stuck, unknown, stopped }: RolloutOutcome): string {
+function returnedText({ selected, returned, returning, stuck, unknown, stopped }: RolloutOutcome): string {
   const [first = ''] = returned;
   if (returned.length === selected)
     return `${selected === 1 ? `${visible(first)} is` : `${selected} instances are`} back on the previous version`;
-  const counts = { 'healthy on stored values': returned, stuck, unknown, stopped };
+  const counts = { 'healthy on stored values': returned, returning, stuck, unknown, stopped };
   const parts = Object.entries(counts).flatMap(([label, { length }]) => (length === 0 ? [] : [`${length} ${label}`]));
   // An instance that is restarted can be selected again.
-  const { size } = new Set([...returned, ...stuck.map(({ name }) => name), ...unknown, ...stopped]);
+  const { size } = new Set([...returned, ...returning, ...stuck.map(({ name }) => name), ...unknown, ...stopped]);
   const processes = size < selected ? `, in ${selected} processes` : '';
   // An instance that has disappeared may have died before the change arrived.
   return `the change ${unknown.length === 0 ? 'reached' : 'was sent to'} ${countOf(size, 'instance')}${processes} (${parts.join(', ')})`;
 }
 
-function hintText({ stuck, unknown, prefix, cutOff }: RolloutOutcome): string {
+function hintText({ returning, stuck, unknown, prefix, cutOff }: RolloutOutcome): string {
   if (cutOff.length > 0)
     return `. If ${namesText(cutOff)} is only partitioned, run skerry rollout abort ${shellWord(prefix)} there too`;
-  return stuck.length + unknown.length === 0 ? '' : `. Check with: skerry rollout status ${shellWord(prefix)}`;
+  const isUnfinished = returning.length + stuck.length + unknown.length > 0;
+  return isUnfinished ? `. Check with: skerry rollout status ${shellWord(prefix)}` : '';
 }

@@ -1,5 +1,5 @@
-import type { Headcount, RolloutProgress } from '@skerry/delivery';
-import { countOf } from '../output/format.ts';
+import { groupsText, type Headcount, type RolloutProgress } from '@skerry/delivery';
+import { countOf, visible } from '../output/format.ts';
 import { listLine, namesText, tallyText } from './outcome-text.ts';
 
 export function awaitingText({ expected }: Headcount): string {
@@ -23,6 +23,8 @@ export function progressLines(progress: RolloutProgress): string[] {
       return [];
     case 'added':
       return [`  added ${namesText(added)}${stopped === 0 ? '' : ` (${stopped} stopped so far)`}`];
+    case 'queue':
+      return [`  ${visible(groupsText(progress.queue ?? []))}`];
     case 'gate':
       return ['  running the gate'];
     case 'passed':

@@ -53,7 +53,7 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
       spinner.end();
       printProgress(session, line);
     }
-    if (progress.event === 'stage' || progress.event === 'tally') spinner.show(`  ${tallyText(progress)}`);
+    if (['stage', 'tally', 'queue'].includes(progress.event)) spinner.show(`  ${tallyText(progress)}`);
   };
   terminal.trapAllSignals();
   try {

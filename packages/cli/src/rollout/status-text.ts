@@ -1,4 +1,5 @@
 import {
+  backlogText,
   headcountText,
   missingCount,
   type Headcount,
@@ -107,7 +108,7 @@ function stagesText({ settings, stages, tally, leftOut, untested, gaps, changesS
   return table + times + notes.map((line) => `${line}\n`).join('');
 }
 
-function instancesText({ regions }: RolloutStatus): string {
+function instancesText({ regions, backlog }: RolloutStatus): string {
   const rows = regions.flatMap(({ region, reachable, groups }) =>
     groups.map((group) => {
       const remark = group.via === null ? (reachable === false ? 'unreachable' : null) : `via ${group.via}`;
@@ -120,6 +121,7 @@ function instancesText({ regions }: RolloutStatus): string {
   const namesWith = (check: false | null): string[] =>
     rows.flatMap(({ instances }) => instances.filter(({ hasCheck }) => hasCheck === check).map(({ name }) => name));
   const notes = [
+    ...(backlog.count === 0 ? [] : [visible(backlogText(backlog))]),
     ...listLine('Without a health check', namesWith(false)),
     ...listLine('Running 0.4, so they cannot confirm their health on request', namesWith(null)),
   ];

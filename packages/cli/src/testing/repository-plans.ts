@@ -99,6 +99,7 @@ export function rolloutOutcome(prefix: string, rest: Partial<RolloutOutcome> = {
     unchecked: [],
     unconfirmed: [],
     returned: [],
+    returning: [],
     stuck: [],
     unknown: [],
     cutOff: [],
@@ -106,6 +107,7 @@ export function rolloutOutcome(prefix: string, rest: Partial<RolloutOutcome> = {
     unselected: 0,
     stopped: [],
     leftOut: [],
+    backlog: { count: 0, groups: [] },
     ...rest,
   };
 }

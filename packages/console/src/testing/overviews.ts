@@ -5,6 +5,7 @@ export const calm: PrefixOverview = {
   applied: null,
   instances: 9,
   expected: 1,
+  backlog: { count: 0, groups: [] },
   baking: 0,
   unhealthy: 0,
   unknown: 0,

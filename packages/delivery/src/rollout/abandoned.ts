@@ -4,6 +4,7 @@ import type { Decisions } from '../change-set.ts';
 import type { Plan, PlanEntry } from '../plan-types.ts';
 import { explainForbidden } from '../store.ts';
 import { cleanUp } from './cleanup.ts';
+import { longestRestartMs } from './deadlines.ts';
 import { writeAbort, type AbortCause } from './endings.ts';
 import { findFailure } from './evidence.ts';
 import type { StartRecord } from './formats.ts';
@@ -138,7 +139,7 @@ export function abandonment(
   return { code: 'unattended', reason: 'its controller had stopped, and its deadline had passed' };
 }
 
-/** The deadline runs from the last step of a controller. */
+/** The deadline runs from the last step of a controller, and includes the time for a restart. */
 function dueMsOf(records: RolloutRecords, start: StartRecord): number {
   const { keys } = records;
   const steps = [
@@ -146,9 +147,8 @@ function dueMsOf(records: RolloutRecords, start: StartRecord): number {
     keys.stage(start.id, records.lastStage(start)?.number ?? 0),
     ...[...records.selected(start)].map((process) => keys.selection(process)),
   ];
-  return (
-    steps.reduce((latest, key) => Math.max(latest, timeOfVersion(records.version(key) ?? '')), 0) + start.deadlineMs
-  );
+  const lastMs = steps.reduce((latest, key) => Math.max(latest, timeOfVersion(records.version(key) ?? '')), 0);
+  return lastMs + start.deadlineMs + longestRestartMs(records.instances);
 }
 
 /** Rejects as an apply would because of an open rollout, but writes nothing. */

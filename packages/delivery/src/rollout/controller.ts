@@ -2,6 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { encodeIndexes, timeOfVersion } from '@skerry/protocol';
 import type { Head } from './abandoned.ts';
+import type { BacklogGroup } from './backlog.ts';
 import { expiryMs } from './deadlines.ts';
 import type { Indexes } from './effects.ts';
 import { Stop, superseded, writeAbort, writePromotion } from './endings.ts';
@@ -24,13 +25,14 @@ import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.t
  * - `stage`: a stage has begun.
  * - `tally`: the counts of the stage's instances have changed.
  * - `added`: instances have joined the stage, usually to replace ones that stopped.
+ * - `queue`: instances of the stage wait for their turn to restart, or that queue has changed.
  * - `gate`: the gate is running.
  * - `passed`: the stage is complete.
  * - `namesakes`: instances share a name, so the next stage waits until the reports of restarted ones have expired.
  * - `shared`: another controller has a heartbeat. If it is alive, either controller can advance the rollout.
  */
 export interface RolloutProgress extends Tally {
-  readonly event: 'stage' | 'tally' | 'added' | 'gate' | 'passed' | 'namesakes' | 'shared';
+  readonly event: 'stage' | 'tally' | 'added' | 'queue' | 'gate' | 'passed' | 'namesakes' | 'shared';
   readonly stage: number;
   readonly stageCount: number;
   /** The number of instances among which the stage chose. */
@@ -38,6 +40,8 @@ export interface RolloutProgress extends Tally {
   readonly leftOut: readonly string[];
   /** For `added`, the names of the instances. */
   readonly added: readonly string[];
+  /** For `queue`, the instances of the stage that wait, and the instances that hold the slots. */
+  readonly queue?: readonly BacklogGroup[];
 }
 
 /** Resolves to null if the stage may pass, and otherwise to the reason. It must stop when the signal aborts. */
@@ -87,7 +91,7 @@ class Controller {
   readonly #observer: StageObserver;
   /** The processes that share a name with another, and for which the controller has already waited one lease TTL. */
   readonly #proven = new Set<string>();
-  #tally: Tally = { selected: 0, healthy: 0, pending: 0, gone: 0, stopped: 0 };
+  #tally: Tally = { selected: 0, healthy: 0, pending: 0, waiting: 0, gone: 0, stopped: 0 };
   #proof: Proof | undefined;
   /** The changes that instances had baked when the gate last ran. Null without a gate. */
   #gated: Indexes | null = null;
@@ -100,10 +104,12 @@ class Controller {
       callMs: Math.max(expiryMs, start.deadlineMs - start.bakeMs),
       onStage: (stage) => {
         const selected = stageSize(stage);
-        this.#report('stage', { selected, healthy: 0, pending: selected, gone: 0, stopped: this.#tally.stopped });
+        const { stopped } = this.#tally;
+        this.#report('stage', { selected, healthy: 0, pending: selected, waiting: 0, gone: 0, stopped });
       },
       onTally: (tally) => JSON.stringify(tally) === JSON.stringify(this.#tally) || this.#report('tally', tally),
-      onAdditions: (names) => this.#report('added', this.#tally, names),
+      onAdditions: (names) => this.#report('added', this.#tally, { added: names }),
+      onQueue: (queue) => this.#report('queue', this.#tally, { queue }),
     });
   }
 
@@ -270,7 +276,7 @@ class Controller {
     }
   }
 
-  #report(event: RolloutProgress['event'], tally: Tally, added: readonly string[] = []): void {
+  #report(event: RolloutProgress['event'], tally: Tally, details: Partial<RolloutProgress> = {}): void {
     const { number: stage, total, leftOut } = this.#observer.stage;
     this.#tally = tally;
     this.#options.onProgress?.({
@@ -279,8 +285,9 @@ class Controller {
       stageCount: this.#start.stages.length,
       total,
       leftOut,
-      added,
+      added: [],
       ...tally,
+      ...details,
     });
   }
 }

@@ -167,7 +167,7 @@ it("each instance's deadline starts when it is selected, and an instance that wa
   const scene = new Scene().select('first').report('first');
   const overdueAt = (nowMs: number) => {
     const { members } = scene.situation;
-    deadlines.observe(members, nowMs);
+    deadlines.observe(members, scene.instances, nowMs);
     return members.filter((member) => deadlines.isOverdue(member, nowMs)).map(({ name }) => name);
   };
   overdueAt(0);
@@ -241,6 +241,7 @@ it('after an abort, an instance counts as reverted only once it has reported hea
     .report('checking', { ...left, state: 'baking' });
   expect(aftermathOf(scene.report('far', { ...left, region: 'west' }).situation)).toEqual({
     returned: ['back'],
+    returning: [],
     stuck: [
       { name: 'wedged', reason: 'the reload failed' },
       { name: 'running', reason: 'it still runs the change' },

@@ -1,5 +1,7 @@
+import { groupsText, stageQueueOf } from './backlog.ts';
+import { longestRestartMs } from './deadlines.ts';
 import { stageSize, type FailedInstance } from './formats.ts';
-import { isRetired, retiredInStage, type Member, type MemberState, type Situation } from './members.ts';
+import { isRetired, isWaiting, retiredInStage, type Member, type MemberState, type Situation } from './members.ts';
 import type { AbortReason } from './reasons.ts';
 import { amountOf, type RolloutSettings } from './settings.ts';
 
@@ -10,6 +12,8 @@ export interface Tally {
   readonly healthy: number;
   /** The instances that have not applied the candidate, or are still baking it. */
   readonly pending: number;
+  /** The pending instances that wait for their turn to restart. */
+  readonly waiting: number;
   /** The instances whose reports have expired, or whose regions are unreachable. */
   readonly gone: number;
   /** The instances that have stopped cleanly. They are not part of `selected`. */
@@ -47,6 +51,7 @@ export function tallyOf(members: readonly Member[]): Tally {
     selected: members.length - count('stopped', 'unaffected'),
     healthy: count('healthy'),
     pending: count('pending'),
+    waiting: members.filter(isWaiting).length,
     gone: count('vanished', 'lost'),
     stopped: count('stopped'),
   };
@@ -140,10 +145,21 @@ function findDeparture(
   return blame(vanished, 'instance-disappeared', how);
 }
 
-function findLatecomer({ members, start }: Situation, isOverdue: (member: Member) => boolean): Fault | null {
-  const late = members.find((member) => member.state === 'pending' && isOverdue(member));
-  const what = late?.report?.recovering === true ? 'recover' : 'report healthy';
-  return blame(late, 'deadline', `it did not ${what} within the deadline of ${start.deadlineMs} ms`);
+function findLatecomer(situation: Situation, isOverdue: (member: Member) => boolean): Fault | null {
+  const { members, start, records } = situation;
+  const overdue = members.filter((member) => member.state === 'pending' && isOverdue(member));
+  // A member that is late with its own restart may be the reason why the others wait.
+  const late = overdue.find((member) => !isWaiting(member)) ?? overdue[0];
+  if (late === undefined) return null;
+  if (isWaiting(late)) {
+    const limitMs = start.deadlineMs + longestRestartMs(records.instances);
+    const queue = groupsText(stageQueueOf(situation));
+    return blame(late, 'deadline', `no waiting instance advanced for ${limitMs} ms (${queue})`);
+  }
+  const { recovering, restartMs = 0 } = late.report ?? {};
+  const what = recovering === true ? 'recover' : 'report healthy';
+  const extra = restartMs === 0 ? '' : `, plus ${restartMs} ms to restart`;
+  return blame(late, 'deadline', `it did not ${what} within the deadline of ${start.deadlineMs} ms${extra}`);
 }
 
 function blame(member: Member | undefined, code: AbortReason, reason: string): Fault | null {

@@ -1,5 +1,6 @@
 export { checkWay, restoredKeys, type Head, type TakeoverOptions } from './abandoned.ts';
 export type { AdmissionOptions } from './admission.ts';
+export { backlogOf, backlogText, groupsText, type Backlog, type BacklogGroup, type BacklogReason } from './backlog.ts';
 export { abortRollout, promoteRollout, type CommandOptions, type PromoteOptions } from './commands.ts';
 export { runRollout, type Gate, type RolloutProgress, type RunOptions } from './controller.ts';
 export type { Tally } from './evidence.ts';

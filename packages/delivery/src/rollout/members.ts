@@ -4,7 +4,7 @@ import type { RolloutRecords } from './records.ts';
 
 /**
  * The state of a selected instance.
- * - `pending`: it has not applied the candidate, or is still baking it.
+ * - `pending`: it has not applied the candidate, or is still baking it. It may be waiting for a slot to restart.
  * - `vanished`: its report is gone or superseded, and there is no stop notice.
  * - `lost`: its region is unreachable.
  * - `stopped`: it has stopped cleanly.
@@ -42,6 +42,18 @@ export function isReachable(report: InstanceReport, reachable: Reachable): boole
 
 export function isRetired({ state }: Member): boolean {
   return state === 'stopped' || state === 'unaffected';
+}
+
+export function isWaiting({ state, report }: Member): boolean {
+  return state === 'pending' && report?.waiting !== undefined;
+}
+
+/**
+ * True if the instance is healthy, or was healthy until a change made it restart or queue for a slot. Such restarts can
+ * occupy a fleet for minutes, and a rollout that starts meanwhile must not pass those instances over.
+ */
+export function isWell({ state, hasSlot, waiting }: InstanceReport): boolean {
+  return state === 'healthy' || (state === 'baking' && (hasSlot === true || waiting === 'slot'));
 }
 
 export function situationOf(records: RolloutRecords, start: StartRecord, reachable: Reachable): Situation {

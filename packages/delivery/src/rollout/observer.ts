@@ -1,5 +1,6 @@
 import { randomHex } from '@skerry/base';
 import { timeOfVersion, type RollCall } from '@skerry/protocol';
+import { stageQueueOf, type BacklogGroup } from './backlog.ts';
 import { Deadlines, type Patience } from './deadlines.ts';
 import { Effects } from './effects.ts';
 import { Stop, superseded } from './endings.ts';
@@ -22,6 +23,8 @@ export interface ObserverOptions {
   readonly callMs: number;
   readonly onStage: (stage: StageRecord) => void;
   readonly onTally: (tally: Tally) => void;
+  /** Called when members wait for their turn to restart, and again when that queue has changed. */
+  readonly onQueue?: (queue: readonly BacklogGroup[]) => void;
   /** Called before instances join a stage that has begun. It can prevent that by throwing. */
   readonly onAdditions: (names: readonly string[]) => void;
 }
@@ -49,6 +52,8 @@ export class StageObserver {
   #startingMs: number | null = null;
   /** The processes that this controller has selected last, and when. */
   #selected: { readonly processes: readonly string[]; readonly atMs: number } | null = null;
+  /** The queue that was seen last, and when it is due to be reported. The time is infinite once it has been. */
+  #queue = { text: '', dueMs: Number.POSITIVE_INFINITY };
 
   constructor(store: RolloutStore, start: StartRecord, options: ObserverOptions) {
     const { bakeMs, deadlineMs, changes } = start;
@@ -144,6 +149,7 @@ export class StageObserver {
     // A reported failure needs no fresh read.
     if (verdict.kind === 'failed') throw new Stop(verdict.fault);
     this.#options.onTally(verdict.tally);
+    this.#reportQueue(evidence);
     if (this.#missingSelections(evidence).size > 0) {
       // An instance of a region that was lost since the last probe must not be selected.
       const reachable = await this.#probe();
@@ -179,6 +185,16 @@ export class StageObserver {
     return this.#store.db.runtime.nowMs();
   }
 
+  /** An instance also waits for a moment if a slot is free, so only a queue that lasts is reported. */
+  #reportQueue(situation: Situation): void {
+    const queue = stageQueueOf(situation);
+    const text = JSON.stringify(queue);
+    if (text !== this.#queue.text) this.#queue = { text, dueMs: this.nowMs + this.#store.waits.pollMs };
+    if (queue.length === 0 || this.nowMs < this.#queue.dueMs) return;
+    this.#queue.dueMs = Number.POSITIVE_INFINITY;
+    this.#options.onQueue?.(queue);
+  }
+
   /** Evaluates the stage from the feed alone. Returns null if the decision needs a fresh read. */
   #glance(nonce: string | undefined): Evidence | null {
     const [{ records, storedKeys }, start] = [this.feed, this.#start];
@@ -203,7 +219,7 @@ export class StageObserver {
 
   #weigh(situation: Situation, nonce: string | undefined, atMs: number): Evidence {
     const deadlines = this.#deadlines;
-    deadlines.observe(situation.members, this.nowMs);
+    deadlines.observe(situation.members, situation.records.instances, this.nowMs);
     const verdict = weighEvidence(situation, { nonce, isOverdue: (member) => deadlines.isOverdue(member, atMs) });
     const isEarly =
       verdict.kind === 'passed' && (this.#expectsReplacement(situation) || this.#expectsCoverage(situation));
@@ -226,7 +242,7 @@ export class StageObserver {
       );
       // If a replacement has stopped too, the wait is longer, because supervisors delay repeated restarts.
       const waitMs = member.selection?.replaces === undefined ? this.#startMsMax : this.#start.deadlineMs;
-      return member.state === 'stopped' && ageMs < waitMs;
+      return member.state === 'stopped' && ageMs < waitMs + this.#deadlines.firstStartMs;
     });
   }
 
@@ -235,7 +251,8 @@ export class StageObserver {
     if (!isLastStage(situation) || isCovered(situation, this.#effects)) return false;
     const { uncovered, starting } = choicesOf(situation, this.#effects);
     const isNeeded = starting.some(({ indexes }) => indexes.some((index) => uncovered.has(index)));
-    return isNeeded && this.nowMs - (this.#startingMs ??= this.nowMs) < this.#startMsMax;
+    const waitMs = this.#startMsMax + this.#deadlines.firstStartMs;
+    return isNeeded && this.nowMs - (this.#startingMs ??= this.nowMs) < waitMs;
   }
 
   /** How long a stage waits for an instance to start. */

@@ -1,5 +1,6 @@
 import { SkerryError } from '@skerry/client';
 import { servingRegion, type InstanceReport } from '@skerry/protocol';
+import { backlogOf, isSwitching, noBacklog, type Backlog } from './backlog.ts';
 import { cleanUp } from './cleanup.ts';
 import type { StartRecord } from './formats.ts';
 import { isReachable, situationOf, type Member, type Reachable, type Situation } from './members.ts';
@@ -13,7 +14,9 @@ import { sleep, type RolloutStore } from './store.ts';
 export interface Aftermath {
   /** The instances that have reported since the abort that they are healthy on stored values. */
   readonly returned: readonly string[];
-  /** The instances that are unhealthy, or still run the candidate. */
+  /** The instances that know of the abort, and wait for a slot to restart or are starting the stored version. */
+  readonly returning: readonly string[];
+  /** The instances that are unhealthy, or still run the candidate without being about to leave it. */
   readonly stuck: readonly { readonly name: string; readonly reason: string }[];
   /** The instances that have disappeared, are unreachable, or have not reported yet. */
   readonly unknown: readonly string[];
@@ -30,6 +33,8 @@ export interface RolloutOutcome extends RolloutSummary, Proof, Aftermath {
   readonly stopped: readonly string[];
   /** The regions that a stage left out because they were unreachable. */
   readonly leftOut: readonly string[];
+  /** After a promotion, the instances that have yet to restart with the change. The command does not wait for them. */
+  readonly backlog: Backlog;
 }
 
 interface Ending {
@@ -76,12 +81,13 @@ export async function conclude(store: RolloutStore, start: StartRecord, ending: 
       : (ending.proof ?? { ...noProof, untested: summary.untested })),
     ...(isAborted
       ? aftermathOf(situation)
-      : { returned: onStoredValues(situation), stuck: [], unknown: [], cutOff: [] }),
+      : { returned: onStoredValues(situation), returning: [], stuck: [], unknown: [], cutOff: [] }),
     prefix: store.prefix,
     selected: selected.size,
     unselected: records.instances.filter(isOther).length,
     stopped: namesOf(situation.members.filter(({ state }) => state === 'stopped')),
     leftOut: [...leftOut].sort(),
+    backlog: summary.state === 'promoted' ? backlogOf(records.instances, reachable) : noBacklog,
   };
 }
 
@@ -96,7 +102,7 @@ async function settle(
   // A return includes a reload and a health check. A promotion only changes the reports.
   const checksMax = isPromoted ? 10 : 50;
   const isSettled = (records: RolloutRecords): boolean => {
-    if (isPromoted) return records.instances.every(({ rollout }) => rollout !== start.id);
+    if (isPromoted) return records.instances.every((report) => knowsOfPromotion(report, records, start));
     return fatesOf(situationOf(withRoster(records, first.records), start, reachable)).every(({ isFinal }) => isFinal);
   };
   let { records } = first;
@@ -106,6 +112,15 @@ async function settle(
     if (isWorthReading || (check === checksMax && !isPromoted)) records = withRoster(await store.read(), records);
   }
   return records;
+}
+
+/** An instance with a budget must have reported since the promotion, so that the outcome can say whether it has yet to restart. */
+function knowsOfPromotion(report: InstanceReport, records: RolloutRecords, { id }: StartRecord): boolean {
+  const { keys } = records;
+  if (report.maxUnavailable === undefined) return report.rollout !== id;
+  const isLater = (records.version(keys.report(report.process)) ?? '') > (records.version(keys.promotion(id)) ?? '');
+  if (report.waiting !== undefined && report.forCandidate !== true) return true;
+  return isLater && report.rollout !== id;
 }
 
 /**
@@ -121,9 +136,9 @@ function withRoster(records: RolloutRecords, earlier: RolloutRecords): RolloutRe
   return records;
 }
 
-/** The state of one selected instance after an abort. `isFinal` is true if waiting longer would not change it. */
+/** The state of one selected instance after an abort. `isFinal` is true if the command does not wait for it to change. */
 type Fate = { readonly name: string; readonly isFinal: boolean } & (
-  | { readonly kind: 'returned' | 'unknown' }
+  | { readonly kind: 'returned' | 'returning' | 'unknown' }
   | { readonly kind: 'stuck'; readonly reason: string }
 );
 
@@ -133,10 +148,15 @@ function fatesOf({ records, start, members, reachable }: Situation): Fate[] {
     const report = own ?? successors.get(process);
     if (report === undefined || !isReachable(report, reachable)) return { name, kind: 'unknown', isFinal: true };
     const { state, rollout, declines, hasCheck } = report;
-    if (rollout === start.id) return { name, kind: 'stuck', reason: 'it still runs the change', isFinal: false };
     // A report proves a return only if it declines this rollout, or comes from a later registration. Any other report
     // may predate the candidate, whose reload can hang or kill the process. Reports of 0.4 are taken as they are.
     const isCurrent = hasCheck === undefined || declines === start.id || own === undefined;
+    // A return that takes turns with other restarts can last for minutes.
+    if (isCurrent && (rollout === start.id || state === 'baking') && isSwitching(report))
+      return { name, kind: 'returning', isFinal: true };
+    if (rollout === start.id) return { name, kind: 'stuck', reason: 'it still runs the change', isFinal: false };
+    if (isCurrent && state === 'baking' && report.restartMs !== undefined)
+      return { name, kind: 'returning', isFinal: false };
     if (!isCurrent || state === 'baking') return { name, kind: 'unknown', isFinal: false };
     if (state === 'healthy') return { name, kind: 'returned', isFinal: true };
     return { name, kind: 'stuck', reason: report.reason ?? 'it is unhealthy', isFinal: true };
@@ -151,6 +171,7 @@ export function aftermathOf(situation: Situation): Aftermath {
   );
   return {
     returned: namesOf(fates.filter(({ kind }) => kind === 'returned')),
+    returning: namesOf(fates.filter(({ kind }) => kind === 'returning')),
     stuck: fates.flatMap((fate) => (fate.kind === 'stuck' ? [{ name: fate.name, reason: fate.reason }] : [])),
     unknown: namesOf(fates.filter(({ kind }) => kind === 'unknown')),
     cutOff: [...new Set(lost.map(servingRegion))].sort(),
@@ -158,7 +179,9 @@ export function aftermathOf(situation: Situation): Aftermath {
 }
 
 function onStoredValues({ members }: Situation): string[] {
-  return namesOf(members.filter(({ report }) => report?.rollout === null && report.state === 'healthy'));
+  return namesOf(
+    members.filter(({ report }) => report?.rollout === null && report.state === 'healthy' && !isSwitching(report)),
+  );
 }
 
 function namesOf(named: readonly { readonly name: string }[]): string[] {

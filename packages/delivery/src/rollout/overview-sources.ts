@@ -12,6 +12,7 @@ import {
   type RecordKind,
 } from '@skerry/protocol';
 import { decodeRecord, lastApplyOf, type LastApply } from '../record.ts';
+import { backlogOf, type Backlog } from './backlog.ts';
 import type { RolloutCallOptions, RolloutClient } from './store.ts';
 
 /* The records of all prefixes, read with calls that each cover many prefixes. */
@@ -221,6 +222,10 @@ export class Reports implements Collector {
 
   failureIn(id: string): InstanceFailure | null {
     return [...this.#failures].find(([name]) => name.startsWith(`failure/${id}/`))?.[1] ?? null;
+  }
+
+  backlog(reachable: ReadonlySet<string>): Backlog {
+    return backlogOf(this.#instances.values(), reachable);
   }
 
   count(reachable: ReadonlySet<string>): InstanceCounts {

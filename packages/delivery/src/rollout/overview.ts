@@ -2,6 +2,7 @@ import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { timeOfVersion, type InstanceFailure } from '@skerry/protocol';
 import type { LastApply } from '../record.ts';
+import type { Backlog } from './backlog.ts';
 import { headcountFrom } from './headcount.ts';
 import { lastRolloutIn, readLastRollout, type LastRollout, type OpenState } from './overview-rollout.ts';
 import {
@@ -40,6 +41,7 @@ export interface PrefixOverview extends InstanceCounts {
   readonly prefix: string;
   /** The number of instances that should be registered. */
   readonly expected: number;
+  readonly backlog: Backlog;
   /** Null if there is no apply record, and `unreadable` if this release cannot decode it. */
   readonly applied: LastApply | 'unreadable' | null;
   /** The last rollout. It is `unknown` until it has been read. */
@@ -331,7 +333,8 @@ class Follower {
     const counts = reports.count(this.#reachable);
     const stated = applied === 'unreadable' ? undefined : applied?.minInstances;
     const { expected } = headcountFrom(counts.instances, reports.hasHadInstances, stated);
-    return { prefix, applied, ...counts, expected, rollout: this.#shown(prefix, last) };
+    const backlog = reports.backlog(this.#reachable);
+    return { prefix, applied, ...counts, expected, backlog, rollout: this.#shown(prefix, last) };
   }
 
   #shown(prefix: string, last: LastRollout | null): PrefixOverview['rollout'] {

@@ -7,6 +7,7 @@ import {
   isLastStage,
   isReachable,
   isRetired,
+  isWell,
   vacanciesOf,
   type Member,
   type Reachable,
@@ -44,10 +45,10 @@ export function choicesOf({ records, start, reachable, members }: Situation, eff
   const present = affected.filter(({ report }) => isReachable(report, reachable));
   const running = present.filter(({ report }) => selected.has(report.process));
   for (const indexes of new Set(running.map((offer) => offer.indexes))) cross(uncovered, indexes);
-  const isFit = ({ state, hasCheck }: InstanceReport): boolean =>
-    state === 'healthy' || (start.includeUnhealthy === true && hasCheck !== undefined);
+  const isFit = (report: InstanceReport): boolean =>
+    isWell(report) || (start.includeUnhealthy === true && report.hasCheck !== undefined);
   const free = present.filter(({ report }) => report.declines !== start.id && !selected.has(report.process));
-  const starting = free.filter(({ report }) => report.state === 'baking');
+  const starting = free.filter(({ report }) => report.state === 'baking' && !isWell(report));
   return { affected, eligible: free.filter(({ report }) => isFit(report)), starting, uncovered };
 }
 
@@ -70,8 +71,7 @@ export function chooseStage(situation: Situation, effects: Effects, number: numb
       .reverse()
       .map(({ report }) => [labelOf(report), report]),
   );
-  const tierOf = ({ report }: Offer): number =>
-    newest.get(labelOf(report)) !== report ? 2 : Number(report.state === 'healthy');
+  const tierOf = ({ report }: Offer): number => (newest.get(labelOf(report)) !== report ? 2 : Number(isWell(report)));
   const tiers: Offer[][] = [[], [], []];
   for (const offer of ranked.filter(isInStage)) tiers[tierOf(offer)]?.push(offer);
   for (const offers of tiers.flatMap(byHealthCheck)) added.push(...pick(offers, uncovered, count - added.length));
@@ -117,7 +117,7 @@ function explainNobody(
     const stateOf = (report: InstanceReport): string => {
       if (!isReachable(report, reachable)) return `unreachable in ${servingRegion(report)}`;
       if (report.state === 'unhealthy') return report.hasCheck === undefined ? 'unhealthy, and of 0.4' : 'unhealthy';
-      return report.state === 'baking' ? 'not healthy yet' : 'outside the stage';
+      return isWell(report) ? 'outside the stage' : 'not healthy yet';
     };
     const described = affected.map(({ report }) => [report.name, stateOf(report)]);
     const hint = described.some(([, state]) => state === 'unhealthy')
@@ -185,7 +185,7 @@ export function selectionOf({ records, start }: Situation, { report, indexes }: 
     name: report.name.slice(0, 256),
     region: report.region,
     ...(indexes.length < start.changes.length && { runs: encodeIndexes(indexes) }),
-    ...(report.state !== 'healthy' && start.includeUnhealthy === true && { unhealthy: true }),
+    ...(!isWell(report) && start.includeUnhealthy === true && { unhealthy: true }),
   };
 }
 

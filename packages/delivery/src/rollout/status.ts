@@ -8,6 +8,7 @@ import {
 } from '@skerry/protocol';
 import type { Attribution } from '../record.ts';
 import { summariesMax } from './cleanup.ts';
+import { backlogOf, type Backlog } from './backlog.ts';
 import { superseded } from './endings.ts';
 import { findFailure, tallyOf, type Tally } from './evidence.ts';
 import {
@@ -127,6 +128,7 @@ export interface RolloutStatus {
   readonly summaries: readonly RolloutSummary[];
   readonly regions: readonly RegionInstances[];
   readonly headcount: Headcount;
+  readonly backlog: Backlog;
 }
 
 export interface StatusInput {
@@ -150,6 +152,7 @@ export function statusOf(records: RolloutRecords, input: StatusInput): RolloutSt
     summaries: [...ids].flatMap((id) => summaryOf(records, id) ?? []).slice(0, summariesMax),
     regions: regionsOf(records, input.regions),
     headcount: headcountOf(records, input.minInstances),
+    backlog: backlogOf(records.instances, reachableOf(input.regions)),
   };
 }
 

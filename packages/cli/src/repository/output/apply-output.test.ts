@@ -7,7 +7,7 @@ import { ApplyProgress } from './apply-progress.ts';
 import { applySummaryText } from './apply-summary.ts';
 
 function step(prefix: string, event: RolloutProgress['event'], healthy = 0): TargetEvent {
-  const tally = { selected: 1, healthy, pending: 1 - healthy, gone: 0, stopped: 0 };
+  const tally = { selected: 1, healthy, pending: 1 - healthy, waiting: 0, gone: 0, stopped: 0 };
   const progress = { ...tally, event, stage: 1, stageCount: 2, total: 2, leftOut: [], added: [] };
   return { prefix, kind: 'progress', progress };
 }
@@ -48,6 +48,29 @@ test('without a terminal, each progress line of apply starts with its target, an
     e/: held: the change is on 2 instances. Finish with: skerry rollout promote e/
     "
   `);
+});
+
+test('the output names the instances that wait for a slot, return after an abort, or have yet to restart after a promotion', () => {
+  const groups = [
+    { reason: 'restarting', names: ['web-1'] },
+    { reason: 'slot', names: ['web-2', 'web-3'] },
+  ];
+  const tally = { selected: 3, healthy: 0, pending: 3, waiting: 2, gone: 0, stopped: 0 };
+  const progress = { ...tally, stage: 1, stageCount: 1, total: 3, leftOut: [], added: [], queue: groups };
+  const promoted = rolloutOutcome('a/', { backlog: { count: 3, groups } });
+  const aborted = rolloutOutcome('b/', { state: 'aborted', returned: ['web-1'], returning: ['web-2'] });
+  const { out } = printed([
+    { prefix: 'a/', kind: 'progress', progress: { ...progress, event: 'queue' } },
+    ended(targetResult('a/', 'promoted', { rollout: promoted })),
+    ended(targetResult('b/', 'failed', { rollout: aborted })),
+  ]);
+  expect(out.trimEnd().split('\n')).toEqual([
+    'a/: restarting: web-1; waiting for a slot to restart: web-2, web-3',
+    'a/: promoted: changed 1 key, after 2 instances ran the change',
+    'a/: 3 instances do not run the stored version yet (restarting: web-1; waiting for a slot to restart: web-2, web-3). Check with: skerry rollout status a/',
+    'b/: returning: web-2',
+    'b/: aborted: the change reached 2 instances (1 healthy on stored values, 1 returning). Check with: skerry rollout status b/',
+  ]);
 });
 
 test.each(['json', 'markdown'])('with the format %s, progress goes to standard error', (format) => {

@@ -5,12 +5,13 @@ import { GapList } from './gaps.tsx';
 
 /** What the instances had reported when this page's abort or promotion finished. */
 export function Outcome({ outcome }: { readonly outcome: RolloutOutcome }): JSX.Element {
-  const { state, returned, stuck, unknown, stopped, unchecked, unconfirmed, gaps } = outcome;
+  const { state, returned, returning, stuck, unknown, stopped, unchecked, unconfirmed, gaps } = outcome;
   return (
     <div role="status" aria-label="Outcome">
       {state === 'aborted' ? (
         <>
           <Names label="Back on the stored values after the abort" names={returned} />
+          <Names label="Returning to the stored values" names={returning} />
           <div class="caveats wrong">
             <Names label="Stuck after the abort" names={stuck.map(({ name, reason }) => `${name} (${reason})`)} />
             <Names label="Not known to be back" names={unknown} />
