@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { replicaId, utf8Encode } from '../../packages/base/src/index.ts';
 import { parseHistory, HistoryError } from '../../packages/checkers/src/index.ts';
+import { EnvironmentError, readEnvironment } from '../../packages/delivery/src/environment.ts';
 import { helloHeader, linkProtocolVersion, readHello as readLinkHello } from '../../packages/link-direct/src/hello.ts';
 import { checkMessage, encodeMessage, framesOf } from '../../packages/link-direct/src/framing.ts';
 import { parsePong } from '../../packages/link-nats/src/frames/contact.ts';
@@ -48,8 +49,26 @@ export function edgeTargets(): Target[] {
       (bytes) => decodeValue(storedKey, bytes),
       (error) => error instanceof StorageCorruptError,
     ),
+    ...dotenvTargets(),
     ...textTargets(),
     ...jsonTargets(),
+  ];
+}
+
+/** An accepted file must fit into an environment, and no error may quote a value. */
+function dotenvTargets(): Target[] {
+  const samples = [
+    '# note\nA=hunter2\nexport B="hunter2\\nb" \n\nC=\'hunter2 # $D\'\n',
+    '\uFEFFdb.url=hunter2=é\r\n  E=\r\n',
+  ];
+  const read = (bytes: Uint8Array): void => {
+    for (const [name, value] of readEnvironment([['app.env', bytes]]))
+      if (!/^[^=\0]+$/.test(name) || value.includes('\0')) throw new Error('no environment can hold this variable');
+  };
+  const isTyped = (error: unknown): boolean => error instanceof EnvironmentError && !error.message.includes('hunter');
+  return [
+    ofBytes('dotenv file', samples.map(utf8Encode), read, isTyped),
+    ofText('dotenv text', samples, (text) => read(Buffer.from(text)), isTyped),
   ];
 }
 

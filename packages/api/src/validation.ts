@@ -1,7 +1,10 @@
 import { encryptionFormats, type EncryptionFormat } from './encrypted-names.ts';
 
-/** How the value of a key with a schema is parsed. `age` and `sops` require an encrypted file, and cluster version 0.5. */
-export const valueFormats = ['json', 'yaml', 'toml', 'text', 'age', 'sops'] as const;
+/**
+ * How the value of a key with a schema is parsed. `age` and `sops` require an encrypted file, and cluster version 0.5. `dotenv` needs
+ * cluster version 0.6.
+ */
+export const valueFormats = ['json', 'yaml', 'toml', 'dotenv', 'text', 'age', 'sops'] as const;
 export type ValueFormat = (typeof valueFormats)[number];
 export type PlainFormat = Exclude<ValueFormat, EncryptionFormat>;
 
@@ -16,7 +19,7 @@ export function jsonSchemaConflict(format: ValueFormat | null | undefined): stri
     : null;
 }
 
-/** The format that the key's extension names, and otherwise JSON. */
+/** The format that the key's extension names, and otherwise JSON. `.env` names none, because the nodes of 0.5 must reach the same verdict. */
 export function formatOfKey(key: string): PlainFormat {
   const extension = /\.(ya?ml|toml|txt)$/i.exec(key)?.[1]?.toLowerCase();
   if (extension === undefined) return 'json';

@@ -14,7 +14,7 @@ export function readEnvironment(files: readonly (readonly [path: string, content
   const environment = new Map<string, string>();
   for (const [path, content] of files) {
     try {
-      for (const { name, value } of dotenvVariables(decodeValue(content, 'json'))) environment.set(name, value);
+      for (const { name, value } of dotenvVariables(decodeValue(content, 'dotenv'))) environment.set(name, value);
     } catch (error) {
       if (!(error instanceof ParseError)) throw error;
       const place = error.line === null ? path : `${path}, line ${error.line}`;

@@ -19,6 +19,9 @@ export interface WarnedValue {
 /** After this many warnings for one prefix, further files with warnings are only counted. */
 const prefixWarningsMax = 100;
 
+/** For example `app.env`, `.env` or `.env.production`. */
+const dotenvName = /\.env$|(?:^|\/)\.env\.[\w-]+$/i;
+
 /** Many targets can share a file, and a plan may be printed twice. */
 const cache = new WeakMap<Uint8Array, Partial<Record<PlainFormat, readonly ValueWarning[]>>>();
 
@@ -36,7 +39,9 @@ function formatOf({ key, value, hasSchema, format }: WarnedValue): PlainFormat |
   if (encryptionOf(key) !== null) return null;
   if (format !== undefined) return format;
   if (/\.(?:json|ya?ml|toml|txt)$/i.test(key)) return formatOfKey(key);
-  return hasSchema === true ? formatOfContent(value) : null;
+  const apparent = hasSchema === true ? formatOfContent(value) : null;
+  // Many dotenv files are valid TOML too.
+  return dotenvName.test(key) && (apparent === null || apparent === 'toml') ? 'dotenv' : apparent;
 }
 
 /** The warnings about the files that a plan would write. The plan must have passed through `markEncrypted`. */

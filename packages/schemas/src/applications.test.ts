@@ -184,7 +184,7 @@ describe('the likely cause in an error message:', () => {
       'shop/.env',
       '# note\nA=hunter2',
       1,
-      "a .env file is checked as JSON, the default format; set the schema's format to text",
+      "a .env file is checked as JSON, the default format; set the schema's format to dotenv",
     ],
     ['shop/.env.prod', 'A=hunter2', 1, 'a .env file is checked as JSON'],
     [

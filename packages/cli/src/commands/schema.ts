@@ -77,7 +77,7 @@ function setCommand(context: CliContext): Command {
     .addOption(
       new Option(
         '--format <format>',
-        "format of the values; age and sops require encrypted files (default: the key's extension, otherwise json)",
+        "format of the values; dotenv checks variables as strings, and age and sops require encrypted files (default: the key's extension, otherwise json)",
       ).choices(valueFormats),
     )
     .option('--secret', 'hide the values in tables, diffs and errors; this is not access control')

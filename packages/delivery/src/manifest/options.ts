@@ -67,7 +67,7 @@ const schemaOptions: Options<SchemaSection> = {
   format: {
     type: types.oneOf(valueFormats),
     about:
-      "How the values are parsed; age and sops require encrypted files. The default follows the key's extension, and is otherwise json.",
+      "How the values are parsed; dotenv checks variables as strings, and age and sops require encrypted files. The default follows the key's extension, and is otherwise json.",
   },
   secret: { type: types.boolean, about: 'Hides the values in plans, error messages and the console.' },
 };

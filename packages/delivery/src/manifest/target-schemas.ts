@@ -8,6 +8,7 @@ import {
   patternProblem,
   prefixSchemaName,
   schemaRecordLimits,
+  type PlainFormat,
 } from '@skerry/protocol';
 import { quoted } from '@skerry/schemas';
 import { nodeFs, nodePath } from '../node-modules.ts';
@@ -97,7 +98,7 @@ export class SchemaReader {
     const formatOf: Target['formatOf'] = (path) => {
       if (requiresEncryption(path)) return null;
       const formats = checksOf(path).map(({ format }) => format);
-      const parsed = formats.find((format) => format === 'json' || format === 'yaml' || format === 'toml');
+      const parsed = formats.find((format): format is PlainFormat => format !== 'text' && !isEncryptionFormat(format));
       return parsed ?? (formats.length > 0 || isUnchecked(path) ? null : undefined);
     };
     return { schemas: loaded.map(({ schema }) => schema), isSecret, formatOf, check, requiresEncryption };

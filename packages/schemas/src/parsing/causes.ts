@@ -4,7 +4,7 @@ import { oddSpace, oddSpaceName, smartQuote, yamlLookalikes } from './lookalikes
 
 /* A parser reports what it expected. This module names the mistake behind that, and its remedy, without quoting the text. */
 
-type Syntax = Exclude<PlainFormat, 'text'>;
+type Syntax = Exclude<PlainFormat, 'text' | 'dotenv'>;
 
 export interface Source {
   readonly format: Syntax;
@@ -109,7 +109,7 @@ const foreignContent: readonly (readonly [RegExp, string])[] = [
 const foreignExtension =
   /\.(?:env(?=$|\.[\w-]+$)|(?:properties|ini|cfg|conf|cnf|config|xml|html|hcl|tf|tfvars|csv|tsv|pem|crt|key|md|sh|sql|lua|js|py|tmpl|tpl|j2)$)/i;
 
-/** The extension of a key, if it is `.json` or names a format that no schema can parse. The cause of an error depends on nothing else in the key. */
+/** The extension of a key, if it is `.json` or names a format that a schema does not parse by default. The cause of an error depends on nothing else in the key. */
 export function tellingExtensionOf(key: string): string | null {
   return /\.json$/i.test(key) ? '.json' : (foreignExtension.exec(key)?.[0] ?? null);
 }
@@ -143,14 +143,15 @@ function otherFormat(text: string, key: string, offset: number): Cause | null {
   if (apparent === null && (extension === null || extension === '.json' || /^\s*[{[]/.test(text))) return null;
   if (extension === '.json') return { offset, hint: `it looks like ${apparent}; convert it, or rename the key` };
   const subject = extension === null ? `it looks like ${apparent}, but is` : `a ${extension} file is`;
-  const formats =
-    apparent === 'YAML' && extension !== '.properties'
-      ? 'yaml'
-      : extension === null && apparent?.includes('TOML')
-        ? 'text or toml'
-        : 'text';
-  const remedy = `set the schema's format to ${formats} (--format, or "format" in a manifest), or narrow its pattern`;
+  const remedy = `set the schema's format to ${fittingFormats(apparent, extension)} (--format, or "format" in a manifest), or narrow its pattern`;
   return { offset, hint: `${subject} checked as JSON, the default format; ${remedy}` };
+}
+
+function fittingFormats(apparent: string | null, extension: string | null): string {
+  if (apparent === 'YAML' && extension !== '.properties') return 'yaml';
+  if (extension?.toLowerCase() === '.env') return 'dotenv';
+  if (extension !== null || apparent?.includes('TOML') !== true) return 'text';
+  return apparent.includes('.env') ? 'text, dotenv or toml' : 'text or toml';
 }
 
 function afterJsonValue(text: string, offset: number): Cause | null {

@@ -4,7 +4,7 @@
  */
 import { utf8Length } from '@skerry/base';
 import { quoted } from '../wording.ts';
-import { ParseError, type ParsedDocument } from './document.ts';
+import { ParseError, type Note, type ParsedDocument } from './document.ts';
 
 export interface Variable {
   readonly name: string;
@@ -40,6 +40,13 @@ const mistakes: readonly (readonly [RegExp, string])[] = [
   [/=/, 'a name must consist of ASCII letters, digits and "_", and may contain "." and "-"'],
 ];
 
+const onlyStrings: Note = {
+  line: 0,
+  text: 'every variable of a dotenv file is a string, so the schema needs "type": "string" with a "pattern" or an "enum"',
+  explainsOtherLines: true,
+  rules: ['type'],
+};
+
 /** Returns the variables in the order of the text, or throws {@link ParseError}. */
 export function dotenvVariables(text: string): Variable[] {
   const variables = new Map<string, Variable>();
@@ -68,6 +75,7 @@ export function parseDotenv(text: string): ParsedDocument {
   return {
     value: Object.fromEntries(variables.map(({ name, value }) => [name, value])),
     lineOf: ([name]) => lines.get(name) ?? null,
+    notes: () => [onlyStrings],
   };
 }
 

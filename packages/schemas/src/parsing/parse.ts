@@ -2,6 +2,7 @@ import { utf8Decode, withoutMark } from '@skerry/base';
 import type { PlainFormat } from '@skerry/protocol';
 import { withCause, type Source } from './causes.ts';
 import { ParseError, type Note, type ParsedDocument } from './document.ts';
+import { parseDotenv } from './dotenv.ts';
 import { parseJson } from './json.ts';
 import { notesOf } from './notes.ts';
 import { parseToml } from './toml.ts';
@@ -14,6 +15,7 @@ const newline = 0x0a;
 export function parseValue(bytes: Uint8Array, format: PlainFormat, key = ''): ParsedDocument[] {
   const text = decodeValue(bytes, format);
   if (format === 'text') return [{ value: text, lineOf: () => null }];
+  if (format === 'dotenv') return [parseDotenv(text)];
   let notes: readonly Note[] | undefined;
   return explaining(text, { format, key }, () => {
     if (format === 'yaml') return parseYaml(text, { isValue: true });

@@ -9,6 +9,7 @@ import { lineAt, ParseError } from '../parsing/document.ts';
 import { parseJsonSyntax } from '../parsing/json.ts';
 import { parseToml } from '../parsing/toml.ts';
 import { withNewlines } from '../parsing/yaml-tokens.ts';
+import { dotenvHazards } from './dotenv.ts';
 import type { Hazard } from './hazard.ts';
 import { tomlHazards } from './toml.ts';
 import { yamlHazards } from './yaml.ts';
@@ -32,14 +33,13 @@ export function portabilityWarnings(bytes: Uint8Array, format: PlainFormat): Val
   const text = format === 'yaml' ? withNewlines(withoutMark(written)) : withoutMark(written);
   const hazards: Hazard[] = [];
   if (text.length < written.length && format !== 'yaml') {
-    const parsers = `many ${format.toUpperCase()} parsers refuse`;
+    const parsers = `many ${format === 'dotenv' ? format : format.toUpperCase()} parsers refuse`;
     hazards.push({
       offset: 0,
       message: `the value starts with a byte-order mark, which ${parsers}; save it as UTF-8 without a BOM`,
     });
   }
-  const searches = format === 'yaml' ? yamlHazards(text) : format === 'toml' ? [tomlHazards(text)] : [];
-  for (const search of searches) {
+  for (const search of searchesOf(text, format)) {
     let count = 0;
     for (const hazard of search) {
       hazards.push(hazard);
@@ -54,6 +54,12 @@ export function portabilityWarnings(bytes: Uint8Array, format: PlainFormat): Val
     return { line: lineAt(text, hazard.offset), message, secretMessage };
   });
   return [...new Map(warnings.map((each) => [`${each.line} ${each.message}`, each])).values()];
+}
+
+function searchesOf(text: string, format: PlainFormat): Iterable<Iterable<Hazard>> {
+  if (format === 'yaml') return yamlHazards(text);
+  if (format === 'dotenv') return [dotenvHazards(text)];
+  return format === 'toml' ? [tomlHazards(text)] : [];
 }
 
 /** Names the mistake in a text that is not JSON, without quoting it. Returns null if the text is JSON or the mistake is unknown. */

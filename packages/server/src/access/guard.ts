@@ -4,7 +4,7 @@ import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from './rate-limit.ts';
-import { changesSchemas } from './schema-changes.ts';
+import { changesSchemas, storesDotenvSchema } from './schema-changes.ts';
 import { leaseOwner, type Caller } from './table.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
@@ -84,6 +84,8 @@ export function checkAccess(
     return refuseVersion('the schemas of a manifest', 5, access);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
   if (usesRecords && isBefore(4, access)) return refuseVersion('plan, apply and rollouts', 4, access);
+  if (usesRecords && isBefore(6, access) && storesDotenvSchema(request.operation))
+    return refuseVersion('schemas of the format dotenv', 6, access);
   const queries = leaseQueries(request, rights);
   const verdict = queries === null ? auditDecision(decision, audited) : checkLeases(decision, queries, audited);
   return usesRecords ? withRecordCheck(recordCheck(request), verdict) : verdict;

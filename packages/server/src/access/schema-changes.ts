@@ -1,4 +1,4 @@
-import { parseRecordKey, recordsUnder, schemaKeys, type SchemaKeys, type TxnOperation } from '@skerry/protocol';
+import { decodeSchemaRecord, parseRecordKey, recordsUnder, schemaKeys, type SchemaKeys, type TxnOperation } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 
 /* How a request changes the schema records of prefixes. Only a set, a delete and a transaction can name a record. */
@@ -27,6 +27,13 @@ export function isChange({ kind, key }: { readonly kind: string; readonly key: s
 export function changesSchemas(operation: Operation): boolean {
   if (operation.kind === 'txn') return operation.then.some(isChange) || operation.otherwise.some(isChange);
   return (operation.kind === 'set' || operation.kind === 'delete') && isChange(operation);
+}
+
+/** True if any branch stores a record with the format `dotenv`. A node of 0.5 would ignore all schemas of that record. */
+export function storesDotenvSchema(operation: Operation): boolean {
+  return changesIn(branchesOf(operation).flat()).some(
+    ({ value }) => value !== null && decodeSchemaRecord(value)?.schemas.some(({ format }) => format === 'dotenv'),
+  );
 }
 
 /** The alternative lists of steps. A set or a delete is the only step of its only branch. */

@@ -103,9 +103,11 @@ export class SchemaRoutes {
     const { allowExisting = false } = readParameters(request.url, ['allowExisting']);
     const schema = schemaIn(request);
     const { name, ...record } = schema;
-    // A node of 0.4 cannot read such a record, and would silently enforce nothing.
+    // A node of an earlier release cannot read a record with a later format, and would silently enforce nothing.
     if (isEncryptionFormat(schema.format) && this.#options.access.clusterVersion() < 5)
       throw new HttpError('UPGRADE_FIRST', needsFinalization('the formats age and sops', 5));
+    if (schema.format === 'dotenv' && this.#options.access.clusterVersion() < 6)
+      throw new HttpError('UPGRADE_FIRST', needsFinalization('schemas of the format dotenv', 6));
     if (this.#table.size >= schemasMax && this.#table.get(name) === undefined)
       throw new HttpError('LIMIT_EXCEEDED', `a cluster can have at most ${schemasMax} schemas; delete one first`);
     await this.#requireUsable(reply, schema);

@@ -57,7 +57,7 @@ async function check(database: () => Promise<Client>, draft: Draft): Promise<Che
 async function withAdvice(found: Check): Promise<Check> {
   const { key, value, secret, schemas, violations, notJson } = found;
   const hasSchema = schemas.length > 0;
-  const isParsed = hasSchema || notJson !== null || /\.(?:json|ya?ml|toml)$/i.test(key);
+  const isParsed = hasSchema || notJson !== null || /\.(?:json|ya?ml|toml|env)$/i.test(key);
   if (!isParsed || violations.some(({ rule }) => ['syntax', 'limit', 'encryption'].includes(rule))) return found;
   const parsers = await import('../../../model/value-warnings.ts').catch(() => null);
   if (parsers === null) return found;
