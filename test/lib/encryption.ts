@@ -21,6 +21,11 @@ export const hasAge: boolean = has('age') && has('age-keygen');
 /** Includes `age`, which creates the identities. */
 export const hasSops: boolean = hasAge && has('sops');
 
+/** For example `3.13.1`. It is empty without `sops`. */
+export function sopsRelease(): string {
+  return hasSops ? (/^sops (\S+)/.exec(run(['sops', '--version']).toString())?.[1] ?? '') : '';
+}
+
 /** Writes a new identity to `NAME.key` in an existing directory. */
 export function createIdentity(directory: string, name = 'age'): Identity {
   const file = join(directory, `${name}.key`);

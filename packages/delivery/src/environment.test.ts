@@ -11,7 +11,9 @@ test('a later file replaces the variables of an earlier one, also with an empty 
 
 test('an error names the file and the line, but nothing in that line', () => {
   expect(() => read({ 'app.env': 'A=1\n', 'db.env': 'hunter2=\nhunter2=\n' })).toThrow(
-    new EnvironmentError('db.env, line 2: the file sets a variable that line 1 has already set; remove one of the lines'),
+    new EnvironmentError(
+      'db.env, line 2: the file sets a variable that line 1 has already set; remove one of the lines',
+    ),
   );
 });
 

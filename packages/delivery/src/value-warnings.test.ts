@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { compare } from './compare.ts';
 import { markEncrypted } from './encrypted/mark-plan.ts';
 import type { Plan } from './plan-types.ts';
-import { planWarnings } from './value-warnings.ts';
+import { planWarnings, valueWarnings, type WarnedValue } from './value-warnings.ts';
 
 function planOf(paths: readonly string[]): Plan {
   const files = new Map(paths.map((path) => [path, Buffer.from('pin: 0123')]));
@@ -20,4 +20,17 @@ test('a file that must be encrypted has no warnings, and the warnings of an unen
 test('after 100 warnings of a prefix, further files are only counted', () => {
   const plan = planOf(Array.from({ length: 130 }, (_, at) => `${at}.yaml`));
   expect(planWarnings(plan, {}).slice(100)).toEqual(['30 more files have warnings']);
+});
+
+test.each<[string, Partial<WarnedValue>, number]>([
+  ['app.env', {}, 1],
+  ['.env.production', {}, 1],
+  ['app.env', { hasSchema: true }, 1],
+  ['variables', { format: 'dotenv' }, 1],
+  ['app.env', { format: null }, 0],
+  ['db.sops.env', {}, 0],
+  ['setup.env.sh', {}, 0],
+])('an unquoted comment in %s with %j has %i warnings', (name, subject, count) => {
+  const value = Buffer.from('TIMEOUT_MS=500 # half a second\n');
+  expect(valueWarnings({ key: `p/${name}`, value, secret: false, ...subject })).toHaveLength(count);
 });

@@ -57,6 +57,16 @@ test.each(fixtures)(
   },
 );
 
+/** A commit before the release wrote the cache, in cluster `fixture`. It holds `shop/default/app.json` and `shop/north/token.age`. */
+test('an offline agent fills an empty directory from the cache agent-0.6-cache, and decrypts its secret', async () => {
+  const root = temporaryDirectory();
+  const cache = unpackAgent('agent-0.6-cache', root);
+  const flags = `--cache ${cache} --layers default,{region} --age-identity example.key`;
+  expect(await runOffline(root, 'files', `${flags} --cluster fixture`)).toContain('keeping the version on disk');
+  const contents = ['app.json', 'token'].map((name) => readFileSync(join(root, 'files', name), 'utf8'));
+  expect(contents).toEqual(['{"release":1}', 'example']);
+});
+
 /** A commit before the release wrote `agent-0.6-volume`. */
 test.each([
   ['release-0.5-agent-volume', 'saved without the name of their cluster'],

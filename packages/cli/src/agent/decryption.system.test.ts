@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readEnvironment } from '@skerry/delivery';
 import { encryptionOf } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
@@ -11,6 +12,7 @@ import {
   hasSops,
   sopsDecrypt,
   sopsEncrypt,
+  sopsRelease,
   type Identity,
 } from '../../../../test/lib/encryption.ts';
 import { decrypterOf } from './decryption.ts';
@@ -25,9 +27,13 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     [own, other] = [createIdentity(root, 'own'), createIdentity(root, 'other')];
   });
 
-  async function decrypt(name: string, file: Uint8Array, { identity = own.file, path = '' } = {}): Promise<Buffer> {
+  async function decrypt(
+    name: string,
+    file: Uint8Array,
+    { identity = own.file, path = '', timeoutMs = 30_000 } = {},
+  ): Promise<Buffer> {
     const env = { PATH: path || process.env['PATH'], HOME: root };
-    const run = decrypterOf({ ageIdentity: identity, sops: true, env, timeoutMs: path ? 500 : 30_000, onOutput: null });
+    const run = decrypterOf({ ageIdentity: identity, sops: true, env, timeoutMs, onOutput: null });
     const signal = new AbortController().signal;
     return Buffer.from(await run(file, { name, format: encryptionOf(name) ?? 'age', signal }));
   }
@@ -132,10 +138,42 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     ]);
   });
 
+  /** Rewrites the metadata of an INI file to the form that every release of SOPS but 3.13.0 and 3.13.1 writes. */
+  const withEscapes = (file: Buffer): Buffer =>
+    edited(file, (text) => text.replace(/"""(.*?)"""/gs, (_, key: string) => key.replaceAll('\n', '\\n')));
+
+  // Other releases read that form.
+  test.skipIf(!/^3\.13\.[01]$/.test(sopsRelease()))(
+    'a failure of SOPS 3.13.1 on the INI file of another release blames that release (skipped with other releases)',
+    async () => {
+      const file = sopsEncrypt('db.ini', '[db]\npassword = hunter2\n', { to: [own] });
+      await expect(decrypt('db.sops.ini', withEscapes(file))).rejects.toThrow(
+        /^sops exited with 128 \(SOPS 3.13.. cannot decrypt the INI files of other releases; install SOPS 3.13.2/,
+      );
+      await expect(decrypt('db.sops.ini', file, { identity: other.file })).rejects.toThrow('has no usable key');
+    },
+  );
+
+  test('a failure of a later SOPS on such an INI file blames the key', async () => {
+    const bin = createTestDirectory('bin', root);
+    const script = '#!/bin/sh\ncase "$*" in *--version) echo sops 3.13.10 ;; *) exit 128 ;; esac\n';
+    writeFileSync(join(bin, 'sops'), script, { mode: 0o700 });
+    const file = withEscapes(sopsEncrypt('db.ini', '[db]\npassword = hunter2\n', { to: [own] }));
+    await expect(decrypt('db.sops.ini', file, { path: bin })).rejects.toThrow('has no usable key');
+  });
+
+  test('the variables of a file that sops has decrypted are those of the plain file', async () => {
+    const plain = '\uFEFFA=two words # é\r\nexport B="a\\nb $HOME"\r\n#C=1\r\nD=\'a\\nb\'\r\nE=x\r\\ny\r\nF=\r\n';
+    const decrypted = await decrypt('a.sops.env', sopsEncrypt('a.env', plain, { to: [own] }));
+    const expected = { A: 'two words # é', B: 'a\nb $HOME', D: 'a\\nb', E: 'x\r\ny', F: '' };
+    for (const content of [decrypted, Buffer.from(plain)])
+      expect(Object.fromEntries(readEnvironment([['a.env', content]]))).toEqual(expected);
+  });
+
   test('a sops that hangs after part of its output is stopped, and that part is not used', async () => {
     writeFileSync(join(root, 'sops'), '#!/bin/sh\necho part; /bin/sleep 600\n');
     chmodSync(join(root, 'sops'), 0o700);
-    await expect(decrypt('a.sops.env', Buffer.from('x'), { path: root })).rejects.toThrow(
+    await expect(decrypt('a.sops.env', Buffer.from('x'), { path: root, timeoutMs: 500 })).rejects.toThrow(
       /^sops timed out after 500 ms$/,
     );
   });

@@ -131,6 +131,18 @@ export async function removeTree(disk: Disk, path: string): Promise<void> {
   disk.rmdir(path);
 }
 
+/** Replaces a private file atomically, even across a crash. The change is durable once the caller has synced the directory. */
+export async function replaceFile(
+  disk: Disk,
+  { path, draft }: { readonly path: string; readonly draft: string },
+  content: Uint8Array | string,
+): Promise<void> {
+  await removeTree(disk, draft);
+  disk.create(draft, content, 0o600);
+  await disk.sync(draft);
+  disk.rename(draft, path);
+}
+
 /** File systems take timestamps from a coarse clock. Some store only whole or even seconds. */
 const tickMs = 20;
 const wholeSecondsTickMs = 2_000;

@@ -1,4 +1,5 @@
 import { clusterOfMemory, type FollowPrefixOptions, type InstanceStatus, type PrefixVersion } from '@skerry/config';
+import { decryptedName } from '@skerry/protocol';
 import type { CommandOutput } from './command-output.ts';
 import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
@@ -7,6 +8,7 @@ import type { Log } from './log.ts';
 import { filesOf, isDecryptedAlike, type Content } from './recorded-secrets.ts';
 import type { Reloader } from './reloader.ts';
 import { secretWarnings } from './secret-warnings.ts';
+import type { CachedVersion, VersionCache } from './version-cache.ts';
 import type { Origin, VersionedDirectory } from './versioned-directory.ts';
 
 export interface InstallerOptions extends Pick<HookOptions, 'env'> {
@@ -25,6 +27,8 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly timeoutMs: number;
   /** Null without `--reload`. */
   readonly reloader: Pick<Reloader, 'prepare' | 'awaitEarlier' | 'run'> | null;
+  /** Absent without `--cache`. */
+  readonly cache?: VersionCache | undefined;
   readonly log: Log;
   /** Called after a repair that the installer makes by itself, and that `followPrefix` therefore does not report. */
   readonly onRepair: (message: string) => void;
@@ -32,6 +36,8 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
 
 /** The state that an earlier agent process left on the disk. `initial` is absent if its files are damaged beyond repair. */
 export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'initialPlaintext' | 'memory'>;
+
+const otherFlags = 'it was written with other flags for decryption';
 
 /** The steps that `followPrefix` runs, one at a time, to put a version into use. A step fails by throwing the reason. */
 export class Installer {
@@ -46,6 +52,8 @@ export class Installer {
   #naming = new Set<string>();
   /** The files of the last version that had a warning about their encryption. */
   #warnedSecrets: ReadonlySet<string> = new Set();
+  /** The origin of the version from `--cache`, which stands in for the record until there is one. */
+  #cachedOrigin: Origin | null = null;
   #returnProblem: string | null = null;
   #hasReloadFailed = false;
 
@@ -77,10 +85,11 @@ export class Installer {
       log('problem', 'cannot start from the version on disk: its record is missing or damaged', { kind: 'initial' });
     await this.discardPlaintext();
     const { record } = directory;
-    const foreign = this.#foreignSource();
-    const memory = (foreign === null && record?.memory) || undefined;
-    const isAlike = record === null || isDecryptedAlike(record, decrypts);
-    let problem = foreign === null ? 'it was written with other flags for decryption' : `it holds ${foreign}`;
+    if (record === null) return this.#startFromCache();
+    const foreign = this.#foreignSource(record);
+    const memory = (foreign === null && record.memory) || undefined;
+    const isAlike = isDecryptedAlike(record, decrypts);
+    let problem = foreign === null ? otherFlags : `it holds ${foreign}`;
     try {
       if (foreign === null && isAlike)
         return { initial: await directory.readStored(), initialPlaintext: directory.readPlaintext(), memory };
@@ -93,7 +102,7 @@ export class Installer {
         const initialPlaintext = directory.readPlaintext();
         // The activation has to decrypt a file, which fails for as long as a key service is down. The link must not
         // stay on a candidate meanwhile.
-        if (initialPlaintext.size < (record?.secrets?.files.length ?? 0)) await this.#returnToRecorded();
+        if (initialPlaintext.size < (record.secrets?.files.length ?? 0)) await this.#returnToRecorded();
         return { initial, initialPlaintext, memory };
       }
     }
@@ -163,7 +172,10 @@ export class Installer {
   }
 
   async keep(version: PrefixVersion): Promise<void> {
-    await this.#directory.save(this.#valid(version), this.#originOf(version));
+    const { cache, decrypts } = this.#options;
+    const origin = this.#originOf(version);
+    await this.#directory.save(this.#valid(version), origin);
+    await cache?.save({ ...origin, values: version.values, decrypts });
   }
 
   /**
@@ -186,6 +198,7 @@ export class Installer {
   async verify(): Promise<string | null> {
     // A staged version may never be activated, even if it passed its check. Its decrypted files must not stay on disk.
     if (this.#directory.hasStaged) await this.discardPlaintext();
+    await this.#options.cache?.maintain();
     const damage = await this.#directory.damage();
     if (damage === null) await this.#maintainReturn();
     else await this.#requireReload();
@@ -252,23 +265,55 @@ export class Installer {
     }
   }
 
-  /** Describes the source of the recorded files if this agent follows another one, and otherwise returns null. */
-  #foreignSource(): string | null {
-    const { record } = this.#directory;
-    if (record === null) return null;
-    const [recorded, own] = [record, { ...this.#options, home: this.home }].map((one) => prefixesOf(one).join(', '));
-    if (recorded !== own) return `the keys of ${recorded}`;
-    const cluster = this.#recordedCluster();
+  /** Without a record, as after a reboot has emptied `--dir`, the cache supplies the initial values. Their activation decrypts them. */
+  #startFromCache(): Inheritance {
+    const { cache, log, decrypts, layers } = this.#options;
+    if (cache === undefined) return {};
+    const refuse = (problem: string): Inheritance => {
+      log('problem', `cannot start from the cache ${cache.path}: ${problem}`, { kind: 'initial' });
+      return {};
+    };
+    let cached: CachedVersion | null;
+    try {
+      cached = cache.read();
+    } catch (error) {
+      return refuse((error as Error).message);
+    }
+    if (cached === null) return {};
+    const { values, decrypts: formats, ...origin } = cached;
+    const foreign = this.#foreignSource(origin);
+    if (foreign !== null) return refuse(`it holds ${foreign}`);
+    if (needsHome(layers)) this.home ??= origin.home;
+    this.#cachedOrigin = origin;
+    const memory = origin.memory || undefined;
+    if ([...values.keys()].some((name) => decryptedName(name, formats) !== decryptedName(name, decrypts)))
+      return { ...refuse(otherFlags), memory };
+    log('cache', `found a stored version in the cache ${cache.path}`);
+    return { initial: values, memory };
+  }
+
+  /** Describes the source of saved values if this agent follows another one, and otherwise returns null. */
+  #foreignSource(origin: Origin): string | null {
+    const home = this.home ?? origin.home;
+    const [saved, own] = [origin, { ...this.#options, home }].map((one) => prefixesOf(one).join(', '));
+    if (saved !== own) return `the keys of ${saved}`;
+    const cluster = clusterOfMemory(origin.memory);
     return cluster === null || cluster === (this.#options.cluster ?? cluster) ? null : `the keys of cluster ${cluster}`;
   }
 
+  get #savedOrigin(): Origin | null {
+    return this.#directory.record ?? this.#cachedOrigin;
+  }
+
   #recordedCluster(): string | null {
-    return clusterOfMemory(this.#directory.record?.memory ?? '');
+    return clusterOfMemory(this.#savedOrigin?.memory ?? '');
   }
 
   #originOf({ memory }: PrefixVersion): Origin {
     const { prefix, layers } = this.#options;
-    const saved = memory === '' && this.#foreignSource() === null ? this.#directory.record?.memory : undefined;
+    const earlier = this.#savedOrigin;
+    const saved =
+      memory === '' && earlier !== null && this.#foreignSource(earlier) === null ? earlier.memory : undefined;
     return { prefix, layers, home: this.home, memory: memory || (saved ?? '') };
   }
 

@@ -1,7 +1,16 @@
 import type { Terminal } from '../base/terminal.ts';
 import { formatJson, visible, type OutputFormat } from '../output/format.ts';
 
-type AgentEvent = 'started' | 'switched' | 'reloaded' | 'state' | 'connected' | 'output' | 'problem' | 'stopped';
+type AgentEvent =
+  | 'started'
+  | 'switched'
+  | 'reloaded'
+  | 'state'
+  | 'connected'
+  | 'cache'
+  | 'output'
+  | 'problem'
+  | 'stopped';
 
 /** `fields` appear only in JSON, so the message repeats the ones that a reader needs. */
 export type Log = (event: AgentEvent, message: string, fields?: object) => void;

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@skerry/client';
 import {
   followPrefix,
+  type EncryptedValue,
   type FollowPrefixOptions,
   type InstanceProblem,
   type PrefixFollower,
@@ -12,12 +13,14 @@ import {
 import { CliError, exitCode } from '../base/exit-code.ts';
 import { CommandOutput } from './command-output.ts';
 import { decrypterOf, formatsOf, type DecryptionOptions } from './decryption.ts';
+import { directoryWarnings } from './directory-warnings.ts';
 import { probeHealth } from './hooks.ts';
 import { describeVersion, Installer, type Inheritance, type InstallerOptions } from './installer.ts';
 import { needsHome, prefixesOf } from './layers.ts';
 import type { MetricsAddress } from './metrics.ts';
 import { Reloader } from './reloader.ts';
 import { requireSops } from './sops.ts';
+import { VersionCache } from './version-cache.ts';
 import { VersionedDirectory, type DirectoryOptions } from './versioned-directory.ts';
 
 export interface AgentOptions
@@ -27,6 +30,8 @@ export interface AgentOptions
     DecryptionOptions,
     Omit<RolloutOptions, 'health'> {
   readonly dir: string;
+  /** The value of `--cache`. */
+  readonly cacheDir: string | undefined;
   readonly reload: string | undefined;
   readonly health: string | undefined;
   readonly logCommandOutput: boolean;
@@ -66,9 +71,12 @@ export async function runAgent(options: AgentOptions): Promise<void> {
     onCleanupError: ({ message }) =>
       options.log('problem', `cannot remove an old version: ${message}`, { kind: 'cleanup' }),
   });
+  let cache: VersionCache | undefined;
   try {
-    await new Agent(directory, options).run();
+    if (options.cacheDir !== undefined) cache = await VersionCache.open(options.cacheDir, options);
+    await new Agent(directory, { ...options, cache }).run();
   } finally {
+    cache?.close();
     directory.close();
   }
 }
@@ -81,6 +89,8 @@ class Agent {
   #client: Client | null = null;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
+  /** The number of files that are being decrypted. */
+  #decrypting = 0;
   #hasExplainedSilence = false;
   #repairs = 0;
   /**
@@ -112,6 +122,8 @@ class Agent {
       const { path, layout } = this.#directory;
       log('started', `keeping ${prefix} in ${path}`, { prefix, dir: path, layout: layout.name });
       if (process.pid === 1 && onceTimeoutMs === null) log('problem', withoutInit, { kind: 'init' });
+      const use = { layout: this.#options.layout, isNotified: this.#options.reload !== undefined };
+      for (const { kind, message } of directoryWarnings(this.#directory, use)) log('problem', message, { kind });
       await this.#warnOfIdentity();
       const inherited = await this.#installer.start();
       const options = this.#followOptions(inherited);
@@ -190,7 +202,7 @@ class Agent {
       ...inherited,
       // With --cluster, the client rejects every other cluster.
       keepCluster: this.#options.cluster === null,
-      decrypt: decrypterOf({ ...this.#options, onOutput: this.#output.onOutput }),
+      decrypt: (ciphertext, value) => this.#decrypt(ciphertext, value),
       decryptFormats: formatsOf(this.#options),
       prefix,
       layers: layers.length === 0 ? undefined : layers,
@@ -241,6 +253,15 @@ class Agent {
     });
   }
 
+  async #decrypt(ciphertext: Uint8Array, value: EncryptedValue): Promise<Uint8Array | string> {
+    this.#decrypting++;
+    try {
+      return await decrypterOf({ ...this.#options, onOutput: this.#output.onOutput })(ciphertext, value);
+    } finally {
+      this.#decrypting--;
+    }
+  }
+
   #probe(probe: string, signal: AbortSignal): Promise<void> {
     const env = { ...this.#options.env, SKERRY_DIR: this.#directory.path };
     return probeHealth(probe, { env, signal, output: this.#output });
@@ -258,7 +279,7 @@ class Agent {
     }
   }
 
-  /** The timeout limits the wait for Skerry. It does not interrupt a check or a reload. */
+  /** The timeout limits the wait for Skerry. It does not interrupt a decryption, a check or a reload. */
   async #syncOnce(follower: PrefixFollower, timeoutMs: number): Promise<void> {
     const { signal, log } = this.#options;
     const deadlineMs = performance.now() + timeoutMs;
@@ -270,7 +291,7 @@ class Agent {
       // `synced` may stay pending while the follower retries a failed check, so the reported problem ends the wait too.
       const failure = reason ?? this.#problems.get('check')?.message;
       if (failure !== undefined) throw new CliError(failure, exitCode.refused);
-    } while (this.#isInStep || (performance.now() < deadlineMs && !isDenied()));
+    } while (this.#isInStep || this.#decrypting > 0 || (performance.now() < deadlineMs && !isDenied()));
     const failure = this.#problems.get('activate');
     if (failure !== undefined) throw new CliError(failure.message, exitCode.refused);
     const problem = this.#problems.get('unreachable') ?? this.#problems.get('behind');

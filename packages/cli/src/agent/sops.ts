@@ -21,7 +21,7 @@ const meanings: Readonly<Record<string, string>> = {
   [noKeyCode]: 'this instance has no usable key for any of the recipients',
 };
 
-/** Throws unless the program is installed. It is not run, because `sops --version` contacts the internet. */
+/** Throws unless the program is installed. It is not run, because `sops --version` contacts the internet by default. */
 export async function requireSops({ env }: Pick<HookOptions, 'env'>): Promise<void> {
   await runHook('test -x "$(command -v sops)"', { name: 'sops', env }).catch(() => {
     throw new CliError('--sops needs the program sops, which is not on the PATH; install it from https://getsops.io');
@@ -45,9 +45,34 @@ export async function decryptSops(
     const code = /exited with (\d+)$/.exec(message)?.[1] ?? '';
     const mayBeIdentity = code === noKeyCode && ageIdentity !== null;
     const meaning =
-      (mayBeIdentity ? await (await import('./age.ts')).identityProblem(ageIdentity) : null) ?? meanings[code];
+      (mayBeIdentity ? await (await import('./age.ts')).identityProblem(ageIdentity) : null) ??
+      (code === noKeyCode && type === 'ini' ? await iniMismatch(ciphertext, { env, timeoutMs, signal }) : null) ??
+      meanings[code];
     throw meaning === undefined ? error : new Error(`${message} (${meaning})`);
   }
+}
+
+/**
+ * SOPS 3.13.0 and 3.13.1 write the newlines in an INI file's metadata in triple quotes, and other releases write `\n`. Those two cannot
+ * read the escapes, and report a missing key (getsops/sops#2188). Returns null unless that explains the failure.
+ */
+async function iniMismatch(
+  ciphertext: Uint8Array,
+  options: Pick<SopsOptions, 'env' | 'timeoutMs'> & Pick<EncryptedValue, 'signal'>,
+): Promise<string | null> {
+  if (!/^\w+_enc *= *-----BEGIN [A-Z ]+-----\\n/m.test(Buffer.from(ciphertext).toString('latin1'))) return null;
+  const output = { isQuoted: false, onOutput: null };
+  const printed = await runFilter('sops --disable-version-check --version', new Uint8Array(), {
+    ...options,
+    name: 'sops',
+    output,
+  }).catch(() => '');
+  const release = /^sops (3\.13\.[01])\b/.exec(printed.toString())?.[1];
+  if (release === undefined) return null;
+  return (
+    `SOPS ${release} cannot decrypt the INI files of other releases; ` +
+    `install SOPS 3.13.2 or later on this instance, or encrypt the file with ${release}`
+  );
 }
 
 /** Keys that `sops` would miss in the file reach it through its environment, so that no copy of them is written to a disk. */

@@ -58,11 +58,7 @@ export class SpareCopy {
     const content = contentOrNull(this.#path) ?? new Uint8Array();
     const files = new Map<string, Uint8Array>();
     try {
-      for (const reader = new ByteReader(content); reader.remaining > 0;) {
-        const path = reader.text();
-        if (reader.bool()) files.set(path, reader.bytes());
-        else files.delete(path);
-      }
+      applyChanges(new ByteReader(content), files);
       return { files, bytes: content.length };
     } catch {
       // The log is damaged. A size of -1 matches no file, so the next update rewrites the log.
@@ -76,7 +72,16 @@ function gainsEncryptedFile(before: FileSet, after: FileSet): boolean {
   return [...after.keys()].some((path) => !before.has(path) && decryptedName(path) !== path);
 }
 
-function encodeChanges(before: FileSet, after: FileSet): Uint8Array {
+/** Reads the rest of the input, which `encodeChanges` wrote. Throws if it is damaged. */
+export function applyChanges(reader: ByteReader, files: Map<string, Uint8Array>): void {
+  while (reader.remaining > 0) {
+    const path = reader.text();
+    if (reader.bool()) files.set(path, reader.bytes());
+    else files.delete(path);
+  }
+}
+
+export function encodeChanges(before: FileSet, after: FileSet): Uint8Array {
   const writer = new ByteWriter();
   for (const path of before.keys()) if (!after.has(path)) writer.text(path).bool(false);
   for (const [path, content] of after) {

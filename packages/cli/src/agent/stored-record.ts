@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { contentOrNull, lstatOrNull, removeTree, type Disk } from './disk.ts';
+import { contentOrNull, lstatOrNull, replaceFile, type Disk } from './disk.ts';
 import { isRecordedSecrets, type RecordedSecrets } from './recorded-secrets.ts';
 
 /** The last good stored version. */
@@ -109,12 +109,8 @@ export class RecordFile {
   }
 
   async #replace(name: string, content: Uint8Array | string): Promise<string> {
-    const { disk } = this.#options;
-    const [draft, path] = [join(this.#statePath, 'draft'), join(this.#statePath, name)];
-    await removeTree(disk, draft);
-    disk.create(draft, content, 0o600);
-    await disk.sync(draft);
-    disk.rename(draft, path);
+    const path = join(this.#statePath, name);
+    await replaceFile(this.#options.disk, { path, draft: join(this.#statePath, 'draft') }, content);
     return path;
   }
 

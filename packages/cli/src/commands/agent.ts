@@ -29,6 +29,7 @@ import {
 interface AgentFlags extends ConnectionFlags {
   readonly prefix: string;
   readonly dir: string;
+  readonly cache?: string;
   readonly layout?: LayoutName;
   readonly layers?: readonly string[];
   readonly mode?: number;
@@ -59,7 +60,7 @@ check, reload or health check fails on the candidate of a staged rollout, it ret
 and the rollout is aborted. It also returns to that version when it stops or restarts, even while Skerry is unreachable.
 Every few seconds, it restores deleted or edited files and reloads.
 
-With --layout volume, --dir is a directory that changes like a Kubernetes ConfigMap volume, which file watchers can
+With --layout volume, --dir is a directory whose files link to the current version, which file watchers can
 follow. This is the default if --dir is an empty directory or already has that layout. With --layout link, --dir is a
 symbolic link, and its parent directory must be writable.
 
@@ -72,6 +73,9 @@ unhealthy, until its own cluster is back or --cluster names the other one.
 With --age-identity or --sops, layers are merged by the decrypted names, and a version that cannot be decrypted fails
 like a check. sops gets the identity as SOPS_AGE_KEY_FILE, and finds other keys as usual. While a version has secrets,
 the output of commands is discarded, because it could contain them.
+
+--cache keeps the last good stored version on a disk, as Skerry stores it. If a reboot empties --dir, the agent decrypts
+that version again, and starts without Skerry. Each agent needs its own directory.
 
 In a pattern of --executable, * matches within one segment of a file's path, and ** matches anything.
 
@@ -94,6 +98,7 @@ export function agentCommand(context: CliContext): Command {
     .option('--layers <directories>', 'merge these directories of the prefix, such as default,{region}', parseLayers)
     .option('--mode <octal>', 'permissions of the files (default: 600)', parseMode)
     .option('--executable <pattern>', 'make the matching files executable; repeatable', parsePatterns)
+    .option('--cache <directory>', 'keep the stored values here, still encrypted, to start without Skerry', parseText)
     .option('--age-identity <file>', 'decrypt each NAME.age to NAME with the keys in this file', parseText)
     .option('--sops', 'decrypt each NAME.sops.EXT to NAME.EXT by running sops')
     .option('--log-command-output', 'log what the commands and sops print, even if it may contain secrets')
@@ -111,7 +116,7 @@ export function agentCommand(context: CliContext): Command {
     .option('--timeout <ms>', 'with --once, how long to wait for Skerry (default: 10s)', parseDuration)
     .addHelpText('after', help);
   groupOptions(command, {
-    'Write the files:': ['--prefix', '--dir', '--layout', '--layers', '--mode', '--executable'],
+    'Write the files:': ['--prefix', '--dir', '--layout', '--layers', '--mode', '--executable', '--cache'],
     'Check and reload the application:': ['--check', '--reload', '--command-timeout', '--log-command-output'],
     'Report health to rollouts:': [
       '--instance',
@@ -149,6 +154,7 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
   await runAgent({
     prefix: flags.prefix,
     dir: flags.dir,
+    cacheDir: flags.cache,
     layout: flags.layout,
     layers: flags.layers ?? [],
     home: resolveHome(flags, terminal.env),

@@ -105,7 +105,10 @@ test('the limits of an environment count bytes', () => {
 });
 
 test('any value on one line is literal in single quotes', () => {
-  const unit = fc.oneof(fc.constantFrom(...'\'"\\n#$ =\t\u2028'.split('')), fc.string({ unit: 'grapheme', maxLength: 1 }));
+  const unit = fc.oneof(
+    fc.constantFrom(...'\'"\\n#$ =\t\u2028'.split('')),
+    fc.string({ unit: 'grapheme', maxLength: 1 }),
+  );
   fc.assert(
     fc.property(fc.string({ unit }), (value) => {
       expect(variablesOf(`A='${value}'\r\n`)).toEqual({ A: value });

@@ -1,4 +1,11 @@
-import { decodeSchemaRecord, parseRecordKey, recordsUnder, schemaKeys, type SchemaKeys, type TxnOperation } from '@skerry/protocol';
+import {
+  decodeSchemaRecord,
+  parseRecordKey,
+  recordsUnder,
+  schemaKeys,
+  type SchemaKeys,
+  type TxnOperation,
+} from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 
 /* How a request changes the schema records of prefixes. Only a set, a delete and a transaction can name a record. */
