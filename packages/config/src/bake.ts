@@ -20,6 +20,8 @@ export class Bake {
   confirms: readonly string[] = [];
   /** Why the trial failed on this instance. */
   failure: string | null = null;
+  /** The application is starting, so the bake time begins with the first check that passes. */
+  #isStarting = false;
   #appliedMs: number | null = null;
   #failedAfterMs: number | null = null;
   /** A passing check that begins at this time or later completes the bake. */
@@ -45,7 +47,8 @@ export class Bake {
     if (effect === before || (before !== null && effect.indexes.every((index) => before.indexes.includes(index))))
       return;
     this.#appliedMs ??= nowMs;
-    this.#bakedMs = this.isRecovering ? Number.POSITIVE_INFINITY : nowMs + this.trial.bakeMs;
+    this.#isStarting = this.#health.isStarting;
+    this.#bakedMs = this.isRecovering || this.#isStarting ? Number.POSITIVE_INFINITY : nowMs + this.trial.bakeMs;
     this.confirms = [];
     this.#health.restart();
   }
@@ -65,7 +68,8 @@ export class Bake {
     const { hasMissed, reason, begun } = this.#health;
     if (hasMissed) return this.isRecovering ? null : reason;
     if (this.isRecovering) this.#bakedMs = nowMs + this.trial.bakeMs;
-    this.isRecovering = false;
+    else if (this.#isStarting) this.#bakedMs = nowMs + this.trial.bakeMs;
+    this.isRecovering = this.#isStarting = false;
     // Checks do not overlap, so the one that passed is the last that began.
     const followed = [...this.#calls].filter(([, before]) => before < begun).map(([nonce]) => nonce);
     if (this.isBaked && followed.some((nonce) => !this.confirms.includes(nonce))) this.confirms = followed;

@@ -11,8 +11,10 @@ import { Instance } from './instance.ts';
 import { Layers } from './layers.ts';
 import { decodeMemory, savedKeyVersion, withTypes } from './memory.ts';
 import { PrefixVersions } from './prefix-versions.ts';
+import { restartLimitsOf } from './restart-limits.ts';
 import { noSecrets, type Secrets } from './secrets.ts';
 import { causeOf, followSource, type Source } from './source.ts';
+import type { Steps } from './step-runner.ts';
 import type { Layered } from './stored-versions.ts';
 import { passed, systemRuntime } from './timing.ts';
 import { versionOf } from './version.ts';
@@ -50,43 +52,18 @@ class Follower implements PrefixFollower {
   #wrongCluster: string | null = null;
 
   constructor(source: Source<InstanceClient>, options: FollowPrefixOptions) {
-    const { prefix, initial, memory = '', check, activate, keep, verify, verifyIntervalMs, onStatus } = options;
+    const { prefix, initial, memory = '', command } = options;
     const runtime = options.runtime ?? (typeof source === 'function' ? systemRuntime : source.runtime);
     this.#options = options;
     this.#runtime = runtime;
     const versions = new PrefixVersions(options);
-    let activeSecrets = noSecrets;
     this.#layers = new Layers(bindingOfLayers(prefix, options.layers), {
       runtime,
       decrypts: versions.formats,
       keepsCluster: options.keepCluster === true,
       onNotice: (notice) => this.#tell(notice),
     });
-    this.#instance = new Instance<Secrets>(
-      { ...options, runtime },
-      {
-        check: async (version, known, signal) => {
-          const secrets = await versions.decrypt(version, known, signal);
-          const converted = versions.convert(version, secrets);
-          await check?.(converted, signal);
-          return secrets;
-        },
-        activate: async (version, secrets, signal) => {
-          activeSecrets = await versions.complete(version, secrets, signal);
-          await activate(versions.convert(version, activeSecrets), signal);
-        },
-        keep: async (version, secrets) => {
-          await keep?.(versions.convert(version, await versions.complete(version, secrets, this.#ended.signal)));
-        },
-        withdraw: options.withdraw,
-        verify: verify && ((version) => verify(versions.convert(version, activeSecrets))),
-        verifyIntervalMs,
-        isCheckFinal: () => false,
-        isStopAlwaysClean: false,
-        onStatus: (status) => onStatus?.(this.#withWrongCluster(status)),
-        onProblem: (problem) => this.#tell(problem),
-      },
-    );
+    this.#instance = new Instance({ ...options, runtime }, this.#stepsOf(versions));
     this.synced = new Promise((resolve) => {
       this.#onSynced = resolve;
     });
@@ -94,7 +71,7 @@ class Follower implements PrefixFollower {
       [...(initial ?? [])].map(([name, bytes]): [string, Raw] => [name, { kind: 'register', bytes }]),
     );
     this.#layers.memory = decodeMemory(memory, values);
-    if (initial !== undefined)
+    if (initial !== undefined && (command === undefined || initial.size > 0))
       this.#instance.seed(
         {
           ...versionOf(withTypes(values, this.#layers.memory)),
@@ -122,12 +99,52 @@ class Follower implements PrefixFollower {
   }
 
   exited(reason: string): void {
-    this.#options.command?.onEnd(reason);
+    this.#instance.exited(reason);
   }
 
   async close(): Promise<void> {
     await this.#stop();
     await this.#following;
+  }
+
+  #stepsOf(versions: PrefixVersions): Steps<Secrets> {
+    const options = this.#options;
+    const { prefix, command, check, activate, restarts, keep, verify, verifyIntervalMs, onStatus } = options;
+    const limits = restartLimitsOf(options);
+    let activeSecrets = noSecrets;
+    return {
+      check: async (version, known, signal) => {
+        if (command !== undefined && version.entries.size === 0)
+          throw new Error(`there are no keys under ${prefix}, so the command is not started`);
+        const secrets = await versions.decrypt(version, known, signal);
+        const converted = versions.convert(version, secrets);
+        await check?.(converted, signal);
+        return secrets;
+      },
+      activate: async (version, secrets, signal) => {
+        activeSecrets = await versions.complete(version, secrets, signal);
+        await activate(versions.convert(version, activeSecrets), signal);
+      },
+      keep: async (version, secrets) => {
+        await keep?.(versions.convert(version, await versions.complete(version, secrets, this.#ended.signal)));
+      },
+      withdraw: options.withdraw,
+      // An instance that does not register cannot claim a slot.
+      limits: options.register === false && command === undefined ? { ...limits, budget: null } : limits,
+      restarts: (version, secrets) => {
+        try {
+          return restarts?.(versions.convert(version, versions.known(secrets))) !== false;
+        } catch {
+          return true;
+        }
+      },
+      verify: verify && ((version) => verify(versions.convert(version, activeSecrets))),
+      verifyIntervalMs,
+      isCheckFinal: () => false,
+      isStopAlwaysClean: false,
+      onStatus: (status) => onStatus?.(this.#withWrongCluster(status)),
+      onProblem: (problem) => this.#tell(problem),
+    };
   }
 
   /** The instance stays registered during its last health check, because the result decides how the registration ends. */
@@ -178,6 +195,8 @@ class Follower implements PrefixFollower {
     const doubt = isDoubted ? `${region} has no keys under ${this.#options.prefix}; keeping the earlier values` : null;
     this.#noteBehind(gap ?? (isBehind ? `${region} may lack data` : doubt));
     if (isDoubted) return;
+    // A command would fail on an empty prefix, although the keys may still arrive.
+    if (this.#options.command !== undefined && !isTrusted && isBehind && state.version.entries.size === 0) return;
     this.#mayRegister ||= isTrusted || !isBehind;
     await this.#instance.take(state);
     if (gap === null) this.#onSynced(this.#instance.failure);

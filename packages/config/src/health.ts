@@ -8,6 +8,8 @@ interface HealthOwner {
   /** No check starts while this is true. */
   readonly isBusy: () => boolean;
   readonly onResult: () => void;
+  /** After a switch, misses do not count for this long, or until a check passes. */
+  readonly startTimeoutMs: number;
 }
 
 /** How often a check that cannot wait for its interval is attempted while the instance is busy. */
@@ -24,6 +26,7 @@ export class Health {
   readonly #timeoutMs: number;
   readonly #missesMax: number;
   #misses = 0;
+  #startUntilMs = Number.NEGATIVE_INFINITY;
   #isChecking = false;
   /** The next check does not wait for the interval. */
   #isUrgent = false;
@@ -35,6 +38,8 @@ export class Health {
   passedMs: number | null = null;
   /** Why the health checks fail. The first reason stays until a check passes, because each change rewrites the report. */
   reason: string | null = null;
+  /** The latest check since the restart was a miss, whether or not it counts. */
+  hasMissed = false;
 
   constructor(options: RolloutOptions, owner: HealthOwner) {
     const { health, healthIntervalMs = 1_000, healthMisses = 3 } = options;
@@ -55,9 +60,16 @@ export class Health {
     return this.#check !== undefined;
   }
 
-  /** The latest check since the restart was a miss. */
-  get hasMissed(): boolean {
-    return this.#misses > 0;
+  /** The application is within its start timeout, and no check has passed yet. */
+  get isStarting(): boolean {
+    return this.#owner.runtime.nowMs() < this.#startUntilMs;
+  }
+
+  /** Begins the start timeout, after a switch. */
+  beginStart(): void {
+    const { runtime, startTimeoutMs } = this.#owner;
+    if (this.hasCheck) this.#startUntilMs = runtime.nowMs() + startTimeoutMs;
+    this.restart();
   }
 
   /** Starts a check now, or as soon as the running one has ended. */
@@ -72,6 +84,7 @@ export class Health {
   restart(): void {
     this.stop();
     this.#misses = 0;
+    this.hasMissed = false;
     this.reason = null;
     this.passedMs = this.#check === undefined ? this.#owner.runtime.nowMs() : null;
     this.#schedule(0);
@@ -111,7 +124,9 @@ export class Health {
     const end = (miss: string | null): void => {
       if (over.signal.aborted) return;
       this.#cancel();
-      this.#misses = miss === null ? 0 : this.#misses + 1;
+      this.hasMissed = miss !== null;
+      if (miss === null) this.#startUntilMs = Number.NEGATIVE_INFINITY;
+      this.#misses = miss === null || this.isStarting ? 0 : this.#misses + 1;
       this.reason = this.#misses < this.#missesMax ? null : (this.reason ?? miss);
       if (miss === null) this.passedMs = startMs;
       this.#schedule(this.#isUrgent ? 0 : startMs + this.#intervalMs - runtime.nowMs());

@@ -1,4 +1,5 @@
 import { unreachable } from '@skerry/base';
+import type { Refusal, Start } from './start.ts';
 import type { Version } from './version.ts';
 
 /* The states of an instance, and the questions that other modules ask about them. `instance-transition.ts` has the changes. */
@@ -69,19 +70,25 @@ export type Application<T> = Settled<T> | Activating<T> | Failing;
 /**
  * - `open`: the instance follows the stored values and the rollouts.
  * - `closing`: the instance has stopped, and takes one more step if the application may run a candidate.
- * - `closed`: that step has begun. It is not retried.
+ * - `closed`: that step has begun, and is not retried. An instance with a command takes no such step.
  */
 type Lifecycle = 'open' | 'closing' | 'closed';
 
 export interface InstanceState<T> {
   readonly lifecycle: Lifecycle;
   readonly application: Application<T>;
-  /** The version to return to: the last stored or promoted one that was active, or was kept while a candidate ran. */
+  /** The version to return to: the last stored or promoted one that was active, or was kept while a candidate ran. With a budget, it has started. */
   readonly good: Checked<T> | null;
   /** The last version that passed its check or was found damaged. Its activation needs no further check. */
   readonly checked: Checked<T> | null;
   /** The revision of the stored version that was last kept. */
   readonly keptRevision: string | null;
+  /** The digest of that version, or of the one that an earlier process kept. */
+  readonly keptDigest: string | null;
+  /** The progress of the application since its last switch. Null without a budget. */
+  readonly start: Start | null;
+  /** The failure of the stored version to start here. Null once it has started, or another version is stored. */
+  readonly refusal: Refusal | null;
 }
 
 export const initialState: InstanceState<never> = {
@@ -90,6 +97,9 @@ export const initialState: InstanceState<never> = {
   good: null,
   checked: null,
   keptRevision: null,
+  keptDigest: null,
+  start: null,
+  refusal: null,
 };
 
 /** The version that the application is known to run. During an activation, that is still the previous version. */

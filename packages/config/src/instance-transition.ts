@@ -1,4 +1,4 @@
-import { assert, unreachable } from '@skerry/base';
+import { assert, assertPresent, unreachable } from '@skerry/base';
 import {
   activeOf,
   announcedOf,
@@ -10,6 +10,7 @@ import {
   type InstanceState,
   type Settled,
 } from './instance-state.ts';
+import { afterProbe, type Probe } from './start.ts';
 import type { Version } from './version.ts';
 
 /** The stored values or the records of a rollout may have changed. */
@@ -34,14 +35,30 @@ type SettledEvent<T> =
   /** The installed files differ from `target`, the active version. */
   | { readonly kind: 'damaged'; readonly target: Checked<T> };
 
+/** These events occur only with a budget. */
+type StartEvent =
+  /** An activation has succeeded. */
+  | { readonly kind: 'startBegan'; readonly nowMs: number; readonly wasUp: boolean }
+  | ({ readonly kind: 'probed' } & Probe)
+  | { readonly kind: 'startOverdue' }
+  /** The activation or the start of this version has failed, or the command has exited on a candidate. */
+  | { readonly kind: 'startFailed'; readonly digest: string; readonly reason: string; readonly isStored: boolean }
+  /** The stored values have this digest. */
+  | { readonly kind: 'storedSeen'; readonly digest: string }
+  /** The command is not running, and nothing is left to start. */
+  | { readonly kind: 'ended'; readonly reason: string };
+
 export type InstanceEvent<T> =
+  /** The instance has a budget. This is its first event. */
+  | { readonly kind: 'budgeted' }
   /** `target` is the last good version of an earlier process. */
   | { readonly kind: 'seeded'; readonly target: Checked<T> }
   | { readonly kind: 'checked'; readonly target: Checked<T> }
-  | { readonly kind: 'kept'; readonly target: Checked<T>; readonly revision: string }
+  | { readonly kind: 'kept'; readonly target: Checked<T>; readonly revision: string | null }
   | { readonly kind: 'failureReported' }
   | { readonly kind: 'closeRequested' }
   | { readonly kind: 'lastStepBegan' }
+  | StartEvent
   | Reviewed
   | ActivationEvent
   | SettledEvent<T>;
@@ -50,12 +67,14 @@ export type InstanceEvent<T> =
 export function transition<T>(state: InstanceState<T>, event: InstanceEvent<T>): InstanceState<T> {
   const { application } = state;
   switch (event.kind) {
+    case 'budgeted':
+      return { ...state, start: { kind: 'down', failure: null } };
     case 'seeded':
-      return { ...state, good: state.good ?? event.target };
+      return state.good === null ? { ...state, good: event.target, keptDigest: event.target.version.digest } : state;
     case 'checked':
       return { ...state, checked: event.target };
     case 'kept':
-      return { ...state, good: event.target, keptRevision: event.revision };
+      return { ...state, good: event.target, keptRevision: event.revision, keptDigest: event.target.version.digest };
     case 'reviewed':
       return review(state, event);
     case 'activationBegan':
@@ -66,6 +85,13 @@ export function transition<T>(state: InstanceState<T>, event: InstanceEvent<T>):
     case 'activationSucceeded':
     case 'activationFailed':
       return fromActivating(state, event);
+    case 'startBegan':
+    case 'probed':
+    case 'startOverdue':
+    case 'startFailed':
+    case 'storedSeen':
+    case 'ended':
+      return withStart(state, event);
     case 'failureReported':
       assert(application.kind === 'failing', 'no activation has failed', { state: application.kind });
       return { ...state, application: application.next };
@@ -90,6 +116,7 @@ function fromSettled<T>(state: InstanceState<T>, event: SettledEvent<T>): Instan
       return {
         ...state,
         application: event.hasSucceeded ? { kind: 'inactive', failure: failureOf(from) } : deactivated(from),
+        start: state.start && { kind: 'down', failure: 'there is no good stored version to return to' },
       };
     case 'damaged':
       return { ...state, application: deactivated(from), checked: event.target };
@@ -108,11 +135,50 @@ function fromActivating<T>(state: InstanceState<T>, event: ActivationEvent): Ins
     case 'activationSucceeded':
       return isCandidate
         ? { ...state, application: { kind: 'candidate', active: target } }
-        : { ...state, application: { kind: 'stored', active: target }, good: target };
+        : {
+            ...state,
+            application: { kind: 'stored', active: target },
+            good: state.start === null ? target : state.good,
+          };
     case 'activationFailed': {
       const next = deactivated(from, event.reason);
       return { ...state, application: { kind: 'failing', next, announced: announcedOf(from) } };
     }
+    default:
+      return unreachable(event);
+  }
+}
+
+function withStart<T>(state: InstanceState<T>, event: StartEvent): InstanceState<T> {
+  const { application, start, good, refusal } = state;
+  assert(start !== null, 'the instance has no budget', { event: event.kind });
+  switch (event.kind) {
+    case 'startBegan': {
+      const { version } = assertPresent(activeOf(application), 'a start follows an activation');
+      const progress = { hasPassed: false, passingSinceMs: null, isOverdue: false };
+      return { ...state, start: { kind: 'starting', version, sinceMs: event.nowMs, wasUp: event.wasUp, ...progress } };
+    }
+    case 'probed': {
+      const next = afterProbe(start, event);
+      const isLifted = next.kind === 'started' && next.version.digest === refusal?.digest;
+      return { ...state, start: next, refusal: isLifted ? null : refusal };
+    }
+    case 'startOverdue':
+      return start.kind === 'starting' ? { ...state, start: { ...start, isOverdue: true } } : state;
+    case 'startFailed': {
+      const { digest, reason } = event;
+      const isRefused = event.isStored && good !== null && good.version.digest !== digest;
+      const tries = 1 + (refusal?.digest === digest ? refusal.tries : 0);
+      return {
+        ...state,
+        start: { kind: 'down', failure: reason },
+        refusal: isRefused ? { digest, reason, tries } : refusal,
+      };
+    }
+    case 'storedSeen':
+      return refusal === null || refusal.digest === event.digest ? state : { ...state, refusal: null };
+    case 'ended':
+      return { ...state, lifecycle: 'closed', start: { kind: 'down', failure: event.reason } };
     default:
       return unreachable(event);
   }
@@ -138,5 +204,6 @@ function review<T>(state: InstanceState<T>, { wanted, hasTrial, isPromoted }: Re
   const { rollout } = active.version;
   if (rollout !== null && !isPromoted(rollout)) return { ...state, application: { kind: 'candidate', active } };
   // An outdated stored version that is still active must not replace a newer one that was kept for a candidate.
-  return { ...state, application: { kind: 'stored', active }, good: isWanted || rollout !== null ? active : good };
+  const isGood = state.start === null ? isWanted || rollout !== null : state.start.kind === 'started';
+  return { ...state, application: { kind: 'stored', active }, good: isGood ? active : good };
 }

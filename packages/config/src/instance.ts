@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { utf8Length } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
-import { prefixProblem, rolloutKeys } from '@skerry/protocol';
+import { prefixProblem, rolloutKeys, type RolloutKeys } from '@skerry/protocol';
 import { Bake } from './bake.ts';
 import { Candidates } from './candidates.ts';
 import { DamageWatch } from './damage-watch.ts';
@@ -18,8 +18,10 @@ import {
 import { evidenceOf, shorten, statusOf, type Facts } from './instance-status.ts';
 import { transition, type InstanceEvent } from './instance-transition.ts';
 import type { InstanceClient, InstanceStatus, RolloutOptions } from './instance-types.ts';
-import { nextStep, type Goal } from './next-step.ts';
+import { dueStep, nextStep, type Goal, type Situation } from './next-step.ts';
 import { Reporter } from './reporter.ts';
+import { noRestartLimits } from './restart-limits.ts';
+import { Restarts } from './restarts.ts';
 import { Retries } from './retries.ts';
 import { causeOf } from './source.ts';
 import { StepRunner, type Steps } from './step-runner.ts';
@@ -42,6 +44,8 @@ export class Instance<T> {
   readonly #retries: Retries;
   readonly #damage: DamageWatch;
   readonly #runner: StepRunner<T>;
+  /** Null without a budget. */
+  readonly #restarts: Restarts<T> | null;
   /** Changes only through {@link transition}. */
   #state: InstanceState<T> = initialState;
   /** The latest state of the stored keys. Null until it has arrived, as is the goal. */
@@ -68,48 +72,35 @@ export class Instance<T> {
     this.#steps = steps;
     this.#retries = new Retries(() => runtime.nowMs());
     this.#candidates = new Candidates(prefix);
-    this.#health = new Health(options, { runtime, isBusy: () => this.#isActivating, onResult: () => this.#onHealth() });
-    this.#reporter = new Reporter({
-      name,
+    this.#health = new Health(options, {
       runtime,
-      keys: rolloutKeys(prefix),
-      candidates: this.#candidates,
-      report: () => ({
-        reads: this.#stored === null ? [] : readsOf(this.#stored),
-        ...evidenceOf(this.#facts(), runtime.nowMs()),
-        ...(this.#candidates.declined !== null && { declines: this.#candidates.declined }),
-        hasCheck: this.#health.hasCheck,
-      }),
-      onRecords: () => this.#update(),
-      onUnregistered: () => {
-        this.#candidates.unregister();
-        this.#update();
-      },
-      onError: (error) => {
-        const cause = causeOf(error);
-        if (cause.message !== this.#lastError)
-          steps.onProblem({ kind: 'report', ...cause, message: `cannot take part in rollouts: ${cause.message}` });
-        this.#lastError = cause.message;
-      },
+      startTimeoutMs: steps.limits?.startTimeoutMs ?? 0,
+      isBusy: () => this.#isActivating,
+      onResult: () => this.#onHealth(),
     });
+    this.#restarts = this.#newRestarts(name, rolloutKeys(prefix));
+    this.#reporter = this.#newReporter(name, rolloutKeys(prefix));
     this.#damage = new DamageWatch(steps, runtime, () => this.#update());
     this.#runner = new StepRunner(steps, {
       runtime,
       health: this.#health,
       retries: this.#retries,
       damage: this.#damage,
+      restarts: this.#restarts,
       closed: this.#closed.signal,
       state: () => this.#state,
       goal: () => this.#goal,
       apply: (event) => this.#apply(event),
       isOnTrial: ({ rollout }) => rollout === this.#candidates.trial?.id,
       isBaking: () => this.#running !== null,
-      onSlowActivation: () => this.#publish(),
+      onActivating: () => this.#publish(),
       onDamage: () => {
         if (this.#bake !== null) this.#bake.effect = null;
       },
       onTrialFailure: (reason) => this.#fail(reason),
     });
+    // The first start of a command waits only for a limited time. The caller offers its last good version first.
+    if (steps.limits?.budget?.command !== undefined) queueMicrotask(() => this.#update());
   }
 
   get status(): InstanceStatus {
@@ -120,7 +111,8 @@ export class Instance<T> {
   get failure(): string | null {
     const digest = this.#goal?.wanted.digest;
     const retried = this.#retries.reasonOf('check', digest) ?? this.#retries.reasonOf('activate', digest);
-    return retried ?? failureOf(this.#state.application);
+    const { application, start } = this.#state;
+    return retried ?? failureOf(application) ?? (start?.kind === 'down' ? start.failure : null);
   }
 
   /** Offers the last good stored version of an earlier process. */
@@ -134,6 +126,11 @@ export class Instance<T> {
     this.#stored = state;
     this.#update();
     await this.#working;
+  }
+
+  /** The supervised command has exited by itself. */
+  exited(reason: string): void {
+    this.#restarts?.exited(reason);
   }
 
   /**
@@ -151,6 +148,7 @@ export class Instance<T> {
     } finally {
       over.abort();
       await reporting;
+      if (this.#restarts !== null) await this.#restarts.records.settled();
     }
   }
 
@@ -163,11 +161,64 @@ export class Instance<T> {
     const bake = this.#bake;
     const isTesting = this.#isOnCandidate && !!this.#candidates.trial?.effect.indexes.length;
     if (!isTesting || !this.#health.hasCheck || this.#running?.isRecovering === true) return null;
+    if (this.#health.isStarting || this.#restarts?.hasEnded === true) return null;
     return this.#lastMiss().then((miss) => {
       // An instance that was unhealthy before the trial cannot blame the candidate.
       if (miss !== null && bake === this.#bake && bake?.isRecovering === false)
         this.#fail(`the last health check before a stop failed: ${miss}`);
       return miss === null;
+    });
+  }
+
+  #newRestarts(name: string, keys: RolloutKeys): Restarts<T> | null {
+    const { limits, restarts, onProblem } = this.#steps;
+    if (limits?.budget == null) return null;
+    return new Restarts<T>(limits.budget, {
+      name,
+      keys,
+      runtime: this.#runtime,
+      health: this.#health,
+      state: () => this.#state,
+      apply: (event) => this.#apply(event),
+      update: () => this.#update(),
+      trial: () => this.#candidates.trial?.id ?? null,
+      isRecovering: () => this.#isOnCandidate && this.#running?.isRecovering === true,
+      failure: () => this.failure,
+      restarts: ({ version, value }) => restarts?.(version, value) ?? true,
+      onTrialFailure: (reason) => this.#fail(reason),
+      onProblem,
+    });
+  }
+
+  #newReporter(name: string, keys: RolloutKeys): Reporter {
+    const [runtime, steps, restarts] = [this.#runtime, this.#steps, this.#restarts];
+    const { restartMs, budget } = steps.limits ?? noRestartLimits;
+    return new Reporter({
+      name,
+      runtime,
+      keys,
+      candidates: this.#candidates,
+      report: () => ({
+        reads: this.#stored === null ? [] : readsOf(this.#stored),
+        ...evidenceOf(this.#facts(), runtime.nowMs()),
+        ...(this.#candidates.declined !== null && { declines: this.#candidates.declined }),
+        hasCheck: this.#health.hasCheck,
+        ...(budget !== null && { maxUnavailable: budget.maxUnavailable }),
+        ...(restartMs > 0 && { restartMs }),
+      }),
+      onSession: restarts === null ? undefined : (session) => restarts.records.attach(session),
+      isSlotInUse: () => restarts?.isSlotInUse === true,
+      onRecords: () => this.#update(),
+      onUnregistered: () => {
+        this.#candidates.unregister();
+        this.#update();
+      },
+      onError: (error) => {
+        const cause = causeOf(error);
+        if (cause.message !== this.#lastError)
+          steps.onProblem({ kind: 'report', ...cause, message: `cannot take part in rollouts: ${cause.message}` });
+        this.#lastError = cause.message;
+      },
     });
   }
 
@@ -177,16 +228,18 @@ export class Instance<T> {
     if (miss === null || !wasActivating) return miss;
     // An application that a reload restarts is down for a moment.
     await this.#working;
-    return this.#health.checkOnce();
+    return this.#health.isStarting ? null : this.#health.checkOnce();
   }
 
   /**
-   * Stops the instance. The application first returns to stored values, because nothing would supervise a candidate.
+   * Stops the instance. The application first returns to stored values, because nothing would supervise a candidate, unless it is a command that stops too.
    * `isHealthy` is the result of {@link checkBeforeStop}.
    */
   async close(isHealthy = true): Promise<void> {
-    if (this.#steps.isStopAlwaysClean || (isHealthy && !this.#isSuspect)) this.#reporter.leave();
+    const isClean = isHealthy && !this.#isSuspect && this.#restarts?.hasEnded !== true;
+    if (this.#steps.isStopAlwaysClean || isClean) this.#reporter.leave();
     this.#apply({ kind: 'closeRequested' });
+    this.#restarts?.close();
     this.#closed.abort();
     this.#runner.abortCheck();
     this.#health.stop();
@@ -199,7 +252,9 @@ export class Instance<T> {
   /** The checks have not confirmed the candidate that runs, so it may be the reason for a stop. */
   get #isSuspect(): boolean {
     const bake = this.#running;
-    return !!bake?.effect?.indexes.length && (bake.isRecovering || this.#health.hasMissed);
+    return (
+      !!bake?.effect?.indexes.length && (bake.isRecovering || (this.#health.hasMissed && !this.#health.isStarting))
+    );
   }
 
   /** The bake of the open trial, while its candidate is active. */
@@ -222,7 +277,11 @@ export class Instance<T> {
   #facts(): Facts {
     const { application, good } = this.#state;
     const [active, announced] = [activeOf(application), announcedOf(application)];
-    const version = announced ?? active?.version ?? null;
+    const restart = this.#restarts?.facts;
+    // While a repair waits for its slot, the application still runs the damaged version.
+    const damaged = restart !== undefined && restart.start.kind !== 'down' ? restart.start.version : null;
+    const version = announced ?? active?.version ?? damaged;
+    const hasStarted = restart === undefined || (restart.start.kind === 'started' && restart.flags.starting !== true);
     const rollout = version?.rollout ?? null;
     const isPromoted = rollout !== null && (this.#candidates.isPromoted(rollout) || rollout === good?.version.rollout);
     const running = this.#running;
@@ -234,8 +293,9 @@ export class Instance<T> {
       isTrialOpen: this.#bake?.trial === this.#candidates.trial,
       unpromoted: running?.trial.id ?? (isPromoted ? null : rollout),
       problem: this.failure ?? this.#health.reason,
-      isConfirmed: isLoaded && this.#health.passedMs !== null,
-      note: this.#stored?.gap ?? this.#damage.noteOn(version?.digest ?? null),
+      isConfirmed: isLoaded && hasStarted && this.#health.passedMs !== null,
+      note: this.#stored?.gap ?? restart?.note ?? this.#damage.noteOn(version?.digest ?? null),
+      flags: restart?.flags,
     };
   }
 
@@ -270,9 +330,11 @@ export class Instance<T> {
     if (checking !== null && checking !== trial?.id && !this.#candidates.isPromoted(checking))
       this.#runner.abortCheck();
     this.#recognize();
+    this.#restarts?.see(goal);
+    this.#restarts?.review(dueStep(this.#state, this.#situation()), goal);
     const nowMs = this.#runtime.nowMs();
     this.#running?.hear(this.#candidates.nonces, nowMs);
-    const dueMs = Math.min(this.#candidates.dueMs, this.#retries.dueMs);
+    const dueMs = Math.min(this.#candidates.dueMs, this.#retries.dueMs, this.#restarts?.dueMs ?? Infinity);
     this.#cancelTimer();
     if (dueMs < Infinity && !this.#closed.signal.aborted)
       this.#cancelTimer = this.#runtime.setTimer(dueMs - nowMs, () => this.#update());
@@ -312,14 +374,19 @@ export class Instance<T> {
     if (effect !== undefined) this.#bake?.run(effect, this.#runtime.nowMs());
   }
 
-  /** Starts the next step; null if there is nothing to do now. */
-  #startStep(): Promise<void> | null {
-    const step = nextStep(this.#state, {
+  #situation(): Situation {
+    return {
       stored: this.#stored,
       goal: this.#goal,
       retries: this.#retries,
       isVerifyDue: this.#damage.isDue,
-    });
+      budget: this.#restarts?.situation,
+    };
+  }
+
+  /** Starts the next step; null if there is nothing to do now. */
+  #startStep(): Promise<void> | null {
+    const step = nextStep(this.#state, this.#situation());
     if (step === null) return null;
     if (this.#state.lifecycle === 'closing') this.#apply({ kind: 'lastStepBegan' });
     return this.#runner.run(step);
@@ -328,8 +395,12 @@ export class Instance<T> {
   #onHealth(): void {
     this.#reporter.verify();
     const reason = this.#running?.judge(this.#runtime.nowMs()) ?? null;
+    const hasStartChanged = this.#restarts?.onHealth() === true;
     if (reason !== null) this.#fail(reason);
-    else if (this.#healthSummary() !== this.#publishedHealth) this.#publish();
+    if (!hasStartChanged && this.#healthSummary() === this.#publishedHealth) return;
+    // With a budget, the health decides whether a switch needs a slot.
+    if (this.#restarts === null) this.#publish();
+    else this.#update();
   }
 
   /** Everything in the status and the report that a health check can change. Most checks change nothing. */

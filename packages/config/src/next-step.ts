@@ -27,32 +27,52 @@ export interface Situation {
   readonly goal: Goal | null;
   readonly retries: Pick<Retries, 'isPaused' | 'reasonOf'>;
   readonly isVerifyDue: boolean;
+  /** Present if the instance has a budget. */
+  readonly budget?: BudgetSituation | undefined;
+}
+
+interface BudgetSituation {
+  /** The digest of a stored version that did not start here or elsewhere. The last good version is the one to wait on. */
+  readonly avoided: string | null;
+  /** The digest of the only version whose activation may begin. */
+  readonly admitted: string | null;
+  /** Present if an activation starts a process. While `isEarly` is true, the first start waits for the stored values. */
+  readonly command: { readonly isEarly: boolean } | null;
 }
 
 export type NextStep<T> =
   | { readonly kind: 'check'; readonly version: Version }
   | { readonly kind: 'activate'; readonly target: Checked<T> }
-  | { readonly kind: 'keep'; readonly target: Checked<T>; readonly revision: string }
+  | { readonly kind: 'keep'; readonly target: Checked<T>; readonly revision: string | null }
   | { readonly kind: 'withdraw' }
   | { readonly kind: 'verify' };
 
 /** Returns null if there is nothing to do now. No other step may be running. */
 export function nextStep<T>(state: InstanceState<T>, situation: Situation): NextStep<T> | null {
-  const { lifecycle, application, good, checked } = state;
+  const { lifecycle, application, good } = state;
+  const { budget } = situation;
   if (lifecycle !== 'open') {
-    if (lifecycle === 'closed' || !mayRunCandidate(application)) return null;
+    if (lifecycle === 'closed' || budget?.command || !mayRunCandidate(application)) return null;
     return good === null ? { kind: 'withdraw' } : { kind: 'activate', target: good };
   }
-  // An earlier process may have left a candidate behind, which must not wait for the check of newer values.
+  const due = dueStep(state, situation);
+  const isHeldBack = budget !== undefined && due?.kind === 'activate' && due.target.version.digest !== budget.admitted;
+  return (
+    (isHeldBack ? null : due) ?? stepToKeep(state, situation) ?? (situation.isVerifyDue ? { kind: 'verify' } : null)
+  );
+}
+
+/** The step toward the wanted version of an open instance, whether or not its budget lets an activation begin now. */
+export function dueStep<T>(state: InstanceState<T>, situation: Situation): NextStep<T> | null {
+  const { application, good, checked } = state;
+  const command = situation.budget?.command ?? null;
+  if (command?.isEarly === true && situation.goal === null) return null;
+  // An earlier process may have left a candidate behind, which must not wait for the check of newer values. A command is not
+  // running yet, and would have to start twice.
   const isFirst =
     good !== null && checked === null && activeOf(application) === null && failureOf(application) === null;
-  if (isFirst) return { kind: 'activate', target: good };
-  return (
-    stepToStandby(state, situation) ??
-    stepToWanted(state, situation) ??
-    stepToKeep(state, situation) ??
-    (situation.isVerifyDue ? { kind: 'verify' } : null)
-  );
+  if (isFirst && command === null) return { kind: 'activate', target: good };
+  return stepToStandby(state, situation) ?? stepToWanted(state, situation);
 }
 
 /** A failed withdrawal is recorded under the wanted version, so that another version ends its backoff. */
@@ -62,11 +82,11 @@ export function withdrawalKey(goal: Goal | null): string {
 
 /**
  * While a candidate runs, checks and keeps each new stored version as the version to return to. This happens before
- * the application sees any of the new values.
+ * the application sees any of the new values. With a budget, only a version that has started is good enough for that.
  */
 function stepToStandby<T>(state: InstanceState<T>, situation: Situation): NextStep<T> | null {
   const version = situation.goal?.hidden ?? null;
-  if (version === null || state.good === null) return null;
+  if (version === null || state.good === null || state.start !== null) return null;
   const revision = revisionToKeep(state, situation, version);
   if (revision === null) return null;
   const target = checkedAs(state, version);
@@ -83,8 +103,13 @@ function stepToWanted<T>(state: InstanceState<T>, situation: Situation): NextSte
     target === null
       ? retries.reasonOf('check', wanted.digest) !== null
       : retries.reasonOf('activate', wanted.digest) !== null && mayRunCandidate(state.application);
-  const fallback = needsGood ? stepBack(state, situation) : null;
+  const isWaitingOnGood = wanted.digest === situation.budget?.avoided && !isOnStored(state);
+  const fallback = needsGood || isWaitingOnGood ? stepBack(state, situation) : null;
   return fallback ?? (target === null ? stepToCheck(situation, wanted) : stepToActivate(state, situation, target));
+}
+
+function isOnStored<T>({ application, start }: InstanceState<T>): boolean {
+  return application.kind === 'stored' && start?.kind !== 'down';
 }
 
 function stepBack<T>(state: InstanceState<T>, situation: Situation): NextStep<T> | null {
@@ -99,15 +124,30 @@ function stepToCheck({ retries }: Situation, version: Version): NextStep<never> 
 
 function stepToActivate<T>(state: InstanceState<T>, { retries }: Situation, target: Checked<T>): NextStep<T> | null {
   const { digest } = target.version;
-  const isActive = digest === activeOf(state.application)?.version.digest;
+  const isActive = digest === activeOf(state.application)?.version.digest && state.start?.kind !== 'down';
   return isActive || retries.isPaused('activate', digest) ? null : { kind: 'activate', target };
 }
 
 function stepToKeep<T>(state: InstanceState<T>, situation: Situation): NextStep<T> | null {
+  if (state.start !== null) return stepToKeepStarted(state, situation);
   const target = activeOf(state.application);
   if (target === null || target.version !== situation.stored?.version) return null;
   const revision = revisionToKeep(state, situation, target.version);
   return revision === null ? null : { kind: 'keep', target, revision };
+}
+
+/** With a budget, keeps the last version that has started, although newer values may be stored by now. */
+function stepToKeepStarted<T>(state: InstanceState<T>, situation: Situation): NextStep<T> | null {
+  const { good, keptDigest } = state;
+  const stored = situation.stored?.version;
+  if (good === null || stored === undefined) return null;
+  const { digest, rollout } = good.version;
+  if (digest === stored.digest) {
+    const revision = revisionToKeep(state, situation, stored);
+    return revision === null ? null : { kind: 'keep', target: { version: stored, value: good.value }, revision };
+  }
+  const isDue = rollout === null && digest !== keptDigest && !situation.retries.isPaused('keep', digest);
+  return isDue ? { kind: 'keep', target: good, revision: null } : null;
 }
 
 /** The revision of the stored version, unless it is already kept or its retry is not due. */

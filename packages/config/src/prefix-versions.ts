@@ -31,8 +31,13 @@ export class PrefixVersions {
     return this.#decrypter?.formats ?? [];
   }
 
+  /** The plaintext that is known without decrypting anything. */
+  known(secrets: Secrets): Secrets {
+    return this.#completed.get(secrets) ?? secrets;
+  }
+
   async decrypt(version: Version, known: readonly Secrets[], signal: AbortSignal): Promise<Secrets> {
-    const all = known.map((secrets) => this.#completed.get(secrets) ?? secrets);
+    const all = known.map((secrets) => this.known(secrets));
     return (await this.#decrypter?.open(version.entries, all, signal)) ?? noSecrets;
   }
 

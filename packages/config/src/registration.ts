@@ -13,6 +13,7 @@ import { farewellMs, revokeWithin, storeNotice } from './farewell.ts';
 import type { InstanceClient } from './instance-types.ts';
 import { watchRecord, watchRollout } from './record-watches.ts';
 import { markSeen } from './seen.ts';
+import { Session, type SessionClient } from './session.ts';
 import { backoffMs, passed } from './timing.ts';
 
 /** The instance, as its registration sees it. */
@@ -27,6 +28,10 @@ export interface Registrant {
   /** Called immediately when the registration ends, for whatever reason. */
   readonly onUnregistered: () => void;
   readonly onError: (error: unknown) => void;
+  /** Called once the first report is stored. Only an instance with a budget needs it. */
+  readonly onSession?: ((session: Session) => void) | undefined;
+  /** True while the instance restarts with a slot, whose claim must stay in its region. */
+  readonly isSlotInUse?: (() => boolean) | undefined;
 }
 
 /** The state that carries over from one registration of an instance to the next. */
@@ -59,7 +64,7 @@ export class Registration {
   readonly #via: string | null;
   readonly #client: InstanceClient;
   /** The client of the region that holds the lease. */
-  readonly #served: Pick<Client, 'watch' | 'lease' | 'get' | 'list' | 'set' | 'connection'>;
+  readonly #served: Pick<Client, 'get' | 'connection'> & SessionClient;
   readonly #owner: Registrant;
   readonly #lineage: Lineage;
   readonly #ended = new AbortController();
@@ -75,6 +80,8 @@ export class Registration {
   #notice: { readonly rollout: string | null; readonly after: Promise<void> } | null = null;
   #hasMoved = false;
   #hasBegunMarking = false;
+  /** The store's clock minus this process's clock. Null until a report is stored. */
+  #clockOffsetMs: number | null = null;
 
   constructor(client: InstanceClient, owner: Registrant, lineage: Lineage) {
     this.#client = client;
@@ -120,7 +127,8 @@ export class Registration {
     const serving = servingRegionOf(this.#client);
     if (serving === null || serving === (this.#via ?? this.region)) return;
     // The client is back in its home region. The failover region still works, so a rollout in progress continues there.
-    if (serving === this.region && this.#owner.candidates.engagement !== null) return;
+    const isBusy = this.#owner.candidates.engagement !== null || this.#owner.isSlotInUse?.() === true;
+    if (serving === this.region && isBusy) return;
     this.#hasMoved = true;
     if (serving === this.region) this.leave();
     else this.#end();
@@ -200,7 +208,7 @@ export class Registration {
         const response = await this.#served.set(lease.key, value, { lease: lease.id, failover: false, signal });
         if (response.valid) this.#written = text;
         if (response.valid) void this.#markSeen();
-        if (response.valid && response.version) this.#lineage.sinceMs ??= timeOfVersion(response.version);
+        if (response.valid && response.version) this.#onStored(timeOfVersion(response.version));
       } catch (error) {
         if (signal.aborted || (error instanceof SkerryError && error.code === 'LEASE_NOT_FOUND')) throw error;
         onError(error);
@@ -208,6 +216,18 @@ export class Registration {
       if (this.#written === null) await passed(runtime, backoffMs(retries++), signal);
     }
     this.#isWriting = false;
+  }
+
+  #onStored(storedMs: number): void {
+    const { runtime, onSession } = this.#owner;
+    const isFirst = this.#clockOffsetMs === null;
+    this.#lineage.sinceMs ??= storedMs;
+    this.#clockOffsetMs = storedMs - runtime.nowMs();
+    const { signal } = this.#ended;
+    if (!isFirst || signal.aborted || onSession === undefined) return;
+    const storeTimeMs = (): number => runtime.nowMs() + (this.#clockOffsetMs ?? 0);
+    const region = this.#via ?? this.region;
+    onSession(new Session({ client: this.#served, runtime, process: this.process, region, signal, storeTimeMs }));
   }
 
   /** A failure does not end the registration, because a controller that sees the report writes the same record. */

@@ -6,6 +6,8 @@ import { activeOf, heldVersions, mayRunCandidate, type Checked, type InstanceSta
 import type { InstanceEvent } from './instance-transition.ts';
 import type { InstanceProblem, InstanceStatus } from './instance-types.ts';
 import { withdrawalKey, type Goal, type NextStep } from './next-step.ts';
+import type { RestartLimits } from './restart-limits.ts';
+import type { Restarts } from './restarts.ts';
 import type { Retries, Step } from './retries.ts';
 import { messageOf } from './source.ts';
 import type { Version } from './version.ts';
@@ -19,6 +21,10 @@ export interface Steps<T> extends VerifyOptions {
   readonly keep: (version: Version, checked: T) => void | Promise<void>;
   /** Removes the active candidate from the application when there is no good stored version to return to. */
   readonly withdraw?: (() => void | Promise<void>) | undefined;
+  /** The start timeout and the budget. By default, there is neither. */
+  readonly limits?: RestartLimits;
+  /** With a budget, returns false if a switch to the version leaves the application running. */
+  readonly restarts?: (version: Version, checked: T) => boolean;
   /** Returns true if this error of `check` depends only on the values, so that a retry would fail too. */
   readonly isCheckFinal: (error: unknown) => boolean;
   /** Only the application itself closes the instance, so a stop is clean whatever the health checks say. */
@@ -32,6 +38,8 @@ interface StepOwner<T> {
   readonly health: Health;
   readonly retries: Retries;
   readonly damage: DamageWatch;
+  /** Null without a budget. */
+  readonly restarts: Restarts<T> | null;
   /** Aborts when the instance closes. */
   readonly closed: AbortSignal;
   readonly state: () => InstanceState<T>;
@@ -41,7 +49,8 @@ interface StepOwner<T> {
   readonly isOnTrial: (version: Version) => boolean;
   /** True while the candidate of the open trial is active. */
   readonly isBaking: () => boolean;
-  readonly onSlowActivation: () => void;
+  /** Called when the status has changed during an activation. */
+  readonly onActivating: () => void;
   readonly onDamage: () => void;
   readonly onTrialFailure: (reason: string) => void;
 }
@@ -105,23 +114,30 @@ export class StepRunner<T> {
   }
 
   async #activate(target: Checked<T>): Promise<void> {
-    const { runtime, health, retries, damage, closed, state, apply, isOnTrial, isBaking } = this.#owner;
+    const { runtime, health, retries, damage, restarts, closed, state, apply, isOnTrial, isBaking } = this.#owner;
     const { version, value } = target;
     const { application } = state();
     // The return from a candidate during `close()` must not be aborted.
     const signal = closed.aborted ? new AbortController().signal : closed;
     // Earlier health checks say nothing if no version was active, or if they were about a dropped candidate.
     const isFresh = activeOf(application) === null || (mayRunCandidate(application) && !isBaking());
-    apply({ kind: 'activationBegan', target, isCandidate: isOnTrial(version) });
+    const isCandidate = isOnTrial(version);
+    const isStart = restarts !== null || (this.#steps.limits?.startTimeoutMs ?? 0) > 0;
+    // A check that is running would miss because of the restart.
+    if (isStart) health.stop();
+    restarts?.onSwitch(target);
+    apply({ kind: 'activationBegan', target, isCandidate });
+    if (restarts !== null) this.#owner.onActivating();
     const cancelSlow = runtime.setTimer(slowActivationMs, () => {
       apply({ kind: 'activationSlow' });
-      this.#owner.onSlowActivation();
+      this.#owner.onActivating();
     });
     try {
       await this.#steps.activate(version, value, signal);
     } catch (error) {
       apply({ kind: 'activationFailed', reason: signal.aborted || isOnTrial(version) ? null : messageOf(error) });
-      if (!signal.aborted) this.#onFailure('activate', version, error);
+      const isRefused = !signal.aborted && restarts?.onSwitchFailed(target, messageOf(error), !isCandidate) === true;
+      if (!signal.aborted && !isRefused) this.#onFailure('activate', version, error);
       return apply({ kind: 'failureReported' });
     } finally {
       cancelSlow();
@@ -129,7 +145,10 @@ export class StepRunner<T> {
     apply({ kind: 'activationSucceeded' });
     retries.passed('activate', version.digest);
     damage.onActivated(version);
-    if (isFresh && !closed.aborted) health.restart();
+    if (closed.aborted) return;
+    if (isStart) health.beginStart();
+    else if (isFresh) health.restart();
+    restarts?.onSwitched();
   }
 
   /** Leaves the application without any version. */
@@ -147,7 +166,7 @@ export class StepRunner<T> {
     apply({ kind: 'withdrawalEnded', hasSucceeded: true });
   }
 
-  async #keep(target: Checked<T>, revision: string): Promise<void> {
+  async #keep(target: Checked<T>, revision: string | null): Promise<void> {
     const { version, value } = target;
     try {
       await this.#steps.keep(version, value);
@@ -160,11 +179,12 @@ export class StepRunner<T> {
 
   /** After damage the version counts as inactive, so it is activated again, and a candidate's bake starts over. */
   async #verify(): Promise<void> {
-    const { damage, state, apply, onDamage } = this.#owner;
+    const { damage, restarts, state, apply, onDamage } = this.#owner;
     const target = activeOf(state().application);
     const description = await damage.inspect(target?.version);
     if (target === null || description === null) return;
     apply({ kind: 'damaged', target });
+    restarts?.onDamage();
     onDamage();
     this.#steps.onProblem({ kind: 'repair', message: description });
   }

@@ -34,6 +34,38 @@ export function passed(runtime: Runtime, ms: number, signal: AbortSignal): Promi
   });
 }
 
+export function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}
+
+/** A condition variable. A call of `wake` while nothing waits has no effect. */
+export class Wakeup {
+  readonly #waiting = new Set<() => void>();
+
+  wake(): void {
+    for (const end of this.#waiting) end();
+  }
+
+  /** Resolves at the next call of `wake`, after `ms`, or when `signal` aborts. */
+  wait(runtime: Runtime, ms: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancel?.();
+        this.#waiting.delete(end);
+        signal.removeEventListener('abort', end);
+        resolve();
+      };
+      const cancel = ms < Infinity ? runtime.setTimer(ms, end) : null;
+      this.#waiting.add(end);
+      signal.addEventListener('abort', end);
+      if (signal.aborted) end();
+    });
+  }
+}
+
 /** Waits until `task` settles, but no longer than `ms`. */
 export async function waitAtMost(runtime: Runtime, ms: number, task: Promise<unknown>): Promise<void> {
   const settled = new AbortController();

@@ -150,7 +150,8 @@ describe('the records of a rollout', () => {
     const value = reading({ key: 'shop/', prefix: true });
     const long = { ...grant('long', report), ttlMs: reportLeaseMsMax + 1 };
     const quorumless = formsOf(report, value, 'mine').slice(1, 2);
-    const refused = [...formsOf(report, value), ...formsOf(keys.report('p1/x'), value), ...quorumless, long];
+    const others = [keys.report('p1/x'), keys.claim('p1:1'), keys.queue('north', 'any', '1'), keys.mark('ab', '1')];
+    const refused = [...[report, ...others].flatMap((key) => formsOf(key, value)), ...quorumless, long];
     for (const client of [instance, admin]) expect(await outcomes(client, refused)).toEqual(['BAD_REQUEST']);
   });
 

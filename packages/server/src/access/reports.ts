@@ -1,6 +1,7 @@
 import {
   isControllerName,
   isInstanceReport,
+  isLeasedReport,
   parseRecordKey,
   readInstanceReport,
   reportBytesMax,
@@ -27,7 +28,7 @@ function writesOf(operation: Operation): Write[] {
 
 /** Returns why no caller may store the reports of the operation, or null. */
 export function reportProblem(operation: Operation): string | null {
-  if (operation.kind === 'leaseGrant' && operation.ttlMs > reportLeaseMsMax && isInstanceReport(operation.key))
+  if (operation.kind === 'leaseGrant' && operation.ttlMs > reportLeaseMsMax && isLeasedReport(operation.key))
     return `the lease of an instance's report can last at most ${reportLeaseMsMax} ms, not ${operation.ttlMs}; use ${reportLeaseMs} ms and renew it`;
   for (const { key, value, lease } of writesOf(operation)) {
     const record = parseRecordKey(key);
@@ -36,7 +37,7 @@ export function reportProblem(operation: Operation): string | null {
     // Controllers of 0.5 and earlier would take such a report for their own record.
     if (isControllerName(record.name))
       return `the name ${JSON.stringify(record.name)} belongs to a controller's record, so a report cannot have it`;
-    if (lease === undefined && isInstanceReport(key))
+    if (lease === undefined && isLeasedReport(key))
       return "an instance's report must be attached to a lease, so that it ends with the instance; grant one with the report's key";
   }
   return null;

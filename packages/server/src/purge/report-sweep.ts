@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isInstanceReport, parseRecordKey, recordsUnder, reportLeaseMsMax } from '@skerry/protocol';
+import { isLeasedReport, parseRecordKey, recordsUnder, reportLeaseMsMax } from '@skerry/protocol';
 import type { Logger } from 'pino';
 import type { ReplicaLike } from '../loop/replica-like.ts';
 import { RecordStore, type RecordStoreOptions } from './record-store.ts';
@@ -14,8 +14,8 @@ const intervalMsMin = 1_000;
 const intervalMsMax = 30_000;
 
 /**
- * Deletes the reports of instances that have no lease, or a lease above `reportLeaseMsMax`. Such a report would count as an instance
- * long after its token was revoked. A node of 0.5 accepts it, and a lease that was granted with another key can have any TTL.
+ * Deletes the reports of instances that have no lease, or a lease above `reportLeaseMsMax`. Such a report would count as an instance,
+ * or block a restart slot, long after its token was revoked. A node of 0.5 accepts it, and a lease that was granted with another key can have any TTL.
  */
 export class ReportSweep {
   readonly #options: ReportSweepOptions;
@@ -56,7 +56,7 @@ export class ReportSweep {
     const { replica, log } = this.#options;
     const query = { prefix: recordsUnder('report', ''), ttlMsMax: reportLeaseMsMax };
     for (const found of replica()?.lastingKeys(query) ?? []) {
-      for (const { key, version } of found.filter((one) => isInstanceReport(one.key))) {
+      for (const { key, version } of found.filter((one) => isLeasedReport(one.key))) {
         if (await this.#store.write([{ kind: 'delete', key }], [{ kind: 'version', key, relation: '=', version }]))
           log.warn(
             { prefix: parseRecordKey(key)?.prefix },
