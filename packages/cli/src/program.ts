@@ -34,6 +34,14 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       about: 'show, resume, promote, abort and undo staged rollouts',
       load: async () => (await import('./commands/rollout.ts')).rolloutCommand,
     },
+    protect: {
+      about: 'protect keys, so that they change only through a rollout',
+      load: async () => (await import('./commands/protect.ts')).protectCommand,
+    },
+    freeze: {
+      about: 'stop all changes of some keys for a time',
+      load: async () => (await import('./commands/freeze.ts')).freezeCommand,
+    },
     agent: {
       about: 'keep a prefix as files, reload an application, and take part in staged rollouts',
       load: async () => (await import('./commands/agent.ts')).agentCommand,
@@ -278,13 +286,14 @@ async function report(error: unknown, terminal: Terminal): Promise<ExitCode> {
 
 /** Prints a `SkerryError` and returns its exit code. Errors that map to HTTP 404, 409 or 412 count as refusals. */
 async function reportTypedError(error: SkerryError, terminal: Terminal): Promise<ExitCode> {
-  const isViolation = error.code === 'SCHEMA_VIOLATION';
+  const { errorEntry, isAdmitRefusal } = await import('@skerry/protocol');
+  // The detail of a refusal by a schema or a rule is a whole sentence.
+  const isViolation = isAdmitRefusal(error.code);
   terminal.err(`${visible(isViolation ? `${error.code}: ${error.detail}` : `skerry: ${error.message}`)}\n`);
   if (error.ticket !== null)
     terminal.err(`The write may have been applied. To get the outcome, run: skerry resolve ${error.ticket}\n`);
   if (error.code === 'TIMEOUT') return exitCode.timeout;
   if (isViolation && error.definite) return exitCode.refused;
-  const { errorEntry } = await import('@skerry/protocol');
   const { httpStatus } = errorEntry(error.code);
   return httpStatus === 404 || httpStatus === 409 || httpStatus === 412 ? exitCode.refused : exitCode.failure;
 }

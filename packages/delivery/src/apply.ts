@@ -2,6 +2,7 @@ import type { CallOptions, Response, TxnCompare, TxnResponse } from '@skerry/cli
 import {
   changeSetOf,
   keysPerTransaction,
+  requireValidFiles,
   splitChangeSet,
   transactionOf,
   type ChangeSet,
@@ -13,11 +14,12 @@ import { applyRecordKey } from './record.ts';
 import { makeWay, restoredKeys, tidyUp, type TakeoverOptions } from './rollout/abandoned.ts';
 import { requireNoRollout } from './rollout/guard.ts';
 import { forgetInstances } from './rollout/seen.ts';
+import { bypassFor, requireDirectWrite, type RuleDecisions } from './rules.ts';
 import { readRecord } from './snapshot.ts';
-import { callOptionsOf, explainForbidden, limitsOf, type Store } from './store.ts';
+import { bypassOptionOf, callOptionsOf, explainForbidden, limitsOf, type Store } from './store.ts';
 
 /** Options for {@link apply}. A deadline applies to each transaction. */
-export interface ApplyOptions extends Decisions, CallOptions, TakeoverOptions {
+export interface ApplyOptions extends Decisions, CallOptions, TakeoverOptions, Pick<RuleDecisions, 'bypass'> {
   /** Explains the change in the history and in the apply record. */
   readonly message?: string | undefined;
   /** The author in the apply record. The history always names the access token instead. */
@@ -49,6 +51,13 @@ export interface ApplyResult extends Pick<TxnResponse, 'timeout' | 'ticket' | 'r
 
 /** Returns the transactions that {@link apply} would run, and throws the {@link DeliveryError} with which it would refuse. */
 export function prepare(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOptions = {}): ChangeSet[] {
+  requireValidFiles(plan, options);
+  requireDirectWrite(plan, options);
+  return partsOf(db, plan, options);
+}
+
+/** Like {@link prepare}, but it ignores protections and freezes. */
+export function partsOf(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOptions): ChangeSet[] {
   const { author = null, message = null, atomic = true, wallClock = Date.now } = options;
   const whole = changeSetOf(plan, options, { author, message, timeMs: wallClock() });
   if (whole === null) return [];
@@ -64,6 +73,7 @@ export function prepare(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOpt
 /**
  * Writes the changes of a plan and the apply record in one transaction. It needs `write` on the whole prefix. It first aborts an open
  * rollout that has failed, is unattended and past its deadline, or was reverted by `head`. It refuses if another one is open.
+ * Protected keys need `startRollout` instead, or the option `bypass`.
  */
 export async function apply(db: Store, plan: Plan, options: ApplyOptions = {}): Promise<ApplyResult> {
   const parts = prepare(db, plan, options);
@@ -89,6 +99,7 @@ async function writeParts(
     ...callOptionsOf(options),
     ...(message !== undefined && { message }),
     ...(skipSchema === true && { skipSchema }),
+    ...bypassOptionOf({ bypass: bypassFor(plan, options) }),
   };
   const total = parts.reduce((sum, { changes }) => sum + changes.length, 0);
   let result: ApplyResult = { valid: true, timeout: false, outcome: 'applied', written: 0, total };

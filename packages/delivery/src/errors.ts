@@ -9,6 +9,7 @@
  * - `OLDER_COMMIT`, `NO_COMMIT`: a newer commit was applied, or git cannot tell. The apply needs the option `allowOlder`.
  * - `DIVERGED`, `OTHER_MANIFEST`: the apply would replace values from another history or manifest, and needs the option `allowOlder`.
  * - `STORED_STATE`: a stored key or record prevents the apply of its target.
+ * - `PROTECTED`, `FROZEN`: a protection allows only a rollout, or a freeze is in force. The apply needs the option `bypass`.
  * - `ROLLOUT`: a rollout is open, or its state does not allow the command.
  */
 export type DeliveryErrorCode =
@@ -27,6 +28,8 @@ export type DeliveryErrorCode =
   | 'DIVERGED'
   | 'OTHER_MANIFEST'
   | 'STORED_STATE'
+  | 'PROTECTED'
+  | 'FROZEN'
   | 'ROLLOUT';
 
 /** A refusal by this package, before anything was written. Errors of the cluster are a `SkerryError`. */

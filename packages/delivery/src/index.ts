@@ -28,7 +28,7 @@ export { applyRepository } from './repository/apply-repository.ts';
 export { checkRepository } from './repository/check.ts';
 export { commitText, modificationText, type Checkout } from './repository/checkout.ts';
 export { readHead } from './repository/git.ts';
-export { rolloutSettingsOf } from './repository/decisions.ts';
+export { rolloutSettingsOf, stagesOf } from './repository/decisions.ts';
 export { planRepository, type RepositoryClient, type RepositoryPlanOptions } from './repository/plan-repository.ts';
 export { prepareRepository, type PreparedTargets } from './repository/preflight.ts';
 export {
@@ -42,6 +42,7 @@ export {
 export type * from './repository/repository-types.ts';
 export type * from './repository/run-types.ts';
 export * from './rollout/index.ts';
+export { bypassFor, coverText, findFreeze, findProtection, readRules, utcText, type RuleDecisions } from './rules.ts';
 export type { Store } from './store.ts';
 export { jsonMistake, planWarnings, valueWarnings, type WarnedValue } from './value-warnings.ts';
 export { isManifestPath, manifestName, walkFolder, type FoundFile, type Skipped, type WalkOptions } from './walk.ts';

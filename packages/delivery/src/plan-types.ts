@@ -1,5 +1,5 @@
 import type { Violation } from '@skerry/client';
-import type { EncryptionFormat, PrefixSchema } from '@skerry/protocol';
+import type { ChangeRule, EncryptionFormat, PrefixSchema } from '@skerry/protocol';
 import type { ApplyRecord, Attribution } from './record.ts';
 
 /** The content of each file, by its path below the directory. The prefix and the path make the key. */
@@ -94,6 +94,13 @@ export interface SchemaChange {
   readonly wanted: readonly PrefixSchema[];
 }
 
+/** A protection, or a freeze that has not ended. Its message is untrusted text. */
+export interface PlanRule {
+  readonly rule: ChangeRule;
+  /** The changed or drifted keys that it covers. */
+  readonly keys: readonly string[];
+}
+
 /** The comparison of a directory with the keys under a prefix and with their apply record. */
 export interface Plan {
   readonly prefix: string;
@@ -112,6 +119,8 @@ export interface Plan {
   /** Present if an apply replaces the schemas of the prefix, together with its keys. */
   readonly schemas?: SchemaChange;
   readonly problems: readonly Problem[];
+  /** Present if protections or freezes cover a change. */
+  readonly rules?: readonly PlanRule[];
   /** Sentences about files that can be applied, but are not what they seem. */
   readonly warnings?: readonly string[];
   /** The last apply, or null if there was none. */

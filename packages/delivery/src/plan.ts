@@ -1,11 +1,12 @@
 import { utf8Length } from '@skerry/base';
 import { SkerryError, type CallOptions, type Violation } from '@skerry/client';
-import { isRecipeKey, validateEntriesMax, violationText, type PrefixSchema } from '@skerry/protocol';
+import { isRecipeKey, validateEntriesMax, violationText, type ChangeRule, type PrefixSchema } from '@skerry/protocol';
 import { compare } from './compare.ts';
 import { encryptionWarnings, plaintextIn, plaintextText, storedPlaintextText } from './encrypted/findings.ts';
 import { tooManyFiles } from './errors.ts';
 import type { Files, Plan, PlanEntry, Problem } from './plan-types.ts';
 import { recordEntryBytes, type Attribution } from './record.ts';
+import { readRules, rulesOn } from './rules.ts';
 import { readSchemaChange } from './schema-change.ts';
 import { readSnapshot } from './snapshot.ts';
 import { callOptionsOf, limitsOf, type Limits, type Store } from './store.ts';
@@ -30,6 +31,8 @@ export interface PlanOptions extends CallOptions {
    * the node checks them only against the operators' schemas. By default, the stored schemas stay in force.
    */
   readonly schemas?: readonly PrefixSchema[];
+  /** The protections and freezes, if the caller has read them for several plans. */
+  readonly rules?: readonly ChangeRule[] | undefined;
   /** Called with the number of keys that the current step has finished. */
   readonly onProgress?: (step: 'read' | 'validate' | 'history', count: number) => void;
 }
@@ -51,11 +54,13 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
   });
   const compared = compare(files, snapshot, (path) => prune && isExcluded?.(path) !== true);
   const { schemas: wanted } = options;
+  const changed = compared.entries.flatMap(({ key, action }) => (action === 'orphan' ? [] : key));
   // The schemas are read after the apply record. If another apply changes them, the condition on that record fails.
-  const [{ problems, secrets, withSchema }, authors, schemas] = await Promise.all([
+  const [{ problems, secrets, withSchema }, authors, schemas, known] = await Promise.all([
     validate(db, compared.entries, options),
     attributeDrift(db, compared, options),
     wanted && readSchemaChange(db, prefix, { wanted, call: callOptionsOf(options) }),
+    options.rules ?? (changed.length === 0 ? [] : readRules(db, options)),
   ]);
   const entries = compared.entries.map((entry) => ({
     ...entry,
@@ -65,7 +70,15 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
     changedBy: authors.get(entry.key) ?? null,
   }));
   const warnings = warningsAbout(files, compared);
-  return { ...compared, entries, problems, ...(warnings.length > 0 && { warnings }), ...(schemas && { schemas }) };
+  const rules = rulesOn(known, changed);
+  return {
+    ...compared,
+    entries,
+    problems,
+    ...(rules.length > 0 && { rules }),
+    ...(warnings.length > 0 && { warnings }),
+    ...(schemas && { schemas }),
+  };
 }
 
 function isGenerated(key: string, options: PlanOptions): boolean {

@@ -4,7 +4,8 @@ import { SkerryError, type CallOptions, type Client, type ClientLimits } from '@
 export type Store = Pick<
   Client,
   'get' | 'list' | 'txn' | 'delete' | 'validate' | 'history' | 'replicated' | 'inRegion' | 'home' | 'limits'
->;
+> &
+  Partial<Pick<Client, 'changeRules'>>;
 
 export type Limits = Pick<ClientLimits, 'keyBytesMax' | 'valueBytesMax' | 'txnOperationsMax' | 'frameBytesMax'>;
 
@@ -22,6 +23,11 @@ export function callOptionsOf({ blocking, timeoutMs, signal, failover, regions }
     ...(failover !== undefined && { failover }),
     ...(regions !== undefined && { regions }),
   };
+}
+
+/** The option of a write that may change protected or frozen keys. */
+export function bypassOptionOf({ bypass }: { readonly bypass?: string | undefined }): { readonly bypass?: string } {
+  return bypass === undefined ? {} : { bypass };
 }
 
 /** A read that timed out has no value, which must not pass for a missing key. */
@@ -42,8 +48,8 @@ export function inTime<Read extends { readonly timeout: boolean }>(
 /** The rights on a record are those on its whole prefix, so the node's refusal is restated in terms of the prefix. */
 export function explainForbidden(error: unknown, right: 'read' | 'write', prefix: string): never {
   if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN' || !error.definite) throw error;
-  // Skipping or changing schemas needs a right of its own, which the node has named.
-  if (error.details.action === 'operate' || error.details.action === 'schema') throw error;
+  // A bypass, and skipping or changing schemas, need a right of their own, which the node has named.
+  if (['operate', 'schema', 'bypass'].includes(error.details.action ?? '')) throw error;
   const detail = `the token needs "${right}" on all of ${JSON.stringify(prefix)}; ${error.detail}`;
   throw new SkerryError({ code: 'FORBIDDEN', detail, details: { action: right }, region: error.region });
 }

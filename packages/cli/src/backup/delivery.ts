@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import { recordKey, schemaKeys } from '@skerry/protocol';
+import { encodeChangeRule, recordKey, schemaKeys, type ChangeRule } from '@skerry/protocol';
 import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, visible } from '../output/format.ts';
@@ -9,11 +9,13 @@ import type { Session } from '../session/command.ts';
 import { ApiError } from '../session/http-api.ts';
 import { needsUpgrade, onceFinalized } from './finalization.ts';
 import type { BackupRecord, BackupSchema } from './read.ts';
+import { readRules } from './rules.ts';
 
 export interface SavedDelivery {
   readonly applyRecords: readonly BackupRecord[];
   readonly schemaRecords: readonly BackupRecord[];
   readonly schemas: readonly BackupSchema[];
+  readonly changeRules: readonly ChangeRule[];
 }
 
 export interface RestoredDelivery {
@@ -21,7 +23,10 @@ export interface RestoredDelivery {
   readonly schemas: number;
   /** The prefixes whose schemas, from a manifest, were restored. Absent if the backup has none. */
   readonly schemaRecords?: number;
-  /** The records and schemas that the cluster lacks and did not accept. */
+  /** Both are absent if the backup has no protection, and no freeze that has not ended. */
+  readonly protections?: number;
+  readonly freezes?: number;
+  /** The records, schemas and rules that the cluster lacks and did not accept. */
   readonly failed: number;
 }
 
@@ -31,23 +36,27 @@ interface Target extends Session {
   readonly isNew: boolean;
 }
 
-/** Selects the records and schemas that concern only keys with this prefix. */
-export function deliveryUnder({ applyRecords, schemaRecords, schemas }: SavedDelivery, prefix: string): SavedDelivery {
+/** Selects the records, schemas and rules that concern only keys with this prefix. It leaves out the freezes that have ended. */
+export function deliveryUnder(saved: SavedDelivery, prefix: string): SavedDelivery {
+  const { applyRecords, schemaRecords, schemas, changeRules } = saved;
+  const lasting = changeRules.filter((rule) => rule.kind === 'protection' || rule.untilMs > Date.now());
   return {
     applyRecords: applyRecords.filter((record) => record.prefix.startsWith(prefix)),
     schemaRecords: schemaRecords.filter((record) => record.prefix.startsWith(prefix)),
     schemas: schemas.filter(({ record }) => record.keys.every((pattern) => pattern.startsWith(prefix))),
+    changeRules: lasting.filter(({ keys }) => keys.every((pattern) => pattern.startsWith(prefix))),
   };
 }
 
 /**
- * Writes the apply records that the cluster lacks, and then the schemas. No mode replaces one: a newer schema protects newer programs, and
- * a newer record makes rewound values count as drift, so that the next pipeline run does not erase them.
+ * Writes the apply records that the cluster lacks, then the schemas, and last the protections and freezes. No mode replaces one: a newer
+ * schema protects newer programs, and a newer record makes rewound values count as drift, so that the next pipeline run does not erase them.
  */
 export async function restoreDelivery(saved: SavedDelivery, target: Target): Promise<RestoredDelivery> {
   const { terminal } = target;
   const restored = { applyRecords: 0, schemas: 0, failed: 0 };
   let schemaRecords = 0;
+  const rules: ChangeRule[] = [];
   const finalized = onceFinalized(target.isNew, terminal.interrupted);
   const spinner = new Spinner(terminal);
   const attempt = async (what: string, write: () => Promise<boolean>): Promise<number> => {
@@ -73,6 +82,8 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
       schemaRecords += await attempt(`the schema record of ${JSON.stringify(one.prefix)}`, () =>
         addRecord(one, target),
       );
+    for (const one of saved.changeRules)
+      if ((await attempt(`the ${one.kind} ${one.name}`, () => addRule(one, target))) > 0) rules.push(one);
   } finally {
     spinner.end();
   }
@@ -80,7 +91,11 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
     terminal.err(
       'The keys are restored. To add the rest once the cluster accepts it, restore again with --mode merge\n',
     );
-  return { ...restored, ...(saved.schemaRecords.length > 0 && { schemaRecords }) };
+  return {
+    ...restored,
+    ...(saved.schemaRecords.length > 0 && { schemaRecords }),
+    ...(saved.changeRules.length > 0 && ruleCounts(rules)),
+  };
 }
 
 /** Returns false if the prefix already has a record. */
@@ -92,9 +107,27 @@ async function addRecord({ kind, prefix, value }: BackupRecord, { db, call, term
     terminal.err(`Warning: the schemas of ${visible(JSON.stringify(prefix))} differ from the backup, and were kept\n`);
   if (present !== null) return false;
   const { valid, timeout } = await db.createTogether([{ key, value }], call);
-  if (timeout)
-    throw new CliError('timeout: the restore is incomplete. To resume, restore with --mode merge', exitCode.timeout);
+  if (timeout) throw timedOut();
   return valid;
+}
+
+/** Returns false if a rule of this kind and name already exists. */
+async function addRule(rule: ChangeRule, { db, call, terminal }: Target): Promise<boolean> {
+  const present = (await readRules(db, call)).find(({ kind, name }) => kind === rule.kind && name === rule.name);
+  const { consistent: _, ...options } = call;
+  if (present === undefined && !(await db.setChangeRule(rule, options)).valid) throw timedOut();
+  if (present !== undefined && !equalBytes(encodeChangeRule(present), encodeChangeRule(rule)))
+    terminal.err(`Warning: the ${rule.kind} ${present.name} differs from the backup, and was kept\n`);
+  return present === undefined;
+}
+
+function timedOut(): CliError {
+  return new CliError('timeout: the restore is incomplete. To resume, restore with --mode merge', exitCode.timeout);
+}
+
+export function ruleCounts(rules: readonly ChangeRule[]): { readonly protections: number; readonly freezes: number } {
+  const freezes = rules.filter(({ kind }) => kind === 'freeze').length;
+  return { protections: rules.length - freezes, freezes };
 }
 
 /** Returns false if a schema with this name already exists. */
@@ -130,10 +163,14 @@ export function deliveryTexts({
   schemas,
   schemaRecords = 0,
   applyRecords,
+  protections = 0,
+  freezes = 0,
 }: Omit<RestoredDelivery, 'failed'>): string[] {
   return [
     ...(schemas === 0 ? [] : [countOf(schemas, 'schema')]),
     ...(schemaRecords === 0 ? [] : [countOf(schemaRecords, 'schema record')]),
     ...(applyRecords === 0 ? [] : [countOf(applyRecords, 'apply record')]),
+    ...(protections === 0 ? [] : [countOf(protections, 'protection')]),
+    ...(freezes === 0 ? [] : [countOf(freezes, 'freeze')]),
   ];
 }

@@ -13,6 +13,7 @@ export interface OlderForm {
 
 /** What each cluster version added to the access records, newest first. The fields of an issuer concern only the login. */
 const additions = [
+  { version: '0.6', actions: ['bypass'], issuerFields: [] },
   { version: '0.5', actions: ['schema'], issuerFields: ['clientSecret', 'promptConsent'] },
   { version: '0.4', actions: ['report'], issuerFields: [] },
 ] as const;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { RegionId } from '@skerry/base';
-import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
+import { valueTypes, type ChangeRule, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
 import { CliError } from '../base/exit-code.ts';
 import { decompressed } from '../files/decompress.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
@@ -68,6 +68,7 @@ export type BackupItem =
   | { readonly kind: 'head'; readonly head: BackupHeader }
   | { readonly kind: 'key'; readonly key: BackupKey }
   | { readonly kind: 'lockRegion'; readonly rule: LockAssignment }
+  | { readonly kind: 'changeRule'; readonly rule: ChangeRule }
   | { readonly kind: 'conflict' };
 
 type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string };
@@ -144,10 +145,15 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
       return { kind };
     case 'lockRegion':
       return { kind, rule: { prefix: String(fields['prefix']), region: fields['region'] as RegionId } };
+    case 'changeRule':
+      return { kind, rule: fields['rule'] as ChangeRule };
     case 'role':
     case 'schemaRole':
-      // For release 0.4, `record` lacks the action "schema".
-      return { kind: 'role', id: String(fields['id']), record: (fields['withSchema'] ?? fields['record']) as object };
+    case 'bypassRole': {
+      // For earlier releases, `withSchema` lacks the action "bypass", and `record` also lacks "schema".
+      const record = (fields['withBypass'] ?? fields['withSchema'] ?? fields['record']) as object;
+      return { kind: 'role', id: String(fields['id']), record };
+    }
     case 'token':
     case 'issuer':
     case 'binding':

@@ -11,6 +11,7 @@ import type { ExportedKey } from '../types/records.ts';
 import { cliType } from '../types/registry.ts';
 import { batchesOf, writeTogether } from './batches.ts';
 import { readBackup, type BackupInput, type BackupKey } from './read.ts';
+import { explainRefusal, requireUncovered } from './rules.ts';
 import { explainViolation, requireValid } from './violations.ts';
 
 /**
@@ -75,6 +76,14 @@ export async function restore(
       if (restoreActionFor(key, present, mode) === 'written') yield key;
     }
   }
+  async function* toChange(): AsyncGenerator<string, void, undefined> {
+    const others = new Set(mode === 'rewind' ? present.keys() : []);
+    for await (const key of keysOf(input, prefix)) {
+      others.delete(key.key);
+      if (restoreActionFor(key, present, mode) === 'written') yield key.key;
+    }
+    yield* others;
+  }
   async function* toWrite(): AsyncGenerator<BackupKey, void, undefined> {
     for await (const key of keysOf(input, prefix)) {
       const fate = restoreActionFor(key, present, mode);
@@ -92,13 +101,14 @@ export async function restore(
   };
   try {
     present = await versionsBelow(db, { prefix, call, spinner });
+    await requireUncovered(db, toChange, call);
     if (hasSchemas && call.skipSchema !== true) await requireValid(db, toValidate(), call);
     const pool = { limit: keysMax, bytesMax, bytesOf, signal };
     const partitionCount = isNew ? (await db.status({ signal })).partitions.length : null;
     await forEachLimited(batchesOf(toWrite(), partitionCount), pool, write);
     if (mode === 'rewind') restored.deleted = await deleteAll(db, present.keys(), { call, signal });
   } catch (error) {
-    throw explainViolation(error);
+    throw explainRefusal(explainViolation(error));
   } finally {
     spinner.end();
   }

@@ -173,6 +173,9 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
     votingRegions: (options) => client.voters(options),
     lockRegions: (options) => client.lockRegions(options),
     setLockRegion: (prefix, region, options) => client.setLockRegion(prefix, region, options),
+    changeRules: (options) => client.changeRules(options),
+    setChangeRule: async (rule, options) => noted(await client.setChangeRule(rule, options)),
+    deleteChangeRule: async (rule, options) => noted(await client.deleteChangeRule(rule, options)),
     setVoting: (region, voting, options) => client.setVoting(region, voting, options),
     forceVoters: (region, options) => client.forceVoters(region, options),
     replicated: async (options) => noted(await client.replicated(options)),
@@ -209,7 +212,7 @@ async function deleteKey(client: Client, key: string, options: WriteOptions): Pr
  * sent before the delete's two steps, and only set `existed`.
  */
 async function deleteInRegions(client: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
-  const exists = async (call: WriteOptions): Promise<boolean> => {
+  const exists = async ({ bypass: _, ...call }: WriteOptions): Promise<boolean> => {
     const { valid, succeeded } = await client.txn({ if: [{ key, version: null }] }, call);
     return valid && !succeeded;
   };

@@ -28,6 +28,9 @@ export type ClientCalls = Pick<
   | 'setVoting'
   | 'lockRegions'
   | 'setLockRegion'
+  | 'changeRules'
+  | 'setChangeRule'
+  | 'deleteChangeRule'
   | 'replicated'
   | 'close'
 >;
@@ -63,7 +66,7 @@ export interface Database extends ClientCalls {
   swap(
     key: string,
     change: { readonly newValue: Uint8Array | null; readonly oldValue: Uint8Array | null },
-    options: CallOptions & Pick<WriteOptions, 'message' | 'skipSchema'>,
+    options: CallOptions & Pick<WriteOptions, 'message' | 'skipSchema' | 'bypass'>,
   ): Promise<KeyResult>;
   /** Reads a value that is not a register. Rejects with WRONG_TYPE if the key has another type. */
   read(key: string, type: TypedValueType, options: ReadOptions): Promise<ViewResult>;
@@ -137,6 +140,8 @@ export interface WriteOptions extends CallOptions {
   readonly message?: string;
   /** Writes the value although it may violate a schema. */
   readonly skipSchema?: boolean;
+  /** The reason for writing despite protections and freezes. */
+  readonly bypass?: string;
 }
 
 export interface ListOptions extends CallOptions {

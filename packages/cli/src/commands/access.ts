@@ -97,7 +97,7 @@ function setRoleCommand(context: CliContext): Command {
     .argument('<name>')
     .requiredOption(
       '--allow <actions:prefix>',
-      'actions allowed on keys with this prefix: read, write, watch, report (for instances), schema (for the schemas of a manifest), or operate (administration, no prefix); repeatable',
+      'actions allowed on keys with this prefix: read, write, watch, report (for instances), schema (for the schemas of a manifest), bypass (of protections and freezes), or operate (administration, no prefix); repeatable',
       collect,
     )
     .option('--requests-per-second <count>', 'request rate limit per token and node (default: no limit)', parseCount)

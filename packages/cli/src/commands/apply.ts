@@ -6,7 +6,7 @@ import { requireDirectory, singlePrefix, withManifest, withRepositoryApply } fro
 import { removeTarget } from '../repository/remove.ts';
 import { applyDirectory, forgetPrefix } from '../repository/write-directory.ts';
 import { settingsOf, withStages } from '../rollout/flags.ts';
-import { withMessage } from '../session/call-flags.ts';
+import { withBypass, withMessage } from '../session/call-flags.ts';
 import { onRun, runSession, type CliContext } from '../session/command.ts';
 import { groupOptions } from '../session/help.ts';
 
@@ -41,19 +41,21 @@ export function applyCommand(context: CliContext): Command {
       `
 Without a directory and --prefix, the command applies the repository that skerry.yaml describes, and flags override that file.
 It plans all targets first, and then changes each one completely or not at all. It exits with code 2 if a file is invalid,
-a rollout fails, or a target is skipped, as for drift or missing instances. An incomplete --no-atomic run exits with code 4.
-Running it again continues. See docs/git.md, and docs/rollouts.md for stages.
+a rollout fails, or a target is skipped, as for drift or a freeze. An incomplete --no-atomic run exits with code 4.
+Running it again continues. A change of protected keys is always a rollout, unless you pass --bypass.
+See docs/git.md, docs/rollouts.md for stages, and docs/protect.md for protections and freezes.
 
 Examples:
   skerry apply
   skerry apply --only prod/shop/ --no-stages
+  skerry apply --only prod/shop/ --no-stages --bypass "incident 4711"
   skerry apply --only prod/shop/ --drift overwrite
   skerry apply --remove prod/legacy/
   skerry apply config/ --prefix shop/ -m "$(git log -1 --format='%h %s')" --prune
   skerry apply config/ --prefix shop/ --stages 1,25%,100% --bake 30s
   skerry apply --forget --prefix shop/`,
     );
-  groupOptions(command, {
+  groupOptions(withBypass(command), {
     'Select the files:': ['--file', '--only', '--prefix', '--exclude', '--bytes', '--generated'],
     'Write the changes:': ['--message', '--yes', '--show-secrets', '--drift', '--prune', '--no-prune', '--parallel'],
     'Roll out in stages:': [
@@ -75,6 +77,7 @@ Examples:
       '--allow-mass-delete',
       '--no-atomic',
       '--skip-schema',
+      '--bypass',
     ],
     'Stop managing a prefix:': ['--remove', '--force', '--forget'],
   });

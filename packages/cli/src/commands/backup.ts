@@ -1,6 +1,14 @@
+import type { ChangeRule } from '@skerry/protocol';
 import { Command, Option } from 'commander';
 import { accessCounts, missingAccess, restoreAccess } from '../backup/access.ts';
-import { deliveryTexts, deliveryUnder, hasSchemas, restoreDelivery, type SavedDelivery } from '../backup/delivery.ts';
+import {
+  deliveryTexts,
+  deliveryUnder,
+  hasSchemas,
+  restoreDelivery,
+  ruleCounts,
+  type SavedDelivery,
+} from '../backup/delivery.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
 import {
@@ -22,7 +30,14 @@ import { countOf, formatJson, visible, type OutputFormat } from '../output/forma
 import { Spinner } from '../output/spinner.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
 import { SchemaApi } from '../schemas/schema-api.ts';
-import { schemaOption, withSkipSchema, type SchemaFlags } from '../session/call-flags.ts';
+import {
+  bypassOption,
+  schemaOption,
+  withBypass,
+  withSkipSchema,
+  type BypassFlags,
+  type SchemaFlags,
+} from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -34,6 +49,8 @@ import {
   type DeadlineFlags,
   type Session,
 } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
+import { groupOptions } from '../session/help.ts';
 import { resolveOutput, type ConnectionFlags } from '../session/settings.ts';
 
 export function backupCommand(context: CliContext): Command {
@@ -143,6 +160,7 @@ async function scanBackup(
     schemas: [] as BackupSchema[],
     applyRecords: [] as BackupRecord[],
     schemaRecords: [] as BackupRecord[],
+    changeRules: [] as ChangeRule[],
   };
   try {
     for await (const item of readBackup(input)) {
@@ -152,6 +170,7 @@ async function scanBackup(
       else if (item.kind === 'schema') counts.schemas.push(item);
       else if (item.kind === 'applyRecord') counts.applyRecords.push(item);
       else if (item.kind === 'schemaRecord') counts.schemaRecords.push(item);
+      else if (item.kind === 'changeRule') counts.changeRules.push(item.rule);
       else if (item.kind !== 'key') counts.access.push(item);
       else {
         onKey(item.key.key, item.key.version);
@@ -198,7 +217,7 @@ function listCommand(context: CliContext): Command {
   });
 }
 
-interface RestoreFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags {
+interface RestoreFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags, BypassFlags {
   readonly mode?: RestoreMode;
   readonly as?: 'new';
   readonly prefix: string;
@@ -236,22 +255,30 @@ The backup is verified first, so a corrupt or truncated file changes nothing. Lo
 attached to a lease are skipped. To resume an interrupted restore, run the same command again. A backup from a pipe is
 copied to a temporary file first.
 
-A backup with values that violate the cluster's schemas changes nothing. Missing apply records and schemas are restored
-last, and existing ones are kept in every mode. A cluster of an older version gets everything that it supports. The
-command names each record, action and setting that it leaves out, and then exits with code 4.
+A restore that would violate the cluster's schemas, protections or freezes changes nothing. Missing apply records, schemas,
+protections and freezes are restored last, and existing ones are kept in every mode. A cluster of an older version gets
+everything that it supports. The command names each record, action and setting that it leaves out, and then exits with code 4.
 
 If all regions are lost, start an empty region, restore with --as new, and then add the other regions. If any region
 survives, you need no backup: an empty region that joins it receives all data. See docs/backup.md.`,
     );
-  return onLongSession<RestoreFlags>(context, command, async (session, flags, [file = '']) => {
-    const mode = modeOf(flags);
-    const input = await rereadableInput(file, session.terminal);
-    try {
-      return await restoreFrom(input, { session, context }, { ...flags, mode });
-    } finally {
-      await input.close();
-    }
+  groupOptions(withBypass(command), {
+    'Select what to restore:': ['--mode', '--as', '--prefix', '--with-access'],
+    'Override a safety check:': ['--yes', '--other-cluster', '--skip-schema', '--bypass'],
   });
+  return onLongSession<RestoreFlags>(
+    context,
+    command,
+    directWrite(async (session, flags, [file = '']) => {
+      const mode = modeOf(flags);
+      const input = await rereadableInput(file, session.terminal);
+      try {
+        return await restoreFrom(input, { session, context }, { ...flags, mode });
+      } finally {
+        await input.close();
+      }
+    }),
+  );
 }
 
 async function restoreFrom(
@@ -285,7 +312,10 @@ async function restoreFrom(
     await skipEarlierRevisions(session, head.timeMs, context.credentials);
   const isNew = flags.as === 'new';
   const schemaApi = new SchemaApi(api, terminal);
-  const writes = { call: { ...call, ...schemaOption(flags) }, hasSchemas: await hasSchemas(schemaApi) };
+  const writes = {
+    call: { ...call, ...schemaOption(flags), ...bypassOption(flags) },
+    hasSchemas: await hasSchemas(schemaApi),
+  };
   const restored = await restore(input, session, { mode, prefix, isNew, keys, ...writes });
   const rules = lockRules.filter((rule) => rule.prefix.startsWith(prefix));
   const lockRegions = await restoreLockRegions(rules, session, call);
@@ -295,7 +325,7 @@ async function restoreFrom(
   const others = {
     ...(rules.length > 0 && { lockRegions }),
     ...(withAccess && accessCounts(accessResult.restored)),
-    ...(wanted.schemas.length + wanted.applyRecords.length + wanted.schemaRecords.length > 0 && delivery),
+    ...(Object.values(wanted).some(({ length }) => length > 0) && delivery),
   };
   if (output === 'json') terminal.out(formatJson({ ...restored, ...others }));
   else {
@@ -372,25 +402,28 @@ function printSummary(
   { head, counts, text }: { readonly head: BackupHeader; readonly counts: Counts; readonly text: string },
 ): ExitCode {
   const { cluster, region, node, prefix, timeMs } = head;
-  const { keys, conflicts, access, lockRules, schemas, applyRecords, schemaRecords } = counts;
+  const { keys, conflicts, access, lockRules, schemas, applyRecords, schemaRecords, changeRules } = counts;
   const others = {
     ...(lockRules.length > 0 && { lockRegions: lockRules.length }),
     ...(head.access && accessCounts(access)),
     ...(schemas.length + applyRecords.length > 0 && { schemas: schemas.length, applyRecords: applyRecords.length }),
     ...(schemaRecords.length > 0 && { schemaRecords: schemaRecords.length }),
+    ...(changeRules.length > 0 && ruleCounts(changeRules)),
   };
   const json = { cluster, region, node, prefix, timeMs, keys, conflicts, ...others };
   terminal.out(output === 'json' ? formatJson(json) : `${text}\n`);
   return exitCode.valid;
 }
 
-function countsText({ keys, conflicts, access, lockRules, schemas, applyRecords, schemaRecords }: Counts): string {
+function countsText(counts: Counts): string {
+  const { keys, conflicts, access, lockRules, schemas, applyRecords, schemaRecords, changeRules } = counts;
   const parts = [
     countOf(keys, 'key'),
     ...deliveryTexts({
       schemas: schemas.length,
       schemaRecords: schemaRecords.length,
       applyRecords: applyRecords.length,
+      ...ruleCounts(changeRules),
     }),
     ...(lockRules.length === 0 ? [] : [countOf(lockRules.length, 'lock-region rule')]),
     ...(access.length === 0 ? [] : [accessText(access)]),

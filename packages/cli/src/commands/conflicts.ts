@@ -26,6 +26,7 @@ import {
   type CliContext,
   type Session,
 } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
 import { describeFailure } from '../session/print-responses.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
@@ -138,39 +139,43 @@ function restoreCommand(context: CliContext): Command {
 The effect depends on the discarded write: a value is set, a delete is repeated, a multi-value register gains the value,
 set elements and counter amounts are added, a flag is enabled or disabled, and a document change is merged.`,
     );
-  return onLongSession<WriteFlags & { as?: string }>(context, command, async (session, flags, [which = '']) => {
-    const { db, terminal, output } = session;
-    const isId = /^\d+:\d+$/.test(which);
-    const record = await (isId ? recordOf : newestOf)(db, which, callOptions(flags, terminal));
-    if (record === null) {
-      const what = isId ? `record ${which}` : `record for key ${visible(which)}`;
-      const where = `the conflict ledger of ${db.region() ?? 'the region'}`;
-      throw new CliError(`${where} has no ${what}`, exitCode.refused);
-    }
-    const { id } = record;
-    const key = flags.as ?? record.key;
-    const restoration = await restorationOf(record);
-    if (restoration.kind === 'impossible')
-      throw new CliError(`${id} cannot be restored: ${restoration.why}`, exitCode.refused);
-    if (restoration.kind === 'delete' && flags.as !== undefined)
-      throw new CliError(`${id} is a delete and cannot be restored to another key`, exitCode.refused);
-    const hold = restoration.kind === 'delete' ? null : lockKeySkipReason(key);
-    if (hold !== null) throw new CliError(`${id} cannot be restored: it is ${hold}`, exitCode.refused);
-    const result = await restore(db, { key, restoration }, writeOptions(flags, session)).catch((error: unknown) => {
-      throw explainRestoreError(error, { id, key, record });
-    });
-    const failed = describeFailure(result);
-    if (output === 'json') {
-      const { view: _, ...rest } = result;
-      terminal.out(formatJson({ id, key, ...rest }));
-    } else if (failed !== null) terminal.err(`${failed.text}\n`);
-    else {
-      const what =
-        record.loser === null ? '(deleted)' : (changeText(record) ?? (await valueText(record.key, record.loser)));
-      terminal.out(`restored\t${visible(key)}\t${what}\n`);
-    }
-    return failed?.code ?? exitCode.valid;
-  });
+  return onLongSession<WriteFlags & { as?: string }>(
+    context,
+    command,
+    directWrite(async (session, flags, [which = '']) => {
+      const { db, terminal, output } = session;
+      const isId = /^\d+:\d+$/.test(which);
+      const record = await (isId ? recordOf : newestOf)(db, which, callOptions(flags, terminal));
+      if (record === null) {
+        const what = isId ? `record ${which}` : `record for key ${visible(which)}`;
+        const where = `the conflict ledger of ${db.region() ?? 'the region'}`;
+        throw new CliError(`${where} has no ${what}`, exitCode.refused);
+      }
+      const { id } = record;
+      const key = flags.as ?? record.key;
+      const restoration = await restorationOf(record);
+      if (restoration.kind === 'impossible')
+        throw new CliError(`${id} cannot be restored: ${restoration.why}`, exitCode.refused);
+      if (restoration.kind === 'delete' && flags.as !== undefined)
+        throw new CliError(`${id} is a delete and cannot be restored to another key`, exitCode.refused);
+      const hold = restoration.kind === 'delete' ? null : lockKeySkipReason(key);
+      if (hold !== null) throw new CliError(`${id} cannot be restored: it is ${hold}`, exitCode.refused);
+      const result = await restore(db, { key, restoration }, writeOptions(flags, session)).catch((error: unknown) => {
+        throw explainRestoreError(error, { id, key, record });
+      });
+      const failed = describeFailure(result);
+      if (output === 'json') {
+        const { view: _, ...rest } = result;
+        terminal.out(formatJson({ id, key, ...rest }));
+      } else if (failed !== null) terminal.err(`${failed.text}\n`);
+      else {
+        const what =
+          record.loser === null ? '(deleted)' : (changeText(record) ?? (await valueText(record.key, record.loser)));
+        terminal.out(`restored\t${visible(key)}\t${what}\n`);
+      }
+      return failed?.code ?? exitCode.valid;
+    }),
+  );
 }
 
 /** Explains the errors that occur when the key has changed its type or was deleted since the conflict. */

@@ -12,6 +12,7 @@ import {
   type CliContext,
   type Session,
 } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
 import { printDelete } from '../session/print-responses.ts';
 import { pages } from './kv-list.ts';
 
@@ -39,15 +40,19 @@ Examples:
   skerry kv del app/mode
   skerry kv del app/old/ --prefix`,
     );
-  return onSession<DeleteFlags>(context, command, async (session, flags, [key = '']) => {
-    if (flags.prefix === true) return deletePrefix(session, flags, key);
-    if (flags.all === true || flags.yes === true) throw new CliError('--all and --yes require --prefix');
-    const result = await session.db.delete(key, writeOptions(flags, session));
-    const code = printDelete(session, result);
-    const hint = result.existed === true ? '' : prefixHint(key);
-    if (hint !== '') session.terminal.err(`${visible(hint)}\n`);
-    return code;
-  });
+  return onSession<DeleteFlags>(
+    context,
+    command,
+    directWrite(async (session, flags, [key = '']) => {
+      if (flags.prefix === true) return deletePrefix(session, flags, key);
+      if (flags.all === true || flags.yes === true) throw new CliError('--all and --yes require --prefix');
+      const result = await session.db.delete(key, writeOptions(flags, session));
+      const code = printDelete(session, result);
+      const hint = result.existed === true ? '' : prefixHint(key);
+      if (hint !== '') session.terminal.err(`${visible(hint)}\n`);
+      return code;
+    }),
+  );
 }
 
 async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string): Promise<ExitCode> {

@@ -8,7 +8,15 @@ import { excludeOption } from '../files/exclude.ts';
 import { importFile } from '../files/import-file.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
 import { TransferReport } from '../files/report.ts';
-import { isLocal, schemaOption, withSkipSchema, type SchemaFlags } from '../session/call-flags.ts';
+import {
+  bypassOption,
+  isLocal,
+  schemaOption,
+  withBypass,
+  withSkipSchema,
+  type BypassFlags,
+  type SchemaFlags,
+} from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -21,10 +29,11 @@ import {
   type DeadlineFlags,
   type Session,
 } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
 import { groupOptions, sharedGroups } from '../session/help.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
-interface ImportFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags {
+interface ImportFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags, BypassFlags {
   readonly prefix: string;
   readonly bytes?: boolean;
   readonly local?: boolean;
@@ -92,28 +101,32 @@ Examples:
   consul kv export | skerry kv import -
   etcdctl get --prefix '' -w json | skerry kv import -`,
     );
-  groupOptions(command, {
-    'Write the keys:': ['--prefix', '--concurrency', '--skip-schema', '--verbose'],
+  groupOptions(withBypass(command), {
+    'Write the keys:': ['--prefix', '--concurrency', '--skip-schema', '--bypass', '--verbose'],
     'Import a directory:': ['--exclude', '--with-history', '--bytes', '--max-bytes'],
     'Import from etcd or Consul:': ['--with-leased', '--base64', '--base64-values', '--plain', '--empty-values'],
     [sharedGroups.consistency]: ['--local'],
   });
-  return onLongSession<ImportFlags>(context, command, async (session, flags, [source = '']) => {
-    const { db, terminal, output } = session;
-    const verbose = flags.verbose === true;
-    const copy = new TransferReport('imported', { keepsAllNames: verbose });
-    try {
-      await importFrom(source, { ...session, copy }, flags);
-    } catch (error) {
-      copy.printUnfinished(terminal, { verbose });
-      throw error;
-    }
-    const code = copy.print(terminal, { output, verbose });
-    // An import skips values that it finds unchanged, although an earlier run may not have replicated them.
-    if (flags.waitRegions !== undefined && !(await db.replicated(callOptions(flags, terminal))).valid)
-      throw new CliError('timeout: the keys are imported, but too few regions have confirmed them', exitCode.timeout);
-    return code;
-  });
+  return onLongSession<ImportFlags>(
+    context,
+    command,
+    directWrite(async (session, flags, [source = '']) => {
+      const { db, terminal, output } = session;
+      const verbose = flags.verbose === true;
+      const copy = new TransferReport('imported', { keepsAllNames: verbose });
+      try {
+        await importFrom(source, { ...session, copy }, flags);
+      } catch (error) {
+        copy.printUnfinished(terminal, { verbose });
+        throw error;
+      }
+      const code = copy.print(terminal, { output, verbose });
+      // An import skips values that it finds unchanged, although an earlier run may not have replicated them.
+      if (flags.waitRegions !== undefined && !(await db.replicated(callOptions(flags, terminal))).valid)
+        throw new CliError('timeout: the keys are imported, but too few regions have confirmed them', exitCode.timeout);
+      return code;
+    }),
+  );
 }
 
 async function importFrom(
@@ -122,7 +135,12 @@ async function importFrom(
   flags: ImportFlags,
 ): Promise<void> {
   const { terminal } = parts;
-  const call = { ...callOptions(flags, terminal), ...schemaOption(flags), consistent: !isLocal(flags) };
+  const call = {
+    ...callOptions(flags, terminal),
+    ...schemaOption(flags),
+    ...bypassOption(flags),
+    consistent: !isLocal(flags),
+  };
   const { prefix, maxBytes, concurrency } = flags;
   const encoding = encodingOf(flags);
   const kind = source === '-' ? null : statOf(source);

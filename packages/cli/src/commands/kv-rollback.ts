@@ -9,7 +9,16 @@ import { requireHistory } from '../history/missing.ts';
 import { parsePoint, pointText, type Point } from '../history/point.ts';
 import { printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
 import { countOf, formatJson, visible } from '../output/format.ts';
-import { schemaOption, withMessage, withSkipSchema, type CallFlags, type SchemaFlags } from '../session/call-flags.ts';
+import {
+  bypassOption,
+  schemaOption,
+  withBypass,
+  withMessage,
+  withSkipSchema,
+  type BypassFlags,
+  type CallFlags,
+  type SchemaFlags,
+} from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -21,10 +30,11 @@ import {
   type CliContext,
   type Session,
 } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
 import { groupOptions } from '../session/help.ts';
 import { describeFailure } from '../session/print-responses.ts';
 
-interface RollbackFlags extends CallFlags, SchemaFlags, SecretFlags {
+interface RollbackFlags extends CallFlags, SchemaFlags, BypassFlags, SecretFlags {
   readonly prefix?: boolean;
   readonly all?: boolean;
   readonly to?: Point;
@@ -78,37 +88,42 @@ Examples:
   skerry kv rollback app/mode --to 41 -m "revert incident 4711"
   skerry kv rollback app/ --prefix --to 2026-12-24T09:00Z --dry-run`,
     );
-  withShowSecrets(withSkipSchema(command));
+  withShowSecrets(withBypass(withSkipSchema(command)));
   groupOptions(command, {
     'Select what to restore:': ['--to', '--revision', '--prefix', '--all'],
-    'Review and write the change:': ['--dry-run', '--show-secrets', '--yes', '--message', '--skip-schema'],
+    'Review and write the change:': ['--dry-run', '--show-secrets', '--yes', '--message', '--skip-schema', '--bypass'],
   });
-  return onLongSession<RollbackFlags>(context, command, async (session, flags, [key = '']) => {
-    const point = flags.revision === undefined ? flags.to : { revision: flags.revision };
-    const prefix = flags.prefix === true;
-    if (prefix && point === undefined)
-      throw new CliError('--prefix needs --to, as in --to 2h or --to 2026-12-24T09:00Z');
-    // An unset shell variable makes an empty prefix.
-    if (prefix && key === '' && flags.all !== true && flags.dryRun !== true)
-      throw new CliError('an empty prefix would roll back every key. To do that, add --all');
-    if (point !== undefined && 'time' in point && point.time.getTime() > Date.now() + clockSkewMsMax)
-      throw new CliError(`${pointText(point)} is in the future; check the date and the time zone`);
-    reportIfHomeIsDown(session);
-    if (!prefix) await requireHistory(session, flags, key);
-    const target = point === undefined ? 'the previous value' : pointText(point);
-    const message = flags.message ?? `rollback to ${target}`;
-    const options = {
-      ...callOptions(flags, session.terminal),
-      ...point,
-      ...schemaOption(flags),
-      prefix,
-      message,
-      all: flags.all === true,
-      dryRun: flags.dryRun === true,
-    };
-    const result = await (prefix ? rollBackPrefix : rollBackKey)(session, { key, point, options }, flags);
-    return printRollback(session, flags, { result, target });
-  });
+  return onLongSession<RollbackFlags>(
+    context,
+    command,
+    directWrite(async (session, flags, [key = '']) => {
+      const point = flags.revision === undefined ? flags.to : { revision: flags.revision };
+      const prefix = flags.prefix === true;
+      if (prefix && point === undefined)
+        throw new CliError('--prefix needs --to, as in --to 2h or --to 2026-12-24T09:00Z');
+      // An unset shell variable makes an empty prefix.
+      if (prefix && key === '' && flags.all !== true && flags.dryRun !== true)
+        throw new CliError('an empty prefix would roll back every key. To do that, add --all');
+      if (point !== undefined && 'time' in point && point.time.getTime() > Date.now() + clockSkewMsMax)
+        throw new CliError(`${pointText(point)} is in the future; check the date and the time zone`);
+      reportIfHomeIsDown(session);
+      if (!prefix) await requireHistory(session, flags, key);
+      const target = point === undefined ? 'the previous value' : pointText(point);
+      const message = flags.message ?? `rollback to ${target}`;
+      const options = {
+        ...callOptions(flags, session.terminal),
+        ...point,
+        ...schemaOption(flags),
+        ...bypassOption(flags),
+        prefix,
+        message,
+        all: flags.all === true,
+        dryRun: flags.dryRun === true,
+      };
+      const result = await (prefix ? rollBackPrefix : rollBackKey)(session, { key, point, options }, flags);
+      return printRollback(session, flags, { result, target });
+    }),
+  );
 }
 
 /** Plans first, because a revision of another region, or a mistaken time, easily names a moment before the key existed. */

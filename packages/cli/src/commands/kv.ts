@@ -2,15 +2,18 @@ import { Command } from 'commander';
 import { CliError, exitCode } from '../base/exit-code.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import {
+  bypassOption,
   bytesOf,
   messageOption,
   readOptions,
   schemaOption,
+  withBypass,
   withMessage,
   withReadFlags,
   withSkipSchema,
   withWriteFlags,
   writeOptions,
+  type BypassFlags,
   type CallFlags,
   type MessageFlags,
   type ReadFlags,
@@ -26,6 +29,7 @@ import {
   withWaitRegions,
   type CliContext,
 } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
 import { printSwap, printValue, printWrite } from '../session/print-responses.ts';
 import { deleteCommand } from './kv-delete.ts';
 import { exportCommand } from './kv-export.ts';
@@ -112,13 +116,22 @@ Examples:
   skerry kv set app/flags -- -v
   printf fast | skerry kv set app/mode -`,
     );
-  return onSession<WriteFlags>(context, command, async (session, flags, [key = '', value = '']) => {
-    return printWrite(session, await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)));
-  });
+  return onSession<WriteFlags>(
+    context,
+    command,
+    directWrite(async (session, flags, [key = '', value = '']) => {
+      return printWrite(
+        session,
+        await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)),
+      );
+    }),
+  );
 }
 
 function swapCommand(context: CliContext): Command {
-  const command = withSkipSchema(withMessage(withWaitRegions(withDeadline(withConnection(new Command('swap'))))))
+  const command = withSkipSchema(
+    withMessage(withBypass(withWaitRegions(withDeadline(withConnection(new Command('swap')))))),
+  )
     .description('compare and swap: set a key only if it has the expected value; exit code 2 if it does not')
     .argument('<key>')
     .argument(
@@ -138,10 +151,12 @@ Examples:
   skerry kv swap color green --delete
   echo green | skerry kv swap color blue -    the expected value includes the newline`,
     );
-  return onSession<CallFlags & MessageFlags & SchemaFlags & { if?: string; absent?: boolean; delete?: boolean }>(
+  return onSession<
+    CallFlags & MessageFlags & SchemaFlags & BypassFlags & { if?: string; absent?: boolean; delete?: boolean }
+  >(
     context,
     command,
-    async (session, flags, [key = '', ...given]) => {
+    directWrite(async (session, flags, [key = '', ...given]) => {
       if ([flags.if !== undefined, flags.absent, flags.delete].filter((is) => is === true).length > 1)
         throw new CliError('use only one of --if, --absent and --delete');
       const values = flags.if === undefined ? given : [...given, flags.if];
@@ -163,9 +178,14 @@ Examples:
       const result = await session.db.swap(
         key,
         { newValue, oldValue },
-        { ...callOptions(flags, session.terminal), ...messageOption(flags), ...schemaOption(flags) },
+        {
+          ...callOptions(flags, session.terminal),
+          ...messageOption(flags),
+          ...schemaOption(flags),
+          ...bypassOption(flags),
+        },
       );
       return printSwap(session, result, { key, expected: oldValue });
-    },
+    }),
   );
 }

@@ -1,4 +1,4 @@
-import { DeliveryError, prepare, checkWay, restoredKeys } from '@skerry/delivery';
+import { checkWay, DeliveryError, prepare, requireRulesAllowRollout, restoredKeys } from '@skerry/delivery';
 import { Command } from 'commander';
 import { exitCode } from '../base/exit-code.ts';
 import { hasChanges, planText } from '../delivery/plan-output.ts';
@@ -7,6 +7,7 @@ import { formatJson, visible } from '../output/format.ts';
 import { planWithContext, type DirectoryPlan } from '../repository/directory-plan.ts';
 import { requireDirectory, singlePrefix, withManifest } from '../repository/flags.ts';
 import { planManifest, type RepositoryPlanFlags } from '../repository/plan.ts';
+import { settingsFor } from '../rollout/flags.ts';
 import { callOptions, onRun, runSession, type CliContext, type Session } from '../session/command.ts';
 import { groupOptions } from '../session/help.ts';
 
@@ -55,7 +56,7 @@ Examples:
 
 /**
  * Warns if `apply` would refuse the plan. The plan itself shows drift, but not that the change is too large, deletes
- * too much or conflicts with a rollout.
+ * too much, is frozen or conflicts with a rollout.
  */
 async function warnIfRefused(
   session: Session,
@@ -68,7 +69,9 @@ async function warnIfRefused(
       head,
       restores: restoredKeys(plan, { isExcluded }),
     });
-    prepare(clientOf(session), plan, { drift: 'keep' });
+    const settings = settingsFor(plan, { atomic: true, drift: 'keep' });
+    if (settings === null) prepare(clientOf(session), plan, { drift: 'keep' });
+    else requireRulesAllowRollout(clientOf(session), plan, { drift: 'keep', settings });
   } catch (error) {
     if (!(error instanceof DeliveryError)) throw error;
     session.terminal.err(`Warning: apply would refuse this plan: ${visible(error.message)}\n`);

@@ -16,6 +16,7 @@ import { namesText } from '../rollout/outcome-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
 import { missingLine, statusJson, statusText, summariesText } from '../rollout/status-text.ts';
 import { undo } from '../rollout/undo.ts';
+import { withBypass } from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -30,6 +31,7 @@ import type { ConnectionFlags } from '../session/settings.ts';
 interface RolloutFlags extends ConnectionFlags, DeadlineFlags {
   readonly showSecrets?: boolean;
   readonly skipSchema?: boolean;
+  readonly bypass?: string;
   readonly gate?: string;
   readonly force?: boolean;
   readonly message?: string;
@@ -64,7 +66,12 @@ Examples:
     return onLongSession<RolloutFlags>(context, command, async (session, flags, [prefix = '', id]) => {
       const isRead = name === 'ls' || name === 'status';
       const author = isRead ? null : await tokenName(session, context);
-      const options = { ...callOptions(flags, session.terminal), author, skipSchema: flags.skipSchema };
+      const options = {
+        ...callOptions(flags, session.terminal),
+        author,
+        skipSchema: flags.skipSchema,
+        bypass: flags.bypass,
+      };
       return body(session, { prefix, id, flags, options }).catch((error: unknown) => {
         if (session.output === 'json' && !isRead)
           session.terminal.out(formatJson({ prefix, reason: reasonOf(error, session) }));
@@ -77,18 +84,24 @@ Examples:
     '--show-secrets',
     'print the values that a schema marks as secret',
   );
-  add('resume', 'continue an open rollout whose command has ended', resume)
+  withBypass(add('resume', 'continue an open rollout whose command has ended', resume))
     .addOption(gateOption())
     .addOption(skipSchema());
-  add('promote', 'store the candidate for all readers, if its instances confirm that they are still healthy', promote)
-    .option('--force', 'promote without checking the instances')
+  withBypass(
+    add(
+      'promote',
+      'store the candidate for all readers, if its instances confirm that they are still healthy',
+      promote,
+    ),
+  )
+    .option('--force', 'promote without checking the instances; protections and freezes still apply')
     .addOption(untestedOption('as given to apply'))
     .addOption(skipSchema());
   add('abort', 'end the rollout, and return its instances to the stored values', abort).option(
     '-m, --message <text>',
     'the reason, which the status shows',
   );
-  add('undo', 'show and restore the values that a promotion replaced', undo)
+  withBypass(add('undo', 'show and restore the values that a promotion replaced', undo))
     .argument('[id]', 'the rollout; by default the last promoted one, unless an apply has followed it')
     .option('-m, --message <text>', 'the reason, which the history shows')
     .option('-y, --yes', 'do not ask for confirmation on a terminal')

@@ -5,6 +5,7 @@ import { briefMarkdown, markdown, plain, type Markup } from '../report/markup.ts
 import { fixedPart } from '../report/parts.ts';
 import { commentBytesMax, reportText } from '../report/report.ts';
 import { keyChapters, problemChapter, warningChapter } from './plan-chapters.ts';
+import { ruleAdvice, ruleChapter, ruleLines, rulesJson } from './plan-rules.ts';
 import {
   attentionPhrases,
   attributionText,
@@ -40,6 +41,12 @@ export function planText(planned: Plan, format: string, options: OutputOptions):
 
 function* sectionTexts(plan: Plan, markup: Markup, options: OutputOptions): Generator<string> {
   for (const entry of plan.entries) yield entryText(entry, markup, options);
+  if (plan.rules !== undefined)
+    yield (
+      markup.heading('rules') +
+      markup.paragraph(ruleAdvice([plan], markup)) +
+      markup.block(`${ruleLines([plan]).join('\n')}\n`, 'text')
+    );
   const warnings = planWarnings(plan, options);
   if (warnings.length > 0)
     yield (
@@ -60,6 +67,7 @@ function shortenedText(plan: Plan, options: OutputOptions): string {
     chapters: [
       problemChapter([plan], markup),
       warningChapter(planWarnings(plan, options).map(visible), markup),
+      ruleChapter([plan], markup),
       drift,
       deletes,
       writes,
@@ -102,7 +110,16 @@ export function markedPlanJson(plan: Plan, options: OutputOptions, fieldsOf?: (e
   const { prefix, region, behind, record, problems } = plan;
   const entries = plan.entries.map((entry) => ({ ...entryJson(entry, options), ...fieldsOf?.(entry) }));
   const lastApply = record && attributionJson(record);
-  return { prefix, region, ...(behind && { behind }), counts: countsOf([plan]), entries, problems, lastApply };
+  return {
+    prefix,
+    region,
+    ...(behind && { behind }),
+    counts: countsOf([plan]),
+    entries,
+    problems,
+    ...rulesJson(plan),
+    lastApply,
+  };
 }
 
 function entryJson(entry: PlanEntry, options: OutputOptions): object {

@@ -28,7 +28,7 @@ export function pointText(point: Point): string {
   return 'revision' in point ? `revision ${point.revision}` : point.time.toISOString();
 }
 
-function timestampOf(text: string): Date | null {
+export function timestampOf(text: string): Date | null {
   const [, day, clock = '00:00', zone = ''] = timestamp.exec(text) ?? [];
   if (day === undefined) return null;
   // Date turns February 30 into a day in March.
@@ -38,10 +38,14 @@ function timestampOf(text: string): Date | null {
   return Number.isNaN(time.getTime()) ? null : new Date(Math.max(0, time.getTime()));
 }
 
-/** Each part needs a unit, as in `1h30m`. A plain number could be meant as a revision or as seconds. */
 function durationAgo(text: string): Date | null {
+  const totalMs = durationMsOf(text);
+  return totalMs === null ? null : new Date(Math.max(0, Date.now() - totalMs));
+}
+
+/** Each part needs a unit, as in `1h30m`. A plain number could be meant as a revision or as seconds. */
+export function durationMsOf(text: string): number | null {
   const parts = text.match(/\d+(?:\.\d+)?(?:ms|[smhd])/g) ?? [];
   if (parts.length === 0 || parts.join('') !== text) return null;
-  const totalMs = parts.reduce((sum, part) => sum + parseQuantity('duration', part), 0);
-  return new Date(Math.max(0, Date.now() - totalMs));
+  return parts.reduce((sum, part) => sum + parseQuantity('duration', part), 0);
 }

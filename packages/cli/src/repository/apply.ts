@@ -18,6 +18,7 @@ import { choicesOf, type StageFlags } from '../rollout/flags.ts';
 import { shellGate } from '../rollout/gate.ts';
 import { reasonOf } from '../rollout/run.ts';
 import { callOptions, runSession, type CliContext, type Session } from '../session/command.ts';
+import { warnOfLateRegions } from '../session/direct-write.ts';
 import { resolveOutput } from '../session/settings.ts';
 import type { SourceFlags } from './flags.ts';
 import { loadRepository, planTargets } from './load.ts';
@@ -54,13 +55,13 @@ export async function applyManifest(context: CliContext, flags: RepositoryApplyF
     throw asCliError(error);
   };
   const repository = await loadRepository(terminal, flags, { rollout: choicesOf(flags) }).catch(refuse);
-  const { drift, allowOlder, allowMassDelete, retry } = flags;
+  const { drift, allowOlder, allowMassDelete, retry, bypass } = flags;
   return runSession(context, flags, async (session) => {
     const [plan, author] = await Promise.all([
       planTargets(session, repository, {
         flags,
         predict: false,
-        skipsWith: { drift, allowOlder, allowMassDelete, retry },
+        skipsWith: { drift, allowOlder, allowMassDelete, retry, bypass, noStages: flags.stages === false },
       }).catch(refuse),
       tokenName(session, context),
     ]);
@@ -71,8 +72,9 @@ export async function applyManifest(context: CliContext, flags: RepositoryApplyF
 async function applyPlanned(session: Session, planned: Planned): Promise<ExitCode> {
   const { terminal, output } = session;
   const { plan, flags } = planned;
-  if (output !== 'json') terminal.out(repositoryPlanText(plan, output, flags));
-  else if (terminal.errIsTty && flags.yes !== true) terminal.err(repositoryPlanText(plan, 'table', flags));
+  const shown = { ...flags, noStages: flags.stages === false };
+  if (output !== 'json') terminal.out(repositoryPlanText(plan, output, shown));
+  else if (terminal.errIsTty && flags.yes !== true) terminal.err(repositoryPlanText(plan, 'table', shown));
   const progress = new ApplyProgress(session);
   const options = { ...optionsOf(session, planned), onEvent: progress.take.bind(progress) };
   let results: TargetResult[] | null = null;
@@ -90,6 +92,8 @@ async function applyPlanned(session: Session, planned: Planned): Promise<ExitCod
     if (output === 'json')
       terminal.out(formatJson({ ...repositoryPlanJson(withSkips(plan, results), flags), results, ...refusal }));
   }
+  if (results.some(({ state, written }) => state === 'applied' && written > 0) && flags.waitRegions !== 'all')
+    warnOfLateRegions(terminal, plan.unreachable ?? []);
   if (output !== 'json') terminal.out(applySummaryText(results, output));
   return exitCodeOf(results);
 }
@@ -120,6 +124,8 @@ function optionsOf({ terminal }: Session, { repository, flags, author }: Planned
     parallel,
     allowOlder,
     retry: flags.retry,
+    bypass: flags.bypass,
+    noStages: flags.stages === false,
     gateOf: (command, { prefix }) => shellGate(command, { prefix, terminal, directory }),
   };
 }
@@ -142,6 +148,7 @@ const errorReasons: Readonly<Record<string, ExitCode>> = {
   incomplete: exitCode.incomplete,
   timeout: exitCode.timeout,
   'schema-violation': exitCode.refused,
+  protected: exitCode.refused,
 };
 
 export function exitCodeOf(results: readonly TargetResult[]): ExitCode {

@@ -21,6 +21,8 @@ export interface DirectoryPlan {
   /** The commit around the directory, if git can tell. */
   readonly head: Head | undefined;
   readonly isExcluded: (path: string) => boolean;
+  /** The regions that the plan could not catch up with. */
+  readonly unreachable: readonly string[];
   /** The fields of the JSON output that describe the plan. */
   readonly json: () => object;
 }
@@ -47,7 +49,7 @@ export async function planWithContext(session: Session, directory: string, flags
     ...(unreachable.length > 0 && { unreachable }),
     ...(verdicts.length > 0 && { verdicts }),
   });
-  return { plan, head, isExcluded, json };
+  return { plan, head, isExcluded, unreachable, json };
 }
 
 /** Only the apply of a manifest records a commit. Release 0.5 does not record the manifest's path. */

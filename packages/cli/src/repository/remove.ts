@@ -16,6 +16,7 @@ import { countOf, formatJson, visible } from '../output/format.ts';
 import { namesText, takeoverText } from '../rollout/outcome-text.ts';
 import { printProgress, reasonOf } from '../rollout/run.ts';
 import { callOptions, runSession, type CliContext } from '../session/command.ts';
+import { warnOfLateRegions } from '../session/direct-write.ts';
 import type { RepositoryApplyFlags } from './apply.ts';
 import { loadRepository } from './load.ts';
 import { refusalJson } from './plan.ts';
@@ -27,13 +28,14 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
   return runSession(context, flags, async (session) => {
     const { terminal, output } = session;
     const db = clientOf(session);
-    const { drift, atomic, abortOpen, allowOlder, force, message = `remove ${prefix}` } = flags;
+    const { drift, atomic, abortOpen, allowOlder, force, bypass, message = `remove ${prefix}` } = flags;
     const options = {
       ...callOptions(flags, terminal),
       drift,
       atomic,
       abortOpen,
       force,
+      bypass,
       message,
       allowMassDelete: true,
     };
@@ -73,6 +75,7 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
     } finally {
       if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result, reason }));
     }
+    if (result.written > 0 && flags.waitRegions !== 'all') warnOfLateRegions(terminal, unreachable);
     const failure = printFailure(session, result);
     const stay = plan.unmanaged === 0 ? '' : `. It leaves ${countOf(plan.unmanaged, 'key')} that no apply wrote`;
     if (failure === null && output !== 'json')

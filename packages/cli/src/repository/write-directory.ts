@@ -1,5 +1,6 @@
 import {
   apply,
+  bypassFor,
   forget,
   prepare,
   type ApplyOptions,
@@ -15,10 +16,11 @@ import { tokenName } from '../delivery/token-name.ts';
 import { countOf, formatJson, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { applyInStages, changesKeys } from '../rollout/apply.ts';
-import { settingsOf, type StageFlags } from '../rollout/flags.ts';
+import { settingsFor, type StageFlags } from '../rollout/flags.ts';
 import { takeoverText } from '../rollout/outcome-text.ts';
 import { printProgress, reasonOf } from '../rollout/run.ts';
 import { callOptions, type CliContext, type Session } from '../session/command.ts';
+import { warnOfLateRegions } from '../session/direct-write.ts';
 import { describeFailure } from '../session/print-responses.ts';
 import { planWithContext, type DirectoryPlan } from './directory-plan.ts';
 
@@ -29,6 +31,7 @@ export interface WriteFlags {
   readonly atomic: boolean;
   readonly allowMassDelete?: boolean;
   readonly skipSchema?: boolean;
+  readonly bypass?: string;
   readonly yes?: boolean;
   readonly abortOpen?: boolean;
 }
@@ -41,8 +44,7 @@ export async function applyDirectory(
   context: CliContext,
   { directory, flags }: { readonly directory: string; readonly flags: DirectoryFlags },
 ): Promise<ExitCode> {
-  const settings = settingsOf(flags);
-  const [{ plan, head, isExcluded, json }, author] = await Promise.all([
+  const [{ plan, head, isExcluded, unreachable, json }, author] = await Promise.all([
     planWithContext(session, directory, flags),
     tokenName(session, context),
   ]);
@@ -53,6 +55,7 @@ export async function applyDirectory(
     atomic,
     allowMassDelete,
     skipSchema,
+    bypass: bypassFor(plan, flags),
     message,
     author,
     abortOpen,
@@ -63,9 +66,10 @@ export async function applyDirectory(
     onAborted: (summary: RolloutSummary) => printProgress(session, takeoverText(summary)),
   };
   printPlan(session, plan, flags);
+  const settings = settingsFor(plan, flags);
   const isStaged = settings !== null && changesKeys(plan, drift);
   if (isStaged) return applyInStages(session, plan, { flags, json, options: { ...options, settings } });
-  return applyPlan(session, plan, { flags, json, options });
+  return applyPlan(session, plan, { flags, json, unreachable, options });
 }
 
 export function printPlan({ terminal, output }: Session, plan: Plan, flags: WriteFlags & OutputOptions): void {
@@ -79,8 +83,9 @@ async function applyPlan(
   {
     flags,
     json,
+    unreachable,
     options,
-  }: Pick<DirectoryPlan, 'json'> & { readonly flags: DirectoryFlags; readonly options: ApplyOptions },
+  }: Pick<DirectoryPlan, 'json' | 'unreachable'> & { readonly flags: DirectoryFlags; readonly options: ApplyOptions },
 ): Promise<ExitCode> {
   const { terminal, output } = session;
   let result: ApplyResult | null = null;
@@ -107,6 +112,7 @@ async function applyPlan(
     spinner.end();
     if (output === 'json') terminal.out(formatJson({ ...json(), result, ...(reason !== null && { reason }) }));
   }
+  if (result.written > 0 && flags.waitRegions !== 'all') warnOfLateRegions(terminal, unreachable);
   return printResult(session, result);
 }
 

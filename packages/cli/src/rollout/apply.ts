@@ -2,6 +2,7 @@ import {
   changeSetOf,
   type Gaps,
   type Headcount,
+  requireRulesAllowRollout,
   startRollout,
   type Decisions,
   type Plan,
@@ -57,7 +58,8 @@ export async function applyInStages(session: Session, plan: Plan, staged: Staged
 async function start(session: Session, plan: Plan, { flags, options }: Omit<StagedApply, 'json'>): Promise<string> {
   const { terminal } = session;
   try {
-    // This refuses an invalid plan before the user is asked.
+    // These refuse an invalid or frozen plan before the user is asked.
+    requireRulesAllowRollout(clientOf(session), plan, options);
     const keys = changeSetOf(plan, options, { author: null, message: null, timeMs: 0 })?.changes.length ?? 0;
     if (flags.yes !== true) await confirm(terminal, `Roll out ${countOf(keys, 'key')} under ${visible(plan.prefix)}?`);
     return await startRollout(clientOf(session), plan, options);

@@ -3,9 +3,12 @@ import {
   parseStage,
   rolloutSettingsOf,
   settingsProblem,
+  stagesOf,
   type Amount,
+  type Plan,
   type RolloutChoices,
   type RolloutSettings,
+  type RuleDecisions,
   type Stage,
 } from '@skerry/delivery';
 import { InvalidArgumentError, Option, type Command } from 'commander';
@@ -131,6 +134,19 @@ export function settingsOf(flags: StageFlags & { readonly atomic: boolean }): Ro
   const problem = settings && settingsProblem(settings);
   if (problem !== null) throw new CliError(problem);
   return settings;
+}
+
+/** Like {@link settingsOf}, but a plan of protected keys gets the default stages. */
+export function settingsFor(
+  plan: Plan,
+  flags: StageFlags & RuleDecisions & { readonly atomic: boolean },
+): RolloutSettings | null {
+  const own = settingsOf(flags);
+  const stages = stagesOf(plan, {}, { ...flags, noStages: flags.stages === false });
+  if (own !== null || stages.length === 0) return own;
+  if (flags.waitRegions !== undefined)
+    throw new CliError('protected keys need a rollout, which cannot be used with --wait-regions');
+  return rolloutSettingsOf({ stages });
 }
 
 function requireNoStageFlags(flags: StageFlags, problem: string): void {

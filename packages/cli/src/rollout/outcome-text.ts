@@ -122,9 +122,10 @@ function returnedText({ selected, returned, returning, stuck, unknown, stopped }
   return `the change ${unknown.length === 0 ? 'reached' : 'was sent to'} ${countOf(size, 'instance')}${processes} (${parts.join(', ')})`;
 }
 
-function hintText({ returning, stuck, unknown, prefix, cutOff }: RolloutOutcome): string {
+function hintText({ returning, stuck, unknown, prefix, cutOff, reason }: RolloutOutcome): string {
   if (cutOff.length > 0)
     return `. If ${namesText(cutOff)} is only partitioned, run skerry rollout abort ${shellWord(prefix)} there too`;
   const isUnfinished = returning.length + stuck.length + unknown.length > 0;
-  return isUnfinished ? `. Check with: skerry rollout status ${shellWord(prefix)}` : '';
+  if (isUnfinished) return `. Check with: skerry rollout status ${shellWord(prefix)}`;
+  return reason === 'frozen' ? '. Apply the change after the freeze, or pass --bypass REASON' : '';
 }

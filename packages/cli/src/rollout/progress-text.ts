@@ -1,4 +1,5 @@
 import { groupsText, type Headcount, type RolloutProgress } from '@skerry/delivery';
+import { durationText } from '../output/duration.ts';
 import { countOf, visible } from '../output/format.ts';
 import { listLine, namesText, tallyText } from './outcome-text.ts';
 
@@ -30,6 +31,10 @@ export function progressLines(progress: RolloutProgress): string[] {
     case 'passed':
       return [
         selected === 0 ? '  passed, because the change affects none of its instances' : `  ${tallyText(progress)}`,
+      ];
+    case 'protection':
+      return [
+        `waiting ${durationText(Math.ceil((progress.waitMs ?? 0) / 1_000) * 1_000)}, because a protection requires a longer rollout`,
       ];
     case 'namesakes':
       return ['instances share a name: waiting up to 17 s in case one was restarted'];

@@ -6,6 +6,7 @@ import {
   type RolloutOutcome,
   type RolloutProgress,
 } from '@skerry/delivery';
+import { isAdmitRefusal } from '@skerry/protocol';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -74,7 +75,7 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
 }
 
 function failureCode(code: string): ExitCode {
-  if (code === 'SCHEMA_VIOLATION') return exitCode.refused;
+  if (isAdmitRefusal(code)) return exitCode.refused;
   return code === 'TIMEOUT' ? exitCode.timeout : exitCode.failure;
 }
 

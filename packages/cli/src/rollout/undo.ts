@@ -5,6 +5,7 @@ import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { countOf, formatJson, visible } from '../output/format.ts';
 import type { Session } from '../session/command.ts';
+import { warnOfLateRegions } from '../session/direct-write.ts';
 import { changesJson, changesText } from './changes-text.ts';
 import { namesText } from './outcome-text.ts';
 
@@ -34,6 +35,7 @@ export async function undo(session: Session, { prefix, id, flags, options }: Und
   const text = `undone: restored ${countOf(result.keys.length, 'key')}${schemas}. The next plan shows that as drift\n`;
   const json = { ...result, reason: 'undone', changes: changesJson(changes, flags), unreachable };
   terminal.out(output === 'json' ? formatJson(json) : text);
+  warnOfLateRegions(terminal, unreachable);
   return exitCode.valid;
 }
 

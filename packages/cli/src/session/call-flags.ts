@@ -1,4 +1,5 @@
-import { Option, type Command } from 'commander';
+import { bypassProblem } from '@skerry/protocol';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CliError } from '../base/exit-code.ts';
 import type { ReadOptions, WriteOptions } from '../cluster/database.ts';
 import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from './command.ts';
@@ -21,8 +22,16 @@ export interface SchemaFlags {
   readonly skipSchema?: boolean;
 }
 
+export interface BypassFlags {
+  readonly bypass?: string;
+}
+
 export type ReadFlags = CallFlags & LocalFlags & { readonly views?: number };
-export type WriteFlags = CallFlags & LocalFlags & MessageFlags & SchemaFlags & { readonly copies?: number };
+export type WriteFlags = CallFlags &
+  LocalFlags &
+  MessageFlags &
+  SchemaFlags &
+  BypassFlags & { readonly copies?: number };
 
 export function withMessage(command: Command): Command {
   return command.option('-m, --message <text>', 'record this note with the change in the history');
@@ -38,6 +47,25 @@ export function withSkipSchema(command: Command): Command {
 
 export function schemaOption({ skipSchema }: SchemaFlags): SchemaFlags {
   return skipSchema === true ? { skipSchema } : {};
+}
+
+export function withBypass(command: Command): Command {
+  return command.option(
+    '--bypass <reason>',
+    'write despite protections and freezes; needs the action "bypass", and the reason is audited',
+    parseBypass,
+  );
+}
+
+function parseBypass(reason: string): string {
+  // Commander takes the next word as the value, even if it is a flag, as in `--bypass --yes`.
+  const problem = /^-(?:-[a-z]|[a-z]$)/.test(reason) ? 'a reason must follow --bypass' : bypassProblem(reason);
+  if (problem !== null) throw new InvalidArgumentError(`${problem[0]?.toUpperCase()}${problem.slice(1)}.`);
+  return reason;
+}
+
+export function bypassOption({ bypass }: BypassFlags): BypassFlags {
+  return bypass === undefined ? {} : { bypass };
 }
 
 export function withLocal(command: Command, description: string): Command {
@@ -74,7 +102,10 @@ export function readOptions(flags: ReadFlags, { terminal }: Session): ReadOption
 }
 
 export function withWriteFlags(command: Command): Command {
-  withLocal(command, 'write without a quorum: durable on one node now, committed once a quorum is available');
+  withLocal(
+    withBypass(command),
+    'write without a quorum: durable on one node now, committed once a quorum is available',
+  );
   return inGroup(command, sharedGroups.consistency, () =>
     command.option('--copies <count>', 'with --local: wait until the write is durable on this many nodes', parseCount),
   );
@@ -88,6 +119,7 @@ export function writeOptions(flags: WriteFlags, { terminal }: Session): WriteOpt
     ...(flags.copies === undefined ? {} : { w: flags.copies }),
     ...messageOption(flags),
     ...schemaOption(flags),
+    ...bypassOption(flags),
   };
 }
 

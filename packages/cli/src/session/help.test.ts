@@ -37,7 +37,10 @@ describe('skerry --help', () => {
     groups.delete('Options:');
     const names = commands.map(({ path }) => path).filter((path) => !path.includes(' '));
     expect([...groups.values()].flat()).toEqual([...names, 'help']);
-    expect([...groups][0]).toEqual(['Deliver configuration:', ['plan', 'apply', 'rollout', 'agent', 'schema']]);
+    expect([...groups][0]).toEqual([
+      'Deliver configuration:',
+      ['plan', 'apply', 'rollout', 'protect', 'freeze', 'agent', 'schema'],
+    ]);
     expect([...groups].filter(([heading, { length }]) => heading === 'Commands:' || length > groupSizeMax)).toEqual([]);
   });
 });

@@ -1,7 +1,14 @@
 import { once } from 'node:events';
 import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import type { Member, RegionStatus } from '@skerry/protocol';
+import {
+  changeRuleOf,
+  type ChangeRule,
+  type ChangeRuleInput,
+  type ChangeRuleName,
+  type Member,
+  type RegionStatus,
+} from '@skerry/protocol';
 import type { Hold } from '@skerry/recipes';
 import type {
   CallOptions,
@@ -43,6 +50,8 @@ export class MemoryDatabase implements Database {
   readonly versions = new Map<string, string>();
   /** The values that are not registers. */
   readonly views = new Map<string, Shown>();
+  /** The protections and freezes. This database does not enforce them. */
+  rules: ChangeRule[] = [];
   readonly calls: unknown[][] = [];
   /** The held locks. Aborting a controller makes its holder lose the lock. */
   readonly locks = new Map<string, AbortController>();
@@ -253,6 +262,21 @@ export class MemoryDatabase implements Database {
 
   home(): string {
     return 'region-1';
+  }
+
+  changeRules(): Promise<ChangeRule[]> {
+    return Promise.resolve(this.rules);
+  }
+
+  async setChangeRule(rule: ChangeRuleInput): ReturnType<Database['setChangeRule']> {
+    const response = await this.deleteChangeRule(rule);
+    this.rules.push(changeRuleOf(rule));
+    return response;
+  }
+
+  deleteChangeRule({ kind, name }: ChangeRuleName): ReturnType<Database['deleteChangeRule']> {
+    this.rules = this.rules.filter((rule) => rule.kind !== kind || rule.name !== name);
+    return this.#answer({ valid: true, timeout: false, outcome: 'applied' as const });
   }
 
   regions(): Promise<readonly RegionStatus[]> {

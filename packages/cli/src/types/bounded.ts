@@ -1,6 +1,7 @@
 import type { Left } from '@skerry/client';
 import { Command } from 'commander';
 import type { Shown } from '../output/shown.ts';
+import { withBypass } from '../session/call-flags.ts';
 import { withConnection, withDeadline, withWaitRegions, type CliContext } from '../session/command.ts';
 import type { CliTypeOf } from './type.ts';
 import { onUpdate, parseAmount, readCommand, viewResult } from './typed.ts';
@@ -52,7 +53,7 @@ Examples:
     gather: 'transfer from other regions until this region has the amount',
   };
   for (const action of ['add', 'take', 'gather'] as const) {
-    const one = withWaitRegions(withDeadline(withConnection(new Command(action))))
+    const one = withBypass(withWaitRegions(withDeadline(withConnection(new Command(action)))))
       .description(descriptions[action])
       .argument('<key>')
       .argument(action === 'gather' ? '<amount>' : '[amount]', 'from 1 to 2^53 - 1 (default: 1)', parseAmount);

@@ -25,6 +25,7 @@ import {
   type CliContext,
   type Session,
 } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
 import { printUpdate, printView } from '../session/print-responses.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
@@ -78,14 +79,18 @@ The command compares objects by field, lists from both ends, and strings by char
 parts are preserved. If several clients create a document concurrently, their documents and lists are merged.
 To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
     );
-  return onSession<SetFlags>(context, command, async (session, flags, [key = '', json]) => {
-    const wanted = parseObject(await readDocument(session, json, flags));
-    const edit = (draft: JsonObject, text: Parameters<typeof applyJson>[2]): void => {
-      applyJson(draft, wanted, text);
-    };
-    const change = { type: 'document', edit, initial: wanted } as const;
-    return printUpdate(session, await session.db.update(key, change, writeOptions(flags, session)));
-  });
+  return onSession<SetFlags>(
+    context,
+    command,
+    directWrite(async (session, flags, [key = '', json]) => {
+      const wanted = parseObject(await readDocument(session, json, flags));
+      const edit = (draft: JsonObject, text: Parameters<typeof applyJson>[2]): void => {
+        applyJson(draft, wanted, text);
+      };
+      const change = { type: 'document', edit, initial: wanted } as const;
+      return printUpdate(session, await session.db.update(key, change, writeOptions(flags, session)));
+    }),
+  );
 }
 
 function editCommand(context: CliContext): Command {
@@ -109,7 +114,7 @@ All edits in one command are applied as a single change.`,
   return onSession<WriteFlags & { delete: readonly string[] }>(
     context,
     command,
-    async (session, flags, [key = '', ...args]) => {
+    directWrite(async (session, flags, [key = '', ...args]) => {
       const edits = [...args.map(parseEdit), ...flags.delete.map(parseDelete)];
       if (edits.length === 0)
         throw new CliError('no edits given: specify an edit such as title=Hello, or --delete PATH');
@@ -120,7 +125,7 @@ All edits in one command are applied as a single change.`,
         },
       };
       return printUpdate(session, await session.db.update(key, edit, writeOptions(flags, session)));
-    },
+    }),
   );
 }
 

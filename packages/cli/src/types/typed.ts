@@ -11,6 +11,7 @@ import {
   type WriteFlags,
 } from '../session/call-flags.ts';
 import { onSession, withConnection, withDeadline, type CliContext, type Session } from '../session/command.ts';
+import { directWrite } from '../session/direct-write.ts';
 import { printUpdate, printView } from '../session/print-responses.ts';
 
 /** Helpers that the commands of all value types share. */
@@ -49,10 +50,14 @@ export function onUpdate<More extends object>(
   command: Command,
   changeOf: (session: Session, args: readonly string[], flags: WriteFlags & More) => Change | Promise<Change>,
 ): Command {
-  return onSession<WriteFlags & More>(context, command, async (session, flags, args) => {
-    const change = await changeOf(session, args, flags);
-    return printUpdate(session, await session.db.update(args[0] ?? '', change, writeOptions(flags, session)));
-  });
+  return onSession<WriteFlags & More>(
+    context,
+    command,
+    directWrite(async (session, flags, args) => {
+      const change = await changeOf(session, args, flags);
+      return printUpdate(session, await session.db.update(args[0] ?? '', change, writeOptions(flags, session)));
+    }),
+  );
 }
 
 export function parseAmount(text: string): bigint {

@@ -44,6 +44,7 @@ const reasonTexts: Readonly<Record<EndReason, string | null>> = {
   'abort-open': 'an apply with --abort-open aborted it',
   reverted: 'a later commit reverted its change',
   restarted: 'a later apply started it again with stricter settings',
+  frozen: 'a freeze began',
   purged: 'a value of its candidate was purged',
   unknown: null,
 };

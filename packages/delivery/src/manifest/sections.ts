@@ -31,7 +31,7 @@ interface SectionRules {
 
 /** The flags of `plan` and `apply` that describe one run, and so have no option in the manifest. */
 const flags =
-  `abort-open allow-mass-delete allow-older check drift endpoint force message no-atomic no-stages offline only output
+  `abort-open allow-mass-delete allow-older bypass check drift endpoint force message no-atomic no-stages offline only output
   parallel region remove retry show-secrets skip-schema timeout token token-file wait-regions yes`.split(/\s+/);
 
 /** A mapping with a fixed set of options. */

@@ -1,4 +1,5 @@
 import { SkerryError } from '@skerry/client';
+import { isRuleRefusal } from '@skerry/protocol';
 import { apply, type ApplyOptions, type ApplyResult } from '../apply.ts';
 import type { ChangeSet } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
@@ -15,6 +16,7 @@ import type { RolloutSettings } from '../rollout/settings.ts';
 import { startAdmitted } from '../rollout/start.ts';
 import { RolloutStore } from '../rollout/store.ts';
 import { unreachableText } from '../rollout/unreachable.ts';
+import { bypassFor } from '../rules.ts';
 import { olderCommitText, optionsFor, prepareTarget, reasonOf, settingsOf, skipOf } from './decisions.ts';
 import type { RepositoryClient } from './plan-repository.ts';
 import { planTarget } from './plan-target.ts';
@@ -86,11 +88,11 @@ export class TargetApplier {
   async #attempt(isStale: boolean): Promise<TargetResult> {
     const refusal = isStale ? await this.#replan() : null;
     if (refusal !== null) return refusal;
-    const { target, plan } = this.#planned;
+    const { plan } = this.#planned;
     const parts = prepareTarget(this.#run.db, this.#planned, this.#options);
     const changes = parts.flatMap((part) => part.changes);
     if (changes.length > 0 || plan.schemas !== undefined) this.#start();
-    const [settings, [first]] = [settingsOf(target), parts];
+    const [settings, [first]] = [settingsOf(this.#planned, this.#options), parts];
     if (settings === null) return this.#applyDirectly();
     if (first === undefined || changes.length === 0) {
       await rememberInstances(this.#store);
@@ -104,7 +106,7 @@ export class TargetApplier {
   async #applyInStages(staged: StagedChange): Promise<TargetResult> {
     const admission = await admit(this.#store, staged, this.#options);
     const { reach } = admission;
-    if (needsRollout(reach, staged)) return this.#rollOut(staged.settings, admission);
+    if (needsRollout(reach, staged, this.#options)) return this.#rollOut(staged.settings, admission);
     const result = await this.#applyDirectly();
     const outage =
       reach.unreachable.length === 0 ? '' : `; ${unreachableText(reach.unreachable)}, and may have instances`;
@@ -213,15 +215,21 @@ export class TargetApplier {
     this.#hasRollout = true;
     const rollout = await runRollout(this.#run.db, this.#prefix, {
       ...this.#options,
+      bypass: bypassFor(plan, this.#options),
       id,
       deadlineMs,
       ...(gate && { gate }),
-      onAbort: this.#onAbort,
+      // A freeze says nothing about the change, so the other targets continue.
+      onAbort: (cause) => cause === 'frozen' || this.#onAbort(),
       onProgress: (progress) => this.#report({ kind: 'progress', progress }),
     });
     const { state, reason, keyCount } = rollout;
     if (state === 'promoted')
       return resultOf(this.#prefix, state, { rollout, written: keyCount, schemasChanged: plan.schemas !== undefined });
+    if (reason === 'frozen') {
+      const message = 'a freeze began during the rollout. Apply it after the freeze, or pass --bypass REASON';
+      return resultOf(this.#prefix, 'skipped', { rollout, reason, message });
+    }
     return resultOf(this.#prefix, state === 'held' ? state : 'failed', { rollout, reason });
   }
 
@@ -257,6 +265,9 @@ export class TargetApplier {
       const remedy = `The rollout may still be open. Run the command again to resume it, or end it with skerry rollout abort ${shellWord(this.#prefix)}`;
       return resultOf(this.#prefix, 'failed', { reason, message: `${cause}. ${remedy}`, isError });
     }
+    // The rule was set after the plan, or the node's clock differs from this one.
+    if (isRuleRefusal(error.code) && (!isError || error.definite))
+      return resultOf(this.#prefix, 'skipped', { reason, message: isError ? error.detail : cause });
     if (reason === 'drift') {
       const message = `${cause}, with --only ${shellWord(this.#prefix)}`;
       return resultOf(this.#prefix, 'skipped', { reason, message });

@@ -1,11 +1,20 @@
-import { prepare, type ApplyOptions } from '../apply.ts';
+import { partsOf, prepare, type ApplyOptions } from '../apply.ts';
 import { otherTypeText, requireValidFiles, type ChangeSet } from '../change-set.ts';
 import { findClashes } from '../clashes.ts';
 import { DeliveryError } from '../errors.ts';
+import type { Plan } from '../plan-types.ts';
 import type { Commit } from '../record.ts';
 import type { Head } from '../rollout/abandoned.ts';
 import { listText, RolloutRefusal } from '../rollout/reasons.ts';
-import { bakeMsDefault, deadlineMarginMs, type RolloutSettings } from '../rollout/settings.ts';
+import {
+  bakeMsDefault,
+  deadlineMarginMs,
+  protectedStages,
+  type RolloutSettings,
+  type Stage,
+} from '../rollout/settings.ts';
+import { requireRulesAllowRollout } from '../rollout/start.ts';
+import { bypassFor, findProtection, type RuleDecisions } from '../rules.ts';
 import type { Store } from '../store.ts';
 import { commitText } from './checkout.ts';
 import { foreignRefusal } from './foreign-values.ts';
@@ -32,9 +41,21 @@ export function rolloutSettingsOf(choices: RolloutChoices): RolloutSettings | nu
   };
 }
 
+export type StageDecisions = RuleDecisions & Pick<RepositoryApplyOptions, 'noStages'>;
+
+/** The stages in which a plan is applied. Under a protection, a plan without stages of its own gets the default ones. */
+export function stagesOf(plan: Plan, { stages = [] }: RolloutChoices, decisions: StageDecisions): readonly Stage[] {
+  if (decisions.noStages === true) return [];
+  return stages.length > 0 || findProtection(plan, decisions) === null ? stages : protectedStages;
+}
+
 /** A repository refuses untested changes unless it is told otherwise. */
-export function settingsOf({ rollout }: Target): RolloutSettings | null {
-  return rolloutSettingsOf({ ...rollout, untested: rollout.untested ?? 'refuse' });
+export function settingsOf(
+  { target: { rollout }, plan }: TargetPlan,
+  decisions: StageDecisions,
+): RolloutSettings | null {
+  const stages = stagesOf(plan, rollout, decisions);
+  return rolloutSettingsOf({ ...rollout, stages, untested: rollout.untested ?? 'refuse' });
 }
 
 export function headOfPlan({ commit, checkout }: Pick<RepositoryPlan, 'commit' | 'checkout'>): Head | undefined {
@@ -50,10 +71,11 @@ export function optionsFor<Options extends ApplyOptions>(
 ): Options {
   const deletes = plan.entries.some(({ file, action }) => file === null && action !== 'orphan');
   const { isExcluded, statedInstances = null } = target;
-  return { ...options, origin, isExcluded, statedInstances, ...(!deletes && { allowMassDelete: true }) };
+  const bypass = bypassFor(plan, options);
+  return { ...options, origin, isExcluded, statedInstances, bypass, ...(!deletes && { allowMassDelete: true }) };
 }
 
-type TargetDecisions = ApplyOptions & Pick<RepositoryApplyOptions, 'allowOlder'>;
+type TargetDecisions = ApplyOptions & Pick<RepositoryApplyOptions, 'allowOlder' | 'noStages'>;
 
 /** Returns the transactions that would apply a target directly, and throws the {@link DeliveryError} with which it would be refused. */
 export function prepareTarget(db: Pick<Store, 'limits'>, planned: TargetPlan, options: TargetDecisions): ChangeSet[] {
@@ -63,17 +85,21 @@ export function prepareTarget(db: Pick<Store, 'limits'>, planned: TargetPlan, op
   if (problems.length > 0) throw new DeliveryError('STORED_STATE', 'the stored state prevents this apply', problems);
   const foreign = options.allowOlder === true ? null : foreignRefusal(planned);
   if (foreign !== null) throw foreign;
-  return prepare(db, planned.plan, optionsFor(planned, options));
+  const [{ plan }, own, settings] = [planned, optionsFor(planned, options), settingsOf(planned, options)];
+  if (settings === null) return prepare(db, plan, own);
+  requireRulesAllowRollout(db, plan, { ...own, settings });
+  return partsOf(db, plan, own);
 }
 
-function storedProblemsOf({ target, plan, storedProblems = [] }: TargetPlan, options: TargetDecisions): string[] {
+function storedProblemsOf(planned: TargetPlan, options: TargetDecisions): string[] {
+  const { target, plan, storedProblems = [] } = planned;
   const problems = [...storedProblems];
   if (options.drift === 'keep') {
     problems.push(...findClashes(plan, 'keep').map(({ message }) => message));
     if (options.skipSchema !== true) problems.push(...storedViolations(target, plan, 'drift'));
   } else if (options.drift === 'overwrite') {
     // A direct apply can delete a key of another type, but a rollout could not restore it.
-    const isStaged = settingsOf(target) !== null;
+    const isStaged = settingsOf(planned, options) !== null;
     const others = plan.entries.filter(({ action, stored }) => action === 'drift' && stored?.value === null);
     problems.push(...others.filter(({ file }) => file !== null || isStaged).map(otherTypeText));
   }
@@ -91,6 +117,7 @@ const skipReasons: ReadonlySet<string> = new Set([
   'other-manifest',
   'no-commit',
   'stored-state',
+  'frozen',
 ]);
 
 export function reasonOf(error: { readonly code: string }): string {

@@ -1,10 +1,18 @@
 import { forEachLimited } from '@skerry/base';
 import type { CallOptions, Page } from '@skerry/client';
-import { parseRecordKey, recordsUnder } from '@skerry/protocol';
+import {
+  isInForce,
+  parseRecordKey,
+  prefixInterval,
+  recordsUnder,
+  RuleMatcher,
+  type ChangeRule,
+} from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
 import { sharedSignal } from '../node-modules.ts';
 import type { RolloutClient, RolloutOptions } from '../rollout/store.ts';
 import { unreachableRegions } from '../rollout/unreachable.ts';
+import { readRules } from '../rules.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { markGoneGenerated } from '../worktree/generated.ts';
 import { readCheckout, type Checkout } from './checkout.ts';
@@ -50,9 +58,10 @@ export async function planRepository(
     first === undefined ? [] : unreachableRegions(db, first.prefix, options),
   ]);
   const commit = checkout?.commit ?? null;
+  const rules = await readRules(db, options);
   const plans = new Map<Target, TargetPlan>();
   await forEachLimited(repository.targets, { ...concurrentReads, bytesOf, signal }, async (target) => {
-    plans.set(target, await planTarget(db, target, { ...call, checkout }));
+    plans.set(target, await planTarget(db, target, { ...call, checkout, rules }));
     onProgress?.(plans.size);
   });
   const planned = withGoneGenerated(
@@ -66,17 +75,28 @@ export async function planRepository(
     head: headOfPlan({ commit, checkout }),
   });
   const abandoned = (await appliedPrefixes(db, call)).filter(repository.isAbandoned);
+  const abandonedUnderRules = prefixesUnder(rules, abandoned, options);
   const plan = {
     targets,
     commit,
     unreachable,
     abandoned,
+    ...(abandonedUnderRules.length > 0 && { abandonedUnderRules }),
     checkout,
     ...(commitProblem && { commitProblem }),
   };
   const refusal = predict ? (commitProblem ?? olderCommitText(plan)) : null;
   const refusals = refusal === null ? [] : [`apply would refuse this plan: ${refusal}`];
   return { ...plan, warnings: [...refusals, ...runWarnings(plan, checkout)] };
+}
+
+function prefixesUnder(
+  rules: readonly ChangeRule[],
+  prefixes: readonly string[],
+  { wallClock = Date.now }: RepositoryPlanOptions,
+): string[] {
+  const matcher = new RuleMatcher(rules.filter((rule) => isInForce(rule, wallClock())));
+  return prefixes.filter((prefix) => matcher.overlapping(prefixInterval(prefix)).length > 0);
 }
 
 function withGoneGenerated({ findIgnored }: Repository, targets: readonly TargetPlan[]): readonly TargetPlan[] {

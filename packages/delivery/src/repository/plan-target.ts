@@ -1,10 +1,11 @@
 import type { CallOptions, Page } from '@skerry/client';
-import { prefixesAbove, violationText } from '@skerry/protocol';
+import { prefixesAbove, violationText, type ChangeRule } from '@skerry/protocol';
 import { findClashes } from '../clashes.ts';
 import { DeliveryError, type DeliveryErrorCode } from '../errors.ts';
 import { plan } from '../plan.ts';
 import type { Plan, PlanEntry, Problem } from '../plan-types.ts';
 import { hashOf } from '../record.ts';
+import { readRules } from '../rules.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { checkFiles } from './check.ts';
 import type { Checkout } from './checkout.ts';
@@ -14,6 +15,8 @@ import type { TargetPlan } from './run-types.ts';
 
 export interface TargetOptions extends CallOptions {
   readonly checkout: Checkout | null;
+  /** By default, the plan reads them. */
+  readonly rules?: readonly ChangeRule[];
 }
 
 /** The errors of a plan that a stored record causes: a damaged one, one that keeps changing, and that of a nested prefix. */
@@ -33,6 +36,7 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     privateKeys: target.privateKeys,
     isUnmanaged,
     schemas,
+    rules: options.rules ?? (await readRules(db, options)),
   }).catch((error: unknown) => {
     if (!(error instanceof DeliveryError)) throw error;
     if (recordErrors.has(error.code)) return error;

@@ -16,7 +16,10 @@ import type { RepositoryApplyOptions, TargetPlan } from './run-types.ts';
 /* A plan shows drift and invalid files. This module adds what else an apply would find, without writing. */
 
 /** The options of an apply that decide whether it skips a target. */
-export type SkipDecisions = Pick<RepositoryApplyOptions, 'drift' | 'allowOlder' | 'allowMassDelete' | 'retry'>;
+export type SkipDecisions = Pick<
+  RepositoryApplyOptions,
+  'drift' | 'allowOlder' | 'allowMassDelete' | 'retry' | 'bypass' | 'noStages'
+>;
 
 interface PredictionOptions extends RolloutOptions, Pick<TakeoverOptions, 'head'> {
   /** If false, the result has only the warnings that an apply would not give by itself. */
@@ -72,8 +75,9 @@ async function predictTarget(db: RolloutClient, planned: TargetPlan, options: Pr
   const hasOpenRollout = (await refusalOf(() => requireNoRollout(db, store.prefix, options))) !== null;
   const warnings = [...planned.warnings];
   const refusal = await refusalOf(async () => {
-    const changes = prepareTarget(db, planned, { drift: 'overwrite' }).flatMap((part) => part.changes);
-    const settings = changes.length === 0 ? null : settingsOf(planned.target);
+    const decisions = { drift: 'overwrite', wallClock: options.wallClock ?? Date.now } as const;
+    const changes = prepareTarget(db, planned, decisions).flatMap((part) => part.changes);
+    const settings = changes.length === 0 ? null : settingsOf(planned, decisions);
     const own = hasOpenRollout && settings !== null ? await ownRolloutText(store, planned, settings) : null;
     if (own !== null) return void warnings.push(own);
     if (hasOpenRollout) {
@@ -91,10 +95,11 @@ async function predictTarget(db: RolloutClient, planned: TargetPlan, options: Pr
 async function predictSkip(db: RolloutClient, planned: TargetPlan, options: PredictionOptions): Promise<TargetPlan> {
   const { skipsWith } = options;
   if (skipsWith === undefined) return planned;
-  const { plan, target } = planned;
+  const { plan } = planned;
+  const decisions = { ...skipsWith, wallClock: options.wallClock ?? Date.now };
   const refusal = await refusalOf(async () => {
-    const changes = prepareTarget(db, planned, skipsWith).flatMap((part) => part.changes);
-    const settings = settingsOf(target);
+    const changes = prepareTarget(db, planned, decisions).flatMap((part) => part.changes);
+    const settings = settingsOf(planned, decisions);
     if (changes.length === 0 || settings === null) return;
     await requireNoRollout(db, plan.prefix, options);
     const store = new RolloutStore(db, plan.prefix, options);

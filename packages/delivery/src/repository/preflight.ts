@@ -7,7 +7,8 @@ import { needsRollout } from '../rollout/admission.ts';
 import { readReach } from '../rollout/reach.ts';
 import { startProblem, type StartOptions } from '../rollout/start.ts';
 import { RolloutStore } from '../rollout/store.ts';
-import { explainForbidden, type Store } from '../store.ts';
+import { bypassFor } from '../rules.ts';
+import { bypassOptionOf, explainForbidden, type Store } from '../store.ts';
 import { olderCommitText, optionsFor, prepareTarget, settingsOf, skipOf } from './decisions.ts';
 import { concurrentReads, type RepositoryClient } from './plan-repository.ts';
 import type { RepositoryApplyOptions, RepositoryPlan, TargetPlan } from './run-types.ts';
@@ -61,13 +62,13 @@ export async function preflight(
   const bytesOf = ([, [first]]: (typeof writing)[number]): number => first?.schemas?.value?.length ?? 0;
   await forEachLimited(writing, { ...concurrentReads, bytesOf, signal: options.signal }, async ([planned, parts]) => {
     const store = new RolloutStore(db, planned.target.prefix, options);
-    await requireWritable(store, parts);
+    await requireWritable(store, parts, bypassFor(planned.plan, options));
     const changes = parts.flatMap((part) => part.changes);
-    const settings = settingsOf(planned.target);
+    const settings = settingsOf(planned, options);
     if (changes.length === 0 || settings === null) return;
     const staged = { plan: planned.plan, changes, settings };
     const obstacle = await findStartObstacle(store, planned, { ...options, settings });
-    if (obstacle !== null && needsRollout(await readReach(store, staged), staged)) throw obstacle;
+    if (obstacle !== null && needsRollout(await readReach(store, staged), staged, options)) throw obstacle;
   });
 }
 
@@ -75,10 +76,16 @@ export async function preflight(
  * Tests the right to write without writing. The node authorizes and validates both branches of a transaction, and the
  * `else` branch of a transaction without conditions never runs.
  */
-async function requireWritable(store: RolloutStore, [first]: readonly ChangeSet[]): Promise<void> {
+async function requireWritable(
+  store: RolloutStore,
+  [first]: readonly ChangeSet[],
+  bypass: string | undefined,
+): Promise<void> {
   if (first === undefined) return;
   const { prefix, schemas } = first;
-  await store.write({ else: [emptyRecord(first)] }).catch((error: unknown) => explainForbidden(error, 'write', prefix));
+  await store
+    .write({ else: [emptyRecord(first)] }, bypassOptionOf({ bypass }))
+    .catch((error: unknown) => explainForbidden(error, 'write', prefix));
   if (schemas === undefined) return;
   const write = schemas.value === null ? { delete: schemas.key } : { set: schemas.key, value: schemas.value };
   await store.write({ else: [write] });

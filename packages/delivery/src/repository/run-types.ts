@@ -77,6 +77,8 @@ export interface RepositoryPlan {
   readonly unreachable?: readonly string[];
   /** The applied prefixes that match an entry, but have no directory. */
   readonly abandoned: readonly string[];
+  /** The abandoned prefixes that a protection or a freeze may cover, so that removing them needs a bypass. */
+  readonly abandonedUnderRules?: readonly string[];
   /** Sentences about the whole run, such as that its commit is older than the applied one. */
   readonly warnings: readonly string[];
 }
@@ -90,6 +92,8 @@ export interface RepositoryApplyOptions
     Pick<AdmissionOptions, 'retry'> {
   /** Explains the change. In a git checkout, the default is the commit's hash and subject. */
   readonly message?: string | undefined;
+  /** Writes every change directly, whatever the manifest says. Protected keys then need the option `bypass`. */
+  readonly noStages?: boolean | undefined;
   /** How many targets of one entry may change at a time. The default is 8. */
   readonly parallel?: number | undefined;
   /** Applies the files although a newer commit was applied, or they replace the values of another manifest or git history. */
@@ -107,7 +111,7 @@ export interface RepositoryApplyOptions
 /**
  * - `unchanged`: no key or schema changed. The apply record may have received the commit.
  * - `applied`: the change was written directly. `promoted`, `held`: it was rolled out in stages.
- * - `skipped`: the target was left as it is, for example because of drift or another rollout.
+ * - `skipped`: the target was left as it is, for example because of drift, a freeze or another rollout.
  * - `failed`: its rollout could not start or was aborted, or a call failed.
  * - `not-started`: the run stopped before it, or it waits for a rollout that is held.
  */
@@ -120,7 +124,7 @@ export interface TargetResult {
    * A machine-readable cause, or null if the state says all. Besides the reasons of rollouts and error codes in lower case, it can be
    * `no-instances` (applied directly despite stages), `drift`, `open`, `changed`, `unreviewed`, `older-commit`, `earlier-skipped`, `earlier-held`,
    * `earlier-failed`, `incomplete`, `interrupted`, `missing-instances`, `rejected`, `reverted`, `diverged`, `other-manifest`,
-   * `no-commit` or `stored-state`.
+   * `no-commit`, `stored-state`, `frozen` or `protected`.
    */
   readonly reason: string | null;
   /** The cause and the remedy, as a clause. It is null if `reason` is, or if `rollout` tells the cause. */

@@ -1,6 +1,7 @@
 import type { TxnCompare } from '@skerry/client';
 import type { Decisions } from '../change-set.ts';
 import type { Plan } from '../plan-types.ts';
+import { findProtection, type RuleDecisions } from '../rules.ts';
 import { makeWay, type TakeoverOptions } from './abandoned.ts';
 import { headcountOf, headcountText, haveStarted, isRestarting, missingCount, type Headcount } from './headcount.ts';
 import { conclude } from './outcome.ts';
@@ -102,9 +103,9 @@ function requireInstances(reach: Reach, { plan, settings }: StagedChange): void 
     );
 }
 
-/** False if the change may be written directly, because no instance could test it and no operator wants to approve it. */
-export function needsRollout(reach: Reach, { plan, settings }: StagedChange): boolean {
-  return reach.isAffected || (settings.hold && !isFirstApply(plan, reach));
+/** False if the change may be written directly, because no instance could test it, no operator wants to approve it, and no rule protects it. */
+export function needsRollout(reach: Reach, { plan, settings }: StagedChange, decisions: RuleDecisions): boolean {
+  return reach.isAffected || (settings.hold && !isFirstApply(plan, reach)) || findProtection(plan, decisions) !== null;
 }
 
 /** Many applications cannot start without their configuration, so its first version cannot wait for them. */

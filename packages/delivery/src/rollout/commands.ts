@@ -1,3 +1,5 @@
+import { SkerryError } from '@skerry/client';
+import { coverText, findFreeze } from '../rules.ts';
 import { expiryMs } from './deadlines.ts';
 import { Stop, writeAbort, writePromotion } from './endings.ts';
 import { findFailure, tallyOf, toleratedIn } from './evidence.ts';
@@ -11,6 +13,7 @@ import { conclude, requireOpen, type RolloutOutcome } from './outcome.ts';
 import { readProof } from './proof.ts';
 import { listText, RolloutRefusal } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
+import { readCandidateRules } from './rule-watch.ts';
 import { chooseAdditions } from './selection.ts';
 import type { RolloutSettings } from './settings.ts';
 import { reachableOf } from './status.ts';
@@ -25,7 +28,7 @@ export interface CommandOptions extends RolloutOptions {
 }
 
 export interface PromoteOptions extends CommandOptions {
-  /** Promotes without checking the instances. It never erases a hotfix. */
+  /** Promotes without checking the instances. It never erases a hotfix, and obeys protections and freezes. */
   readonly force?: boolean;
   /** Replaces the setting that the rollout was started with. */
   readonly untested?: RolloutSettings['untested'];
@@ -109,6 +112,7 @@ async function confirm(
   const { start } = situation;
   const refusal = findShortfall(situation);
   if (refusal !== null) throw refusal;
+  await requireUnfrozen(store, start);
   const observer = new StageObserver(store, start, {
     callMs: expiryMs,
     onStage: () => {},
@@ -146,6 +150,18 @@ async function confirm(
   } finally {
     observer.feed.close();
   }
+}
+
+/** Rejects as the node would reject the promotion, but before the candidate can reach a further instance. */
+async function requireUnfrozen(store: RolloutStore, start: StartRecord): Promise<void> {
+  const freeze = findFreeze(await readCandidateRules(store, start), store.attribution().timeMs);
+  if (freeze?.rule.kind !== 'freeze') return;
+  const { name: rule, message, untilMs } = freeze.rule;
+  throw new SkerryError({
+    code: 'FROZEN',
+    detail: `${coverText(freeze)}. Promote the rollout after that, abort it, or pass --bypass REASON`,
+    details: { rule, untilMs, ...(message !== null && { message }) },
+  });
 }
 
 /** Returns the refusal if the current records already rule out a promotion, and otherwise null. */

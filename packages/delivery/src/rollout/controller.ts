@@ -15,8 +15,9 @@ import { StageObserver, type Evidence } from './observer.ts';
 import { obstacleReason } from './obstacles.ts';
 import { conclude, requireOpen, type RolloutOutcome } from './outcome.ts';
 import { readProof, type Proof } from './proof.ts';
-import { RolloutRefusal } from './reasons.ts';
+import { RolloutRefusal, type AbortReason } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
+import { RuleWatch } from './rule-watch.ts';
 import { chooseStage, namesakesOf } from './selection.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
 
@@ -28,11 +29,12 @@ import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.t
  * - `queue`: instances of the stage wait for their turn to restart, or that queue has changed.
  * - `gate`: the gate is running.
  * - `passed`: the stage is complete.
+ * - `protection`: the stages have passed, but a protection requires the rollout to last longer.
  * - `namesakes`: instances share a name, so the next stage waits until the reports of restarted ones have expired.
  * - `shared`: another controller has a heartbeat. If it is alive, either controller can advance the rollout.
  */
 export interface RolloutProgress extends Tally {
-  readonly event: 'stage' | 'tally' | 'added' | 'queue' | 'gate' | 'passed' | 'namesakes' | 'shared';
+  readonly event: 'stage' | 'tally' | 'added' | 'queue' | 'gate' | 'passed' | 'protection' | 'namesakes' | 'shared';
   readonly stage: number;
   readonly stageCount: number;
   /** The number of instances among which the stage chose. */
@@ -42,6 +44,8 @@ export interface RolloutProgress extends Tally {
   readonly added: readonly string[];
   /** For `queue`, the instances of the stage that wait, and the instances that hold the slots. */
   readonly queue?: readonly BacklogGroup[];
+  /** For `protection`, how long the controller waits. */
+  readonly waitMs?: number;
 }
 
 /** Resolves to null if the stage may pass, and otherwise to the reason. It must stop when the signal aborts. */
@@ -65,7 +69,7 @@ export interface RunOptions extends RolloutOptions {
   readonly head?: Pick<Head, 'hash'> | undefined;
   readonly onProgress?: (progress: RolloutProgress) => void;
   /** Called as soon as the rollout is aborted. The outcome follows seconds later, when the instances have reported their return. */
-  readonly onAbort?: () => void;
+  readonly onAbort?: (reason: AbortReason | undefined) => void;
 }
 
 /** Runs a rollout from its current stage until it ends or is held. If the call rejects, the rollout stays in its stage. */
@@ -89,6 +93,7 @@ class Controller {
   readonly #start: StartRecord;
   readonly #options: RunOptions;
   readonly #observer: StageObserver;
+  readonly #rules: RuleWatch;
   /** The processes that share a name with another, and for which the controller has already waited one lease TTL. */
   readonly #proven = new Set<string>();
   #tally: Tally = { selected: 0, healthy: 0, pending: 0, waiting: 0, gone: 0, stopped: 0 };
@@ -100,6 +105,7 @@ class Controller {
     this.#store = store;
     this.#start = start;
     this.#options = options;
+    this.#rules = new RuleWatch(store, start);
     this.#observer = new StageObserver(store, start, {
       callMs: Math.max(expiryMs, start.deadlineMs - start.bakeMs),
       onStage: (stage) => {
@@ -127,6 +133,7 @@ class Controller {
   async #attend(): Promise<void> {
     const [store, { id }] = [this.#store, this.#start];
     const heartbeat = new Heartbeat(store, id);
+    void this.#rules.poll((error) => this.#observer.feed.fail(error));
     try {
       await this.#advance();
     } catch (error) {
@@ -135,8 +142,10 @@ class Controller {
       const stage = this.#observer.stage.number;
       const isWritten = await writeAbort(store, id, { ...error.abort, stage, ...(head && { commit: head.hash }) });
       const { records } = this.#observer.feed;
-      if (isWritten || (records.abort(id) !== null && records.promotion(id) === null)) this.#options.onAbort?.();
+      const abort = isWritten ? error.abort : records.promotion(id) === null ? records.abort(id) : null;
+      if (abort !== null) this.#options.onAbort?.(abort.code);
     } finally {
+      this.#rules.stop();
       await heartbeat.stop();
     }
   }
@@ -201,6 +210,7 @@ class Controller {
   async #beginNextStage(evidence: Evidence): Promise<void> {
     const [store, start, observer] = [this.#store, this.#start, this.#observer];
     const { records, reachable, effects } = evidence;
+    await this.#rules.requireUnfrozen();
     const stage = chooseStage(evidence, effects, observer.stage.number + 1);
     if ('code' in stage) throw new Stop(stage);
     const [key, value] = [store.keys.stage(start.id, stage.number), JSON.stringify(stage)];
@@ -252,8 +262,10 @@ class Controller {
 
   async #finish(first: Evidence): Promise<void> {
     const [store, start, observer] = [this.#store, this.#start, this.#observer];
-    const dueMs = observer.nowMs + start.deadlineMs;
-    for (let evidence = first; ; evidence = await observer.awaitConfirmed()) {
+    const remainingMs = await this.#rules.remainingMs(first.records);
+    const lasted = start.hold || remainingMs <= 0 ? first : await this.#outlast(remainingMs);
+    let dueMs = observer.nowMs + start.deadlineMs;
+    for (let evidence = lasted; ; evidence = await observer.awaitConfirmed()) {
       if (this.#needsGate(evidence)) evidence = await this.#pass(evidence, observer.stage.number);
       const { gaps } = (this.#proof = await readProof(store, evidence));
       if (start.hold) {
@@ -267,13 +279,29 @@ class Controller {
       }
       const fault = untestedFault(start.untested, gaps);
       if (fault !== null) throw new Stop(fault);
-      const result = await writePromotion(store, evidence, gaps.keys.length === 0 ? {} : { untested: gaps.keys });
+      const remarks = gaps.keys.length === 0 ? {} : { untested: gaps.keys };
+      const result = await writePromotion(store, evidence, remarks).catch(passingRefusal);
       if (result === 'promoted') return;
       if (result === 'changed') continue;
+      if (result instanceof SkerryError) {
+        const { remainingMs: lateMs } = result.details;
+        if (lateMs === undefined && observer.nowMs >= dueMs) throw result;
+        await (lateMs === undefined ? observer.pause() : this.#outlast(lateMs));
+        dueMs += lateMs ?? 0;
+        continue;
+      }
       if (result.kind === 'hotfix') throw new Stop({ code: 'hotfix', reason: obstacleReason(result) });
       if (observer.nowMs >= dueMs) throw new SkerryError({ code: 'TIMEOUT', detail: obstacleReason(result) });
       await observer.pause();
     }
+  }
+
+  /** Keeps watching the last stage for the time that a protection requires. The gate and the roll call then run again. */
+  async #outlast(waitMs: number): Promise<Evidence> {
+    const observer = this.#observer;
+    this.#report('protection', this.#tally, { waitMs });
+    for (const dueMs = observer.nowMs + waitMs; observer.nowMs < dueMs;) await observer.look();
+    return this.#pass(await observer.awaitBaked(), observer.stage.number);
   }
 
   #report(event: RolloutProgress['event'], tally: Tally, details: Partial<RolloutProgress> = {}): void {
@@ -290,4 +318,15 @@ class Controller {
       ...details,
     });
   }
+}
+
+/**
+ * The node has the last word on rules, because its clock and its rules may differ from those that the controller has read. Returns a
+ * refusal that the controller can wait out: the promotion is too early, or the node knows of a failure that the feed will show.
+ */
+function passingRefusal(error: unknown): SkerryError {
+  if (!(error instanceof SkerryError)) throw error;
+  if (error.code === 'FROZEN') throw new Stop({ code: 'frozen', reason: error.detail });
+  if (error.code === 'PROTECTED' && ['too-early', 'failed'].includes(error.details.reason ?? '')) return error;
+  throw error;
 }

@@ -1,5 +1,6 @@
 import { transactionOf } from '../change-set.ts';
 import { applyRecordKey, decodeRecord } from '../record.ts';
+import { bypassOptionOf } from '../store.ts';
 import { decodeValue, type AbortRecord, type PromotionRecord, type StartRecord } from './formats.ts';
 import { findObstacle, holdsValue, type Obstacle } from './obstacles.ts';
 import { RolloutRefusal, verdictCodes, type AbortReason } from './reasons.ts';
@@ -76,7 +77,11 @@ export async function writePromotion(
       if: [...store.stillOpen(id), ...kept, ...schemas.if, ...(txn.if ?? [])],
       then: [promotion, ...schemas.then, ...(txn.then ?? [])],
     },
-    { skipSchema: store.options.skipSchema === true, ...(message !== null && { message }) },
+    {
+      skipSchema: store.options.skipSchema === true,
+      ...bypassOptionOf(store.options),
+      ...(message !== null && { message }),
+    },
   );
   return isWritten ? 'promoted' : 'changed';
 }

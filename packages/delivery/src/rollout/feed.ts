@@ -67,6 +67,12 @@ export class RolloutFeed {
     this.#wake?.();
   }
 
+  /** Makes the present wait and all later ones reject. The records stay up to date. */
+  fail(error: Error): void {
+    this.#failure ??= error;
+    this.wake();
+  }
+
   close(): void {
     this.#failure ??= new SkerryError({ code: 'ABORTED' });
     this.#stop.abort();
@@ -88,9 +94,6 @@ export class RolloutFeed {
       for await (const batch of this.#store.db.watch(under, options)) onBatch(batch);
     };
     this.#loading.add(under);
-    watch().catch((error: Error) => {
-      this.#failure ??= error;
-      this.wake();
-    });
+    watch().catch((error: Error) => this.fail(error));
   }
 }

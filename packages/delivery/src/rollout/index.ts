@@ -27,7 +27,7 @@ export {
   type RefusalReason,
 } from './reasons.ts';
 export * from './settings.ts';
-export { startRollout, type StartOptions } from './start.ts';
+export { requireRulesAllowRollout, startRollout, type StartOptions } from './start.ts';
 export type * from './status.ts';
 export type { RolloutClient, RolloutOptions } from './store.ts';
 export { planUndo, undoRollout, type UndoOptions, type UndoPlan, type UndoResult } from './undo.ts';

@@ -20,6 +20,7 @@ export type AbortReason =
   | 'abort-open'
   | 'reverted'
   | 'restarted'
+  | 'frozen'
   | 'purged';
 
 /** `passed` and `forced` are promotions. `unknown` is an abort or a promotion by a controller of 0.4. */
@@ -72,5 +73,5 @@ export function shellWord(prefix: string): string {
   return /^[\w./][\w./-]*$/.test(prefix) ? prefix : `'${prefix.replaceAll("'", `'\\''`)}'`;
 }
 
-/** The endings that judge a candidate, the most binding first. Outages and timeouts say nothing about it. */
+/** The endings that judge a candidate, the most binding first. Outages, timeouts and freezes say nothing about it. */
 export const verdictCodes: readonly AbortReason[] = ['operator', 'instance-failed', 'gate-failed'];

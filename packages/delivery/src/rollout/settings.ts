@@ -29,6 +29,8 @@ export const bakeMsDefault = 60_000;
 /** The default deadline is the bake time plus this. */
 export const deadlineMarginMs = 60_000;
 export const stagesMax = 32;
+/** The stages of a change that has none of its own, but that a protection allows only as a rollout. */
+export const protectedStages: readonly Stage[] = [{ count: 1 }, { percent: 100 }];
 
 /** Parses `3` or `2.5%`. Returns null for any other text. */
 export function parseAmount(text: string): Amount | null {

@@ -1,12 +1,14 @@
 import { randomHex, utf8Length } from '@skerry/base';
 import type { TxnAction } from '@skerry/client';
 import { candidateLimits, messageBytesMax, schemaKeys } from '@skerry/protocol';
-import { changeSetOf, type Decisions } from '../change-set.ts';
+import { changeSetOf, requireValidFiles, type Decisions } from '../change-set.ts';
 import { isCiphertextOnly } from '../encrypted/change.ts';
 import { markEncrypted } from '../encrypted/mark-plan.ts';
+import { DeliveryError } from '../errors.ts';
 import type { KeyChange, Plan, SchemaChange, StoredValue } from '../plan-types.ts';
 import { applyRecordKey, encodeRecord, fitRecord, hashOf, type Attribution } from '../record.ts';
-import { limitsOf } from '../store.ts';
+import { bypassFor, coverText, findProtection, requireUnfrozen } from '../rules.ts';
+import { bypassOptionOf, limitsOf, type Store } from '../store.ts';
 import { admit, commitHashOf, type Admission, type AdmissionOptions } from './admission.ts';
 import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from './formats.ts';
 import { findGaps, hasGaps, reachableChanges, untestedFault, type Gaps } from './gaps.ts';
@@ -46,13 +48,14 @@ const replacedBytesMax = 2 * 1_024 * 1_024;
 
 /**
  * Stores the candidate, and returns the ID of its rollout. No instance sees it until `runRollout` selects one. It refuses a change that
- * was rejected before, and a prefix with fewer instances than expected.
+ * was rejected before or is frozen, and a prefix with fewer instances than expected.
  */
 export async function startRollout(db: RolloutClient, plan: Plan, options: StartOptions): Promise<string> {
   const store = new RolloutStore(db, plan.prefix, options);
+  requireRulesAllowRollout(db, plan, options);
   const problem = startProblem(store, plan, options);
   if (problem !== null) throw new RolloutRefusal('invalid', problem);
-  const { changes } = candidateOf(store, plan, options);
+  const { changes } = candidateOf(db, plan, options);
   const admission = await admit(store, { plan, changes, settings: options.settings }, options);
   return startAdmitted(store, { plan, ...admission }, options);
 }
@@ -65,9 +68,10 @@ export async function startAdmitted(
 ): Promise<string> {
   const { prefix, db } = store;
   const { settings } = options;
-  const candidate = candidateOf(store, plan, options);
+  const candidate = candidateOf(db, plan, options);
   const { changes, schemas, recordVersion, commit } = candidate;
-  const mayBeEmpty = !reach.isAffected && (settings.hold || settings.minInstances === 0);
+  const isProtected = findProtection(plan, options) !== null;
+  const mayBeEmpty = !reach.isAffected && (settings.hold || settings.minInstances === 0 || isProtected);
   const id = randomHex(db.runtime.random, 8);
   const start = startOf(candidate, { ...settings, id, region: plan.region, ...(mayBeEmpty && { mayBeEmpty }) });
   const problem = sizeProblem(candidate, start);
@@ -80,7 +84,8 @@ export async function startAdmitted(
   const conditions = [unchanged, { key: record, version: recordVersion }];
   for (const { key, version } of changes) conditions.push({ key, version });
   if (schemas !== undefined) conditions.push({ key: schemaKeys(prefix).current, version: schemas.version });
-  if (!(await store.write({ if: conditions, then: writesOf(store, candidate, start) })))
+  const bypass = bypassOptionOf({ bypass: bypassFor(plan, options) });
+  if (!(await store.write({ if: conditions, then: writesOf(store, candidate, start) }, bypass)))
     throw new RolloutRefusal(
       'changed',
       `${prefix} changed after it was planned, or another rollout started; run the command again`,
@@ -90,14 +95,33 @@ export async function startAdmitted(
 
 /** Why a plan is too large for a rollout, or its settings are wrong; null if neither is the case. */
 export function startProblem(store: RolloutStore, plan: Plan, options: StartOptions): string | null {
-  const candidate = candidateOf(store, plan, options);
-  const start = startOf(candidate, { ...options.settings, id: '0'.repeat(16), region: plan.region });
-  return settingsProblem(options.settings) ?? sizeProblem(candidate, start);
+  const candidate = candidateOf(store.db, plan, options);
+  return settingsProblem(options.settings) ?? sizeProblem(candidate, draftOf(candidate, plan, options));
 }
 
-function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Candidate {
-  const { message = null } = options;
-  const by = { ...store.attribution(), message };
+/** Refuses a plan that is frozen, or that is protected and too large for a rollout. It needs no request. */
+export function requireRulesAllowRollout(db: Pick<Store, 'limits'>, plan: Plan, options: StartOptions): void {
+  requireValidFiles(plan, options);
+  requireUnfrozen(plan, options);
+  const protection = findProtection(plan, options);
+  if (protection === null) return;
+  const candidate = candidateOf(db, plan, options);
+  const excess = limitProblem(candidate, draftOf(candidate, plan, options));
+  if (excess !== null)
+    throw new DeliveryError(
+      'PROTECTED',
+      `${coverText(protection)}, which allows only rollouts, but ${excess}. Split the change, or pass --no-stages --bypass REASON`,
+    );
+}
+
+/** A start record of the same size as the real one. */
+function draftOf(candidate: Candidate, { region }: Plan, { settings }: StartOptions): StartRecord {
+  return startOf(candidate, { ...settings, id: '0'.repeat(16), region });
+}
+
+function candidateOf(db: Pick<Store, 'limits'>, plan: Plan, options: StartOptions): Candidate {
+  const { author = null, message = null, wallClock = Date.now } = options;
+  const by = { author, timeMs: wallClock(), message };
   const changeSet = changeSetOf(plan, options, by);
   if (changeSet === null || changeSet.changes.length === 0)
     throw new RolloutRefusal('invalid', 'the plan changes no key, so there is nothing to roll out');
@@ -108,7 +132,7 @@ function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Ca
     return { ...change, stored, secret: secret && !isCiphertextOnly(values) };
   });
   const { record, recordVersion } = changeSet;
-  const encoded = encodeRecord(fitRecord(record, limitsOf(store.db).valueBytesMax));
+  const encoded = encodeRecord(fitRecord(record, limitsOf(db).valueBytesMax));
   return { changes, schemas: plan.schemas, record: encoded, recordVersion, message, by, commit: commitHashOf(options) };
 }
 
@@ -127,18 +151,24 @@ function startOf(
   return { ...rest, changes: encoded, ...replacesSchemas, recordVersion, message, hasHeartbeat: true };
 }
 
-function sizeProblem({ changes, message }: Candidate, start: StartRecord): string | null {
+function sizeProblem(candidate: Candidate, start: StartRecord): string | null {
+  const { changes, message } = candidate;
   if (utf8Length(message ?? '') > messageBytesMax) return `the message is longer than ${messageBytesMax} bytes`;
-  const { keysMax, bytesMax } = candidateLimits;
-  const remedy = 'split the change, or apply it without stages';
-  if (changes.length > keysMax) return `a rollout changes at most ${keysMax} keys, not ${changes.length}; ${remedy}`;
-  const bytes = utf8Length(JSON.stringify(start));
-  if (bytes > bytesMax) return `the candidate takes ${bytes} bytes, and the limit is ${bytesMax}; ${remedy}`;
+  const excess = limitProblem(candidate, start);
+  if (excess !== null) return `${excess}; split the change, or apply it without stages`;
   const other = changes.find(({ stored }) => stored?.value === null);
-  if (other !== undefined) return `${other.key} is not a register, so a rollout cannot replace it; delete it first`;
+  return other === undefined ? null : `${other.key} is not a register, so a rollout cannot replace it; delete it first`;
+}
+
+/** Names the limit of a rollout that the candidate exceeds, or returns null. */
+function limitProblem({ changes }: Candidate, start: StartRecord): string | null {
+  const { keysMax, bytesMax } = candidateLimits;
+  if (changes.length > keysMax) return `a rollout changes at most ${keysMax} keys, not ${changes.length}`;
+  const bytes = utf8Length(JSON.stringify(start));
+  if (bytes > bytesMax) return `the candidate takes ${bytes} bytes, and the limit is ${bytesMax}`;
   const replaced = changes.reduce((sum, { stored }) => sum + (stored?.value?.length ?? 0), 0);
   if (replaced <= replacedBytesMax) return null;
-  return `the candidate replaces ${replaced} bytes, and a rollout keeps at most ${replacedBytesMax} for an undo; ${remedy}`;
+  return `the candidate replaces ${replaced} bytes, and a rollout keeps at most ${replacedBytesMax} for an undo`;
 }
 
 /** Refuses a rollout whose stages cannot run, and names what it will leave untested. */

@@ -32,7 +32,7 @@ export type RolloutClient = Pick<
   | 'home'
   | 'connection'
 > &
-  Partial<Pick<Client, 'inRegion' | 'validate' | 'rollback'>>;
+  Partial<Pick<Client, 'inRegion' | 'validate' | 'rollback' | 'changeRules'>>;
 
 /** The deadline applies to each call, not to the whole rollout. */
 export type RolloutCallOptions = Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'>;
@@ -46,6 +46,8 @@ export interface RolloutOptions extends RolloutCallOptions {
   readonly confirmMs?: number;
   /** Promotes or restores values although they may violate a schema. This needs the right to operate. */
   readonly skipSchema?: boolean | undefined;
+  /** The reason for starting, promoting or undoing a rollout despite protections and freezes. This needs the action `bypass`, and is audited. */
+  readonly bypass?: string | undefined;
 }
 
 /** Reads are issued in groups of this size, because the client limits the number of calls in flight. */

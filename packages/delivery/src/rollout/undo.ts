@@ -2,7 +2,7 @@ import type { TxnAction, TxnCompare } from '@skerry/client';
 import { schemaKeys } from '@skerry/protocol';
 import { isCiphertextOnly } from '../encrypted/change.ts';
 import { applyRecordKey, decodeRecord, encodeRecord, fitRecord, hashOf, type ApplyRecord } from '../record.ts';
-import { callOptionsOf, limitsOf } from '../store.ts';
+import { bypassOptionOf, callOptionsOf, limitsOf } from '../store.ts';
 import { readUndo, type UndoEntry } from './formats.ts';
 import { RolloutRefusal } from './reasons.ts';
 import type { RolloutRecords, Stored } from './records.ts';
@@ -113,7 +113,7 @@ export async function undoRollout(db: RolloutClient, prefix: string, options: Un
     writes.push({ set: applyRecordKey(prefix), value: encodeRecord(fitRecord(record, limitsOf(db).valueBytesMax)) });
   }
   const call = { message: options.message ?? `undo of the rollout ${id}`, skipSchema: options.skipSchema === true };
-  if (!(await store.write({ if: conditions, then: writes }, call)))
+  if (!(await store.write({ if: conditions, then: writes }, { ...call, ...bypassOptionOf(options) })))
     throw new RolloutRefusal('changed', 'a key changed during the undo, so nothing was undone');
   return { prefix, id, keys: restorations.map(({ key }) => key) };
 }

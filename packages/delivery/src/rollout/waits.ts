@@ -18,6 +18,8 @@ export interface Waits {
   readonly instanceStartMs: number;
   /** The pause between two checks of whether the instances have reported the end of a rollout. */
   readonly settleCheckMs: number;
+  /** The pause between two checks for a freeze. */
+  readonly ruleCheckMs: number;
   /** The pause between two checks of the heartbeat's lease. */
   readonly heartbeatCheckMs: number;
   /** How long one attempt to store the heartbeat may take. */
@@ -37,6 +39,7 @@ export function waitsOf(confirmMs = 5_000): Waits {
     stopNoticeMs: (2 * confirmMs) / 5,
     instanceStartMs: 3 * confirmMs,
     settleCheckMs: confirmMs / 25,
+    ruleCheckMs: confirmMs,
     heartbeatCheckMs: confirmMs / 5,
     heartbeatWriteMs: 2 * confirmMs,
     heartbeatRevokeMs: confirmMs / 5,

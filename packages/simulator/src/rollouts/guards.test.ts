@@ -1,74 +1,9 @@
-import { utf8Encode } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { bindConfig, followPrefix } from '@skerry/config';
-import {
-  applyRepository,
-  planRepository,
-  promoteRollout,
-  rolloutStatus,
-  type RepositoryApplyOptions,
-  type RepositoryPlan,
-  type RolloutChoices,
-  type Target,
-  type TargetResult,
-} from '@skerry/delivery';
+import { promoteRollout, rolloutStatus, type RepositoryApplyOptions, type RolloutChoices } from '@skerry/delivery';
 import { expect, it } from 'vitest';
+import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
-import { startWallMs } from '../wall-clock.ts';
-import { tapped, validateNothing } from './fleet.ts';
-
-const prefix = 'app/';
-const stages = { stages: [{ count: 1 }], bakeMs: 200, deadlineMs: 3_000 };
-
-/** Applies a repository with one target and the one file `a`. */
-class Pipeline {
-  readonly db: Client;
-  readonly #cluster: ScriptedCluster;
-  lastPlan: RepositoryPlan | null = null;
-
-  constructor(cluster: ScriptedCluster, client: Client) {
-    this.#cluster = cluster;
-    this.db = tapped(client, { validate: validateNothing });
-  }
-
-  async start(
-    text: string,
-    rollout: RolloutChoices = {},
-    given: RepositoryApplyOptions = {},
-  ): Promise<TargetResult | undefined> {
-    const target: Target = {
-      prefix,
-      entry: 0,
-      variables: {},
-      files: new Map([['a', utf8Encode(text)]]),
-      sources: new Map(),
-      directories: [],
-      prune: false,
-      schemas: [],
-      rollout: { ...stages, ...rollout },
-      problems: [],
-      executables: [],
-      isExcluded: () => false,
-      isUnmanaged: () => false,
-      isSecret: () => false,
-      check: () => [],
-    };
-    const repository = {
-      file: '',
-      targets: [target],
-      unusedPatterns: [],
-      hasTarget: () => true,
-      isAbandoned: () => false,
-    };
-    const options = { wallClock: () => startWallMs + Math.round(this.#cluster.nowMs), confirmMs: 1_000, ...given };
-    this.lastPlan = await planRepository(this.db, repository, { ...options, checkout: null, predict: false });
-    return (await applyRepository(this.db, this.lastPlan, options))[0];
-  }
-
-  apply(...input: Parameters<Pipeline['start']>): Promise<TargetResult | undefined> {
-    return this.#cluster.finish(this.start(...input));
-  }
-}
 
 function startInstance(client: Client): ReturnType<typeof followPrefix> {
   return followPrefix(client, { prefix, instance: 'web-1', health: () => true, activate: () => {} });

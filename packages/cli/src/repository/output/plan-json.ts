@@ -7,7 +7,7 @@ import { isChanged, printableTargets, sourceOf } from './targets.ts';
 
 /** All selected targets, including the unchanged ones. */
 export function repositoryPlanJson(plan: RepositoryPlan, options: OutputOptions): object {
-  const { targets, commit, abandoned, unreachable = [], warnings } = plan;
+  const { targets, commit, abandoned, abandonedUnderRules, unreachable = [], warnings } = plan;
   const totals = {
     targets: targets.length,
     changedTargets: targets.filter(isChanged).length,
@@ -17,7 +17,15 @@ export function repositoryPlanJson(plan: RepositoryPlan, options: OutputOptions)
     unknownKeys: targets.flatMap(({ unknownKeys }) => unknownKeys).length,
   };
   const listed = printableTargets(targets, options).map((each) => targetJson(each, options));
-  return { commit: commitJson(commit), totals, targets: listed, abandoned, unreachable, warnings };
+  return {
+    commit: commitJson(commit),
+    totals,
+    targets: listed,
+    abandoned,
+    ...(abandonedUnderRules && { abandonedUnderRules }),
+    unreachable,
+    warnings,
+  };
 }
 
 function targetJson(each: TargetPlan, options: OutputOptions): object {

@@ -1,13 +1,17 @@
 import {
+  findProtection,
   modificationText,
+  stagesOf,
   stageText,
   type Commit,
   type Decisions,
+  type RepositoryApplyOptions,
   type RepositoryPlan,
   type TargetCheck,
   type TargetPlan,
 } from '@skerry/delivery';
 import { keyChapters, problemChapter, sharedMessages, warningChapter } from '../../delivery/plan-chapters.ts';
+import { ruleChapter } from '../../delivery/plan-rules.ts';
 import {
   attentionPhrases,
   countsOf,
@@ -24,13 +28,15 @@ import { shellWord } from '../../rollout/outcome-text.ts';
 import { schemaChangesOf, schemaChapter } from './schema-changes.ts';
 import { isChanged, printableTargets } from './targets.ts';
 
+type RunDecisions = Pick<RepositoryApplyOptions, 'drift' | 'bypass' | 'noStages'>;
+
 const remedy = 'Run `skerry plan` without `-o markdown` to see everything, or select targets with `--only PATTERN`.';
 
 /** Lists the targets that need attention, and a summary. In Markdown, the text fits a pull request comment. */
 export function repositoryPlanText(
   planned: RepositoryPlan,
   format: string,
-  options: OutputOptions & Pick<Decisions, 'drift'>,
+  options: OutputOptions & RunDecisions,
 ): string {
   const markup = markupOf(format);
   const plan = { ...planned, targets: printableTargets(planned.targets, options) };
@@ -40,6 +46,7 @@ export function repositoryPlanText(
   const chapters = [
     problemChapter(checks, markup),
     warningChapter([...plan.warnings.map(visible), ...sharedWarnings(plan.targets)], markup),
+    ruleChapter(checks, markup),
     drift,
     deletes,
     unknownChapter(plan, markup),
@@ -48,7 +55,10 @@ export function repositoryPlanText(
     writes,
     orphans,
   ];
-  const [totals, table] = [fixedPart(totalsText(plan, markup, options.drift)), targetTable(plan.targets, markup)];
+  const [totals, table] = [
+    fixedPart(totalsText(plan, markup, options.drift)),
+    targetTable(plan.targets, markup, options),
+  ];
   const summary = format === 'markdown' ? [totals, ...table] : [...table, ...table.map(() => fixedPart('\n')), totals];
   return reportText({ summary, chapters, remedy }, format);
 }
@@ -66,8 +76,11 @@ function unknownChapter({ targets }: RepositoryPlan, markup: Markup): Chapter {
   return listChapter(markup, keys, { heading: 'unknown keys', advice, noun: 'key', bytesMin: 3_000 });
 }
 
-function abandonedChapter({ abandoned }: RepositoryPlan, markup: Markup): Chapter {
-  const commands = abandoned.map((prefix) => `skerry apply --remove ${shellWord(prefix)}`);
+function abandonedChapter({ abandoned, abandonedUnderRules = [] }: RepositoryPlan, markup: Markup): Chapter {
+  const commands = abandoned.map(
+    (prefix) =>
+      `skerry apply --remove ${shellWord(prefix)}${abandonedUnderRules.includes(prefix) ? ' --bypass REASON' : ''}`,
+  );
   const advice = 'These prefixes were applied, but have no directory. To delete their recorded keys and schemas, run:';
   return listChapter(markup, commands, { heading: 'abandoned prefixes', advice, noun: 'command', bytesMin: 2_000 });
 }
@@ -121,12 +134,16 @@ function sumOf<Item>(items: readonly Item[], countIn: (item: Item) => number): n
 }
 
 /** The targets that need a decision are first, so that a shortened table keeps them. */
-function targetTable(targets: readonly TargetPlan[], markup: Markup): Part[] {
+function targetTable(targets: readonly TargetPlan[], markup: Markup, decisions: RunDecisions): Part[] {
   const rows = targets
     .map((each) => ({ each, urgency: urgencyOf(each), findings: findingPhrases([each]) }))
     .filter(({ findings }) => findings.length > 0)
     .toSorted((a, b) => b.urgency - a.urgency)
-    .map(({ each, findings }) => [markup.quote(each.target.prefix), findings.join(', '), rolloutText(each, markup)]);
+    .map(({ each, findings }) => [
+      markup.quote(each.target.prefix),
+      findings.join(', '),
+      rolloutText(each, markup, decisions),
+    ]);
   if (rows.length === 0) return [];
   const table = tablePart(markup, [['Target', 'Plan', 'Rollout'], ...rows], { noun: 'target', bytesMin: 8_000 });
   return [boundedPart(table, 20_000)];
@@ -139,13 +156,15 @@ function urgencyOf({ plan, unknownKeys, warnings }: TargetPlan): number {
   );
 }
 
-function rolloutText(each: TargetPlan, { quote }: Markup): string {
-  const { stages = [], gate, hold } = each.target.rollout;
+function rolloutText(each: TargetPlan, { quote }: Markup, decisions: RunDecisions): string {
+  const { gate, hold } = each.target.rollout;
+  const stages = stagesOf(each.plan, each.target.rollout, decisions);
+  const isProtected = findProtection(each.plan, decisions) !== null;
   if (each.skip !== undefined) return 'skipped';
   if (!isChanged(each)) return '-';
   // Schemas do not reach instances, so a change of only schemas is applied without stages.
-  if (stages.length === 0 || !hasChanges(each.plan)) return 'directly';
-  return `in stages ${quote(stages.map(stageText).join(', '))}${gate === undefined ? '' : ', with a gate'}${hold === true ? ', then held' : ''}`;
+  if (stages.length === 0 || !hasChanges(each.plan)) return isProtected ? 'needs a bypass' : 'directly';
+  return `in stages ${quote(stages.map(stageText).join(', '))}${gate === undefined ? '' : ', with a gate'}${hold === true ? ', then held' : ''}${isProtected ? ' (protected)' : ''}`;
 }
 
 /** The result of `plan --offline`. */

@@ -1,0 +1,37 @@
+import { coverText } from '@skerry/delivery';
+import { isInForce, isRuleRefusal, RuleMatcher, type ChangeRule } from '@skerry/protocol';
+import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import type { Database } from '../cluster/database.ts';
+import type { ApplyOptions } from '../files/apply-record.ts';
+import { visible } from '../output/format.ts';
+import { RuleRefusal } from '../session/direct-write.ts';
+
+/** Refuses a restore that a protection or a freeze would stop halfway. `changedKeys` yields the keys that it would write or delete. */
+export async function requireUncovered(
+  db: Database,
+  changedKeys: () => AsyncIterable<string>,
+  call: ApplyOptions,
+): Promise<void> {
+  if (call.bypass !== undefined) return;
+  const rules = (await readRules(db, call)).filter((rule) => isInForce(rule, Date.now()));
+  if (rules.length === 0) return;
+  const matcher = new RuleMatcher(rules);
+  for await (const key of changedKeys()) {
+    const [rule] = matcher.covering(key);
+    if (rule === undefined) continue;
+    throw new RuleRefusal(rule.kind === 'freeze' ? 'FROZEN' : 'PROTECTED', {
+      rule: rule.name,
+      detail: `${visible(coverText({ rule, keys: [key] }))}. Nothing was changed. Select other keys with --prefix, or pass --bypass REASON`,
+    });
+  }
+}
+
+export function readRules(db: Database, { blocking, timeoutMs, signal }: ApplyOptions): Promise<ChangeRule[]> {
+  return db.changeRules({ blocking, signal, ...(timeoutMs !== undefined && { timeoutMs }) });
+}
+
+/** A write can still be refused if a rule was set meanwhile, or a freeze has begun. */
+export function explainRefusal(error: unknown): unknown {
+  if (!isTypedError(error) || !isRuleRefusal(error.code)) return error;
+  return new CliError(`${error.code}: ${visible(error.detail)}\nThe restore is incomplete`, exitCode.incomplete);
+}

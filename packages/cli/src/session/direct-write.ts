@@ -1,0 +1,91 @@
+import { isRuleRefusal } from '@skerry/protocol';
+import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { formatJson, visible } from '../output/format.ts';
+import type { DeadlineFlags, Session } from './command.ts';
+
+/** A protection or a freeze that a command has found by itself, before its first write. */
+export class RuleRefusal extends CliError {
+  readonly ruleCode: 'PROTECTED' | 'FROZEN';
+  readonly rule: string;
+
+  constructor(ruleCode: RuleRefusal['ruleCode'], { rule, detail }: { readonly rule: string; readonly detail: string }) {
+    super(`${ruleCode}: ${detail}`, exitCode.refused);
+    this.ruleCode = ruleCode;
+    this.rule = rule;
+  }
+}
+
+/** The node responds from memory. If it is slower than this, the warning is not worth delaying a script. */
+const regionsWaitMsMax = 250;
+/** After a command of this length, such as an import or one with a prompt, the states of the regions are read again. */
+const regionsFreshMs = 2_000;
+
+type Body<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
+
+/**
+ * Wraps the body of a command that writes keys without a rollout. It prints a refusal by a rule as JSON, and warns of the regions that get
+ * the change only later. The warning goes to standard error and changes no exit code, and its request runs concurrently with the write.
+ */
+export function directWrite<Flags extends Partial<DeadlineFlags> & { readonly dryRun?: boolean }>(
+  body: Body<Flags>,
+): Body<Flags> {
+  return async (session, flags, args) => {
+    const over = new AbortController();
+    const startMs = performance.now();
+    const writing = body(session, flags, args);
+    const early = downRegions(session, over.signal);
+    try {
+      const code = await writing;
+      const hasWritten = (code === exitCode.valid || code === exitCode.incomplete) && flags.dryRun !== true;
+      if (!hasWritten || flags.waitRegions === 'all') return code;
+      const late = setTimeout(() => over.abort(), regionsWaitMsMax);
+      const down = await (performance.now() - startMs < regionsFreshMs ? early : downRegions(session, over.signal));
+      clearTimeout(late);
+      warnOfLateRegions(session.terminal, down);
+      return code;
+    } catch (error) {
+      const json = session.output === 'json' ? refusalJson(error) : null;
+      if (json !== null) session.terminal.out(formatJson(json));
+      throw error;
+    } finally {
+      over.abort();
+    }
+  };
+}
+
+/** Never rejects, because the write has succeeded or failed regardless. */
+async function downRegions({ db }: Session, signal: AbortSignal): Promise<string[]> {
+  const regions = await db.regions({ signal }).catch(() => []);
+  return regions.filter(({ state }) => state === 'down').map(({ region }) => region);
+}
+
+export function warnOfLateRegions(terminal: Terminal, regions: readonly string[]): void {
+  if (regions.length === 0) return;
+  const [verb, rest] =
+    regions.length === 1
+      ? ['is', 'gets this change only when it is back. Its']
+      : ['are', 'get this change only when they are back. Their'];
+  terminal.err(
+    `Warning: ${visible(regions.toSorted().join(', '))} ${verb} unreachable, and ${rest} clients may see the old state until then\n`,
+  );
+}
+
+/** Null for any other error than a refusal by a rule. */
+function refusalJson(error: unknown): object | null {
+  if (error instanceof RuleRefusal) {
+    const { ruleCode: code, rule, message } = error;
+    return { valid: false, reason: code.toLowerCase(), code, rule, message, definite: true };
+  }
+  if (!isTypedError(error) || !isRuleRefusal(error.code)) return null;
+  const { code, detail, details, definite, ticket } = error;
+  return {
+    valid: false,
+    reason: code.toLowerCase(),
+    code,
+    rule: details.rule,
+    message: `${code}: ${detail}`,
+    definite,
+    ...(ticket !== null && { ticket }),
+  };
+}

@@ -1,0 +1,187 @@
+import { SkerryError, type Client, type Txn, type TxnOptions } from '@skerry/client';
+import { followPrefix } from '@skerry/config';
+import { promoteRollout, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
+import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/protocol';
+import { expect, it } from 'vitest';
+import { Pipeline, prefix } from '../testing/pipeline.ts';
+import { ScriptedCluster } from '../testing/scripted-cluster.ts';
+import { startWallMs } from '../wall-clock.ts';
+import { tapped } from './fleet.ts';
+
+/* What an apply and its controller do about rules (I31). The server enforces them, and the simulator leaves it out. */
+
+const keys = [`${prefix}**`];
+
+function protection(minRolloutMs: number, except: readonly string[] = []): ChangeRule {
+  return changeRuleOf({ kind: 'protection', name: 'prod', keys, except, minRolloutMs });
+}
+
+class Site {
+  readonly cluster = new ScriptedCluster(1, { timing: { tickMs: 20 }, isNew: true });
+  rules: ChangeRule[] = [];
+  /** The errors with which the node refuses the next promotions. */
+  readonly refusals: SkerryError[] = [];
+  /** The reason of each transaction that had a bypass. */
+  readonly bypasses: string[] = [];
+  isHealthy = true;
+  pipeline!: Pipeline;
+
+  static async start(): Promise<Site> {
+    const site = new Site();
+    const [client] = await site.cluster.clients([1]);
+    const txn = async (given: Txn, { bypass, ...options }: TxnOptions = {}): Promise<unknown> => {
+      const written = given.then?.flatMap((step) => ('set' in step ? step.set : [])) ?? [];
+      const isPromotion = written.some(
+        (key) => key.replace(/[\da-f]{16}/, 'ID') === rolloutKeys(prefix).promotion('ID'),
+      );
+      const refusal = isPromotion ? site.refusals.shift() : undefined;
+      if (refusal !== undefined) throw refusal;
+      if (bypass !== undefined && written.length > 0) site.bypasses.push(bypass);
+      return client.txn(given, options);
+    };
+    site.pipeline = new Pipeline(site.cluster, tapped(client, { txn, changeRules: async () => site.rules }));
+    return site;
+  }
+
+  /** Applies `1` without rules, and starts an instance. */
+  static async running(): Promise<Site> {
+    const site = await Site.start();
+    await site.pipeline.apply('1');
+    followPrefix(site.db, { prefix, instance: 'web-1', health: () => site.isHealthy, activate: () => {} });
+    await site.cluster.run(1_500);
+    return site;
+  }
+
+  get db(): Client {
+    return this.pipeline.db;
+  }
+
+  get wallMs(): number {
+    return startWallMs + Math.round(this.cluster.nowMs);
+  }
+
+  freeze(inMs: number, forMs: number): ChangeRule {
+    const fromMs = this.wallMs + inMs;
+    return changeRuleOf({ kind: 'freeze', name: 'launch', keys, fromMs, untilMs: fromMs + forMs });
+  }
+
+  async stored(): Promise<string | null> {
+    return (await this.cluster.finish(this.db.get(`${prefix}a`))).value;
+  }
+}
+
+it('the first apply of a protected prefix is a rollout that lasts the required time, although it has no stages or instances', async () => {
+  const site = await Site.start();
+  site.rules = [protection(1_000), { ...protection(4_000), name: 'longer' }];
+  const { state, rollout } = (await site.pipeline.apply('1', { stages: undefined })) ?? {};
+  expect([state, rollout?.stages]).toEqual(['promoted', ['1', '100%']]);
+  const lastedMs = (rollout?.promotion?.timeMs ?? 0) - (rollout?.timeMs ?? 0);
+  expect(lastedMs).toBeGreaterThanOrEqual(4_000);
+  expect(lastedMs).toBeLessThan(5_000);
+});
+
+it('a direct apply of protected keys needs a bypass, which goes only to the targets that a rule covers', async () => {
+  const site = await Site.start();
+  const { pipeline } = site;
+  pipeline.laterPrefixes = ['other/'];
+  site.rules = [protection(60_000)];
+  await expect(pipeline.apply('1', {}, { noStages: true })).rejects.toMatchObject({
+    code: 'PROTECTED',
+    details: [expect.stringMatching(/app\/a is protected by the rule "prod".*--bypass REASON/)],
+  });
+  expect(await site.cluster.finish(site.db.get('other/a'))).toMatchObject({ value: null });
+
+  await pipeline.apply('1', {}, { noStages: true, bypass: 'incident' });
+  expect([pipeline.lastResults.map(({ state }) => state), site.bypasses]).toEqual([
+    ['applied', 'applied'],
+    ['incident'],
+  ]);
+  site.rules = [protection(60_000, [`${prefix}a`])];
+  expect(await pipeline.apply('2')).toMatchObject({ state: 'applied' });
+});
+
+it('a protected change that exceeds a rollout names the bypass', async () => {
+  const site = await Site.start();
+  site.rules = [protection(0)];
+  await expect(site.pipeline.apply('"'.repeat(300_000))).rejects.toMatchObject({
+    code: 'PROTECTED',
+    details: [expect.stringMatching(/the candidate takes .* pass --no-stages --bypass REASON/)],
+  });
+});
+
+it('the gate runs before and after the wait for a protection, and a failure during the wait aborts', async () => {
+  const site = await Site.running();
+  site.rules = [protection(6_000)];
+  const gateMs: number[] = [];
+  const gateOf = () => async (): Promise<null> => (gateMs.push(site.cluster.nowMs), null);
+  // The wait is longer than the deadline.
+  expect(await site.pipeline.apply('2', { gate: 'gate' }, { gateOf })).toMatchObject({ state: 'promoted' });
+  expect(gateMs).toHaveLength(2);
+  expect((gateMs[1] ?? 0) - (gateMs[0] ?? 0)).toBeGreaterThan(3_000);
+
+  site.rules = [protection(3_600_000)];
+  const onEvent: RepositoryApplyOptions['onEvent'] = (event) => {
+    if (event.kind === 'progress' && event.progress.event === 'protection') site.isHealthy = false;
+  };
+  expect(await site.pipeline.apply('3', {}, { onEvent })).toMatchObject({ state: 'failed', reason: 'instance-failed' });
+});
+
+it('a controller obeys a node that knows other rules: it waits as long as the node says, or aborts for its freeze', async () => {
+  const site = await Site.running();
+  site.refusals.push(new SkerryError({ code: 'PROTECTED', details: { reason: 'too-early', remainingMs: 5_000 } }));
+  const startMs = site.cluster.nowMs;
+  expect(await site.pipeline.apply('2')).toMatchObject({ state: 'promoted' });
+  expect(site.cluster.nowMs - startMs).toBeGreaterThan(5_000);
+
+  site.refusals.push(new SkerryError({ code: 'FROZEN', detail: 'frozen by launch' }));
+  expect(await site.pipeline.apply('3')).toMatchObject({
+    state: 'skipped',
+    rollout: { state: 'aborted', reason: 'frozen', abort: { reason: 'frozen by launch' } },
+  });
+});
+
+it('a freeze that begins during a stage aborts only that rollout, and the first apply after the freeze rolls it out', async () => {
+  const site = await Site.running();
+  const { pipeline, cluster } = site;
+  pipeline.laterPrefixes = ['other/'];
+  site.rules = [site.freeze(2_000, 8_000)];
+  await pipeline.apply('2', { bakeMs: 60_000, deadlineMs: 120_000 });
+  expect(pipeline.lastResults).toMatchObject([
+    { state: 'skipped', reason: 'frozen', rollout: { state: 'aborted', returned: ['web-1'] } },
+    { state: 'applied' },
+  ]);
+
+  expect(await pipeline.apply('2')).toMatchObject({ state: 'skipped', reason: 'frozen', rollout: null });
+  expect(await site.stored()).toBe('1');
+  await cluster.run(8_000);
+  expect(await pipeline.apply('2')).toMatchObject({ state: 'promoted' });
+  expect(pipeline.lastPlan?.targets[0]?.verdicts).toEqual([]);
+});
+
+it('no stage begins and no rollout is held once a freeze is in force', async () => {
+  const site = await Site.running();
+  const gateOf = () => async (): Promise<null> => ((site.rules = [site.freeze(0, 60_000)]), null);
+  for (const choices of [{ stages: [{ count: 1 }, { count: 2 }] }, { hold: true }]) {
+    site.rules = [];
+    // The controller polls only every minute.
+    const result = await site.pipeline.apply('2', { ...choices, gate: 'gate' }, { gateOf, confirmMs: 60_000 });
+    expect(result).toMatchObject({ reason: 'frozen', rollout: { stage: 1 } });
+  }
+});
+
+it('a held rollout stays open during a freeze, and a bypass carries a rollout through its stages without a wait', async () => {
+  const site = await Site.running();
+  const { pipeline, cluster, db } = site;
+  site.rules = [protection(3_600_000)];
+  expect(await pipeline.apply('2', { hold: true })).toMatchObject({ state: 'held' });
+  site.rules.push(site.freeze(0, 3_600_000));
+  const wallClock = (): number => site.wallMs;
+  await expect(cluster.finish(promoteRollout(db, prefix, { wallClock }))).rejects.toMatchObject({ code: 'FROZEN' });
+  expect(await pipeline.apply('3', {}, { abortOpen: true })).toMatchObject({ state: 'skipped', reason: 'frozen' });
+  expect((await cluster.finish(rolloutStatus(db, prefix))).summaries).toMatchObject([{ state: 'held' }]);
+
+  const result = await pipeline.apply('3', {}, { abortOpen: true, bypass: 'incident' });
+  expect(result).toMatchObject({ state: 'promoted', rollout: { healthy: 1 } });
+  // One for the start, and one for the promotion.
+  expect(site.bypasses).toEqual(['incident', 'incident']);
+});
