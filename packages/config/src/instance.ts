@@ -205,6 +205,7 @@ export class Instance<T> {
         hasCheck: this.#health.hasCheck,
         ...(budget !== null && { maxUnavailable: budget.maxUnavailable }),
         ...(restartMs > 0 && { restartMs }),
+        ...(this.#isSwitchForCandidate && { forCandidate: true }),
       }),
       onSession: restarts === null ? undefined : (session) => restarts.records.attach(session),
       isSlotInUse: () => restarts?.isSlotInUse === true,
@@ -260,6 +261,14 @@ export class Instance<T> {
   /** The bake of the open trial, while its candidate is active. */
   get #running(): Bake | null {
     return this.#bake?.trial === this.#candidates.trial && this.#bake.effect !== null ? this.#bake : null;
+  }
+
+  /** The application runs the stored version, and the instance waits or switches only to run a candidate. */
+  get #isSwitchForCandidate(): boolean {
+    const { waiting, starting } = this.#restarts?.facts.flags ?? {};
+    const stored = this.#goal?.hidden ?? null;
+    if (stored === null || (waiting === undefined && starting === undefined)) return false;
+    return stored.digest === activeOf(this.#state.application)?.version.digest;
   }
 
   get #isOnCandidate(): boolean {
