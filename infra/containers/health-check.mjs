@@ -11,7 +11,7 @@ const host = !listenHost || listenHost === '0.0.0.0' ? '127.0.0.1' : listenHost 
  */
 function isAlive(get) {
   // The certificate need not name this address. The request has no secret, and does not leave the container.
-  const options = { host, port: port || 7112, path: '/livez', rejectUnauthorized: false };
+  const options = { host, port: port || 7112, path: '/livez', rejectUnauthorized: false, agent: false };
   return new Promise((resolve) => {
     get(options, ({ statusCode }) => resolve(statusCode === 200)).on('error', () => resolve(false));
   });

@@ -1,4 +1,4 @@
-import type { Agent } from 'node:http';
+import { request as plainRequest, type Agent } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { Readable } from 'node:stream';
 import { headerLimitProblem, headerToken, mayRefuseHeaders, tokenSizeProblem } from '@skerry/base';
@@ -20,13 +20,16 @@ export interface RequestOptions {
   readonly agent?: Agent | undefined;
 }
 
+const redirects: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
+const redirectsMax = 20;
+
 export async function currentToken(token: AccessToken | undefined): Promise<string | undefined> {
   return typeof token === 'function' ? token() : token;
 }
 
 /**
- * Sends one HTTP request. It behaves like `fetch`, which has no option for certificates. A token that is too large for a node or for
- * a proxy results in a 401 response with the reason, like any other refused token.
+ * Sends one HTTP request. It behaves like `fetch`, which has no option for certificates, and none to ignore a proxy in the environment.
+ * A token that is too large for a node or for a proxy results in a 401 response with the reason, like any other refused token.
  */
 export async function request(
   url: string | URL,
@@ -47,26 +50,59 @@ function unauthenticated(detail: string): Response {
   return Response.json({ code: 'UNAUTHENTICATED', detail }, { status: 401 });
 }
 
-async function send(
-  url: string | URL,
-  { tls, agent, ...options }: Omit<RequestOptions, 'accessToken'>,
-): Promise<Response> {
-  if (new URL(url).protocol !== 'https:') return fetch(url, options);
+type SendOptions = Omit<RequestOptions, 'accessToken'>;
+
+/** A request that begins as plain HTTP follows redirects, by the rules of `fetch`. */
+async function send(first: string | URL, given: SendOptions): Promise<Response> {
+  let [url, options] = [new URL(first), given];
+  if (url.protocol === 'https:') return sendOnce(url, options);
+  for (let count = 0; count <= redirectsMax; count++) {
+    const response = await sendOnce(url, options);
+    const location = response.headers.get('location');
+    if (location === null || !redirects.has(response.status)) return response;
+    await response.body?.cancel();
+    const next = new URL(location, url);
+    options = afterRedirect(options, response.status, next.origin === url.origin);
+    url = next;
+  }
+  throw new TypeError(`there were more than ${redirectsMax} redirects`);
+}
+
+function afterRedirect({ body, ...options }: SendOptions, status: number, isSameOrigin: boolean): SendOptions {
+  const headers = Object.fromEntries(
+    Object.entries(options.headers ?? {}).filter(([name]) => isSameOrigin || name.toLowerCase() !== 'authorization'),
+  );
+  const becomesGet = status === 303 || (status < 303 && options.method === 'POST');
+  if (becomesGet) return { ...options, headers, method: 'GET' };
+  return { ...options, headers, ...(body !== undefined && { body }) };
+}
+
+function sendOnce(url: URL, { tls, agent, body, ...options }: SendOptions): Promise<Response> {
   return new Promise((resolve, reject) => {
-    const { body, ...rest } = options;
     const fail = (error: Error): void => {
-      const why = tlsFailure(error, url);
+      // A name with several addresses fails with one error for each, and has no message of its own.
+      const cause = error instanceof AggregateError ? (error.errors[0] as Error) : error;
       if (error.name === 'AbortError') reject((options.signal?.reason as Error | undefined) ?? error);
-      else reject(new TypeError(why ?? error.message, { cause: error }));
+      else reject(new TypeError(tlsFailure(cause, url) ?? cause.message, { cause }));
     };
-    const sent = secureRequest(url, { ...tlsOptionsOf(tls), ...rest, agent: agent ?? false }, (response) => {
+    // Node gives a DELETE no length by itself.
+    const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
+    const common = { ...options, headers: { accept: '*/*', 'user-agent': 'skerry', ...length, ...options.headers } };
+    // The default agents would use a proxy if NODE_USE_ENV_PROXY is set.
+    const sent =
+      url.protocol === 'https:'
+        ? secureRequest(url, { ...tlsOptionsOf(tls), ...common, agent: agent ?? false })
+        : plainRequest(url, { ...common, agent: false });
+    sent.on('error', fail).on('response', (response) => {
       const { statusCode: status = 500, headers } = response;
+      if (status < 200 || status > 599) return void sent.destroy(new Error(`the response has the status ${status}`));
       const given = Object.entries(headers).map(([name, value]): [string, string] => [name, String(value)]);
-      // Some responses have no body. The others are streamed, because a body can be larger than memory.
-      const content = [204, 304].includes(status) ? null : (Readable.toWeb(response) as ReadableStream<Uint8Array>);
+      const isEmpty = [204, 205, 304].includes(status);
+      if (isEmpty) response.resume();
+      // A body is streamed, because it can be larger than memory.
+      const content = isEmpty ? null : (Readable.toWeb(response) as ReadableStream<Uint8Array>);
       resolve(new Response(content, { status, headers: given }));
     });
-    sent.on('error', fail);
     sent.end(body);
   });
 }

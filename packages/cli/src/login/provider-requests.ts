@@ -64,10 +64,8 @@ export function providerFetch(issuer: LoginIssuer, context: ProviderContext): oi
   };
 }
 
-/** `fetch` has the reason only in the cause. */
-function networkFailure({ message, cause }: Error): string {
-  const reason = message === 'fetch failed' && cause instanceof Error ? cause.message : message;
-  return reason.replace(tlsAdvice, issuerAdvice);
+function networkFailure({ message }: Error): string {
+  return message.replace(tlsAdvice, issuerAdvice);
 }
 
 /** As in curl, the lowercase variables take precedence, and the scheme is optional. */
