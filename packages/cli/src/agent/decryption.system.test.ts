@@ -3,7 +3,8 @@ import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvironment } from '@skerry/delivery';
 import { encryptionOf } from '@skerry/protocol';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Encrypter, Stanza } from 'age-encryption';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import {
   ageDecrypt,
@@ -66,6 +67,18 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     expect((await decrypt(name, file)).equals(sopsDecrypt(name, file, own))).toBe(true);
     if (name.endsWith('yaml'))
       expect(await decrypt(name, withCrlf(file))).toEqual(sopsDecrypt(name, withCrlf(file), own));
+  });
+
+  test('a stored age file with more recipients than a schema accepts opens, and the key is not imported for each', async () => {
+    const encrypter = new Encrypter();
+    const stanza = new Stanza(['X25519', randomBytes(32).toString('base64').slice(0, -1)], randomBytes(32));
+    encrypter.addRecipient({ wrapFileKey: () => Array.from({ length: 1_024 }, () => stanza) });
+    encrypter.addRecipient(own.recipient);
+    const file = await encrypter.encrypt('secret');
+    const importKey = vi.spyOn(crypto.subtle, 'importKey');
+    onTestFinished(() => importKey.mockRestore());
+    expect(String(await decrypt('a.age', file))).toBe('secret');
+    expect(importKey.mock.calls.filter(([format]) => format === 'pkcs8').length).toBeLessThan(5);
   });
 
   test('a truncated age file is refused, also if it stops at the end of its header or of a chunk', async () => {

@@ -1,7 +1,6 @@
 import { nodePath } from '../node-modules.ts';
 import { directoryPath, type Checkout } from './checkout.ts';
 import type { Cause } from './mistakes.ts';
-import { nearest } from './nearest.ts';
 import { substitute, variableOf, type Template, type Variables } from './templates.ts';
 
 /** Limits the matches of one path. With directories that link to their parent, each variable multiplies the matches. */
@@ -73,7 +72,7 @@ export function checkDirectories(template: Template, bindings: readonly Variable
   template.place.refuse(`${template.text} matches no directory; ${remedyFor(template, checkout)}`);
 }
 
-function remedyFor({ text }: Template, checkout: Checkout): string {
+function remedyFor({ text, place }: Template, checkout: Checkout): string {
   if (text.includes('*')) return 'paths have no wildcards, so use a variable such as {service}';
   if (text.includes(',')) return 'write several paths as a list, in [brackets]';
   const segments = text.split('/');
@@ -83,7 +82,7 @@ function remedyFor({ text }: Template, checkout: Checkout): string {
   const parent = checkout.resolve(nodePath().posix.join(...segments.slice(0, absent)));
   const names = parent.kind === 'directory' ? checkout.subdirectories(parent.path) : [];
   const name = segments[absent] ?? '{';
-  const suggestion = typeof names === 'string' || name.includes('{') ? null : nearest(name, names);
+  const suggestion = typeof names === 'string' || name.includes('{') ? null : place.suggest(name, names);
   if (suggestion !== null) return `did you mean ${segments.with(absent, suggestion).join('/')}?`;
   return 'paths are relative to the manifest, and git keeps an empty directory only if it has a .gitkeep file';
 }

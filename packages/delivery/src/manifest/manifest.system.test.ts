@@ -235,6 +235,34 @@ targets:
     ]);
   });
 
+  const variables = (stem: string, count: number): string[] =>
+    Array.from({ length: count }, (_, at) => `{${stem}${at}}`);
+  const longName = (letter: string): string => `{${letter.repeat(2_000)}}`;
+  test.each([
+    [
+      '2,000 variables',
+      entry(`prefix: '${variables('x', 2_000).join('/')}'\nfrom: '${variables('y', 2_000).join('/')}'`),
+      'at most 32 variables',
+    ],
+    [
+      'many unknown variables',
+      entry(`prefix: '{s}'\nfrom: 'services/{s}'\nexclude: ['${variables('x', 5_000).join("', '")}']`),
+      'unknown variable {x0}',
+    ],
+    [
+      'long names',
+      entry(`prefix: '${longName('x')}'\nfrom: '${longName('y')}'\nexclude: [${`'${longName('x')}',`.repeat(100)}]`),
+      'unknown variable {xxx',
+    ],
+    ['duplicate keys', withOption('x-a: 1\n'.repeat(50_000)), 'keep only one'],
+  ])('a manifest with %s is refused quickly', async (_, text, expected) => {
+    const before = process.cpuUsage();
+    const mistakes = await mistakesOf(readText(text));
+    expect(mistakes[0]).toContain(expected);
+    // Quadratic work takes over ten seconds.
+    expect(process.cpuUsage(before).user / 1e6).toBeLessThan(8);
+  });
+
   test('a randomly corrupted manifest is either read, or refused with line numbers', async () => {
     const words =
       `{ } [ ] , : - * ** & ! # ' " | > ? % .. / \\ ~ <<: &a *a {service} {x} null true 1e999 .inf !!set !!binary

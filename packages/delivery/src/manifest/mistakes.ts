@@ -1,8 +1,11 @@
 import { childOf, printable, type ParsedDocument, type Path } from '@skerry/schemas';
 import { DeliveryError } from '../errors.ts';
+import { nearest } from './nearest.ts';
 
 const mistakesMax = 1_000;
 const messageLengthMax = 1_000;
+/** How many pairs of characters may be compared for all suggestions together. Later mistakes get none. */
+const comparisonsMax = 5_000_000;
 
 export type Cause = 'manifest' | 'checkout';
 
@@ -13,6 +16,7 @@ export class Mistakes {
   readonly #lines = new Map<string, number>();
   /** False while every finding is a path that git has left out, which is not the manifest's fault. */
   #hasOwnMistake = false;
+  #comparisons = 0;
 
   /** `file` is the manifest's path as the user gave it. */
   constructor(file: string) {
@@ -31,6 +35,13 @@ export class Mistakes {
     this.#hasOwnMistake ||= cause === 'manifest';
     const text = printable(`${this.#file}${line === null ? '' : `:${line}`}: ${message}`, messageLengthMax);
     if (!this.isFull) this.#lines.set(text, line ?? 0);
+  }
+
+  /** See {@link nearest}. */
+  suggest(written: string, candidates: readonly string[]): string | null {
+    if (this.#comparisons > comparisonsMax) return null;
+    this.#comparisons += candidates.reduce((sum, { length }) => sum + (length + 1) * (written.length + 1), 0);
+    return this.#comparisons > comparisonsMax ? null : nearest(written, candidates);
   }
 
   /** The error that lists all mistakes in the order of their lines. */
@@ -67,6 +78,11 @@ export class Place {
 
   child(step: string | number): Place {
     return new Place(this.#source.document, this.#source.mistakes, [...this.#path, step]);
+  }
+
+  /** The candidate that was probably meant, for the message of a mistake here. */
+  suggest(written: string, candidates: readonly string[]): string | null {
+    return this.#source.mistakes.suggest(written, candidates);
   }
 
   /** Records a mistake here. It returns undefined, which is how a reader says that it has no value. */

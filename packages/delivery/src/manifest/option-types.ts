@@ -3,7 +3,6 @@ import { patternProblem } from '@skerry/protocol';
 import { alternatives, isRecord, quoted } from '@skerry/schemas';
 import { parseAmount, parseStage, type Amount, type Stage } from '../rollout/settings.ts';
 import type { Place } from './mistakes.ts';
-import { nearest } from './nearest.ts';
 import { parseTemplate, type Template } from './templates.ts';
 
 /* The kinds of values in a manifest. Each has a reader and the JSON Schema that describes the same values to editors. */
@@ -59,7 +58,7 @@ export function oneOf<T extends string>(choices: readonly T[]): OptionType<T> {
   const read = (place: Place): T | undefined => {
     const { name, value } = place;
     const chosen = choices.find((choice) => choice === value);
-    const suggestion = typeof value === 'string' ? nearest(value, choices) : null;
+    const suggestion = typeof value === 'string' ? place.suggest(value, choices) : null;
     if (chosen !== undefined || suggestion === null) return chosen ?? refuseType(place, alternatives(choices));
     return place.refuse(`"${name}" cannot be ${quoted(value)}; did you mean "${suggestion}"?`);
   };

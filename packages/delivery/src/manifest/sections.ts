@@ -1,6 +1,6 @@
 import { alternatives, isRecord, quoted } from '@skerry/schemas';
 import type { Place } from './mistakes.ts';
-import { nearest, spellingOf } from './nearest.ts';
+import { spellingOf } from './nearest.ts';
 import { refuseType, type JsonSchema, type OptionType } from './option-types.ts';
 
 export interface Option<T> {
@@ -71,7 +71,7 @@ function refuseUnknown(place: Place, names: readonly string[], { homeOf }: Secti
   const { name } = place;
   const home = homeOf(name);
   const flag = flags.find((each) => [spellingOf(name), `no${spellingOf(name)}`].includes(spellingOf(each)));
-  const suggestion = home === null ? nearest(name, names) : null;
+  const suggestion = home === null ? place.suggest(name, names) : null;
   if (home !== null) place.refuse(`${quoted(name)} is not an option here; it belongs ${home}`);
   else if (/[^\S ]/.test(name)) place.refuse(`${quoted(name)} has a non-breaking or wide space; use ordinary spaces`);
   else if (/^\w+:\S/.test(name)) place.refuse(`${quoted(name)} needs a space after its colon`);

@@ -1,6 +1,5 @@
 import { alternatives, quoted } from '@skerry/schemas';
 import type { Place } from './mistakes.ts';
-import { nearest } from './nearest.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -13,6 +12,7 @@ export interface Template {
 }
 
 const variablePattern = /\{([A-Za-z][\w-]*)\}/g;
+const variablesMax = 32;
 
 export function parseTemplate(text: string, place: Place): Template | undefined {
   if (text.includes('${'))
@@ -22,6 +22,7 @@ export function parseTemplate(text: string, place: Place): Template | undefined 
       `${quoted(text)}: braces enclose the name of one variable, as in {service}; they cannot list alternatives`,
     );
   const names = new Set(Array.from(text.matchAll(variablePattern), ([, name = '']) => name));
+  if (names.size > variablesMax) return place.refuse(`${quoted(text)}: use at most ${variablesMax} variables`);
   return { text, names: [...names], place };
 }
 
@@ -47,8 +48,9 @@ export function substitute(
 export function requireKnown({ names, place }: Template, known: readonly string[]): boolean {
   const unknown = names.filter((name) => !known.includes(name));
   for (const name of unknown) {
-    const suggestion = nearest(name, known);
-    const choice = known.length === 0 ? '' : `use ${alternatives(known.map((each) => `{${each}}`))}, or `;
+    const suggestion = place.suggest(name, known);
+    const choice =
+      known.length === 0 ? '' : `use ${alternatives(known.slice(0, variablesMax).map((each) => `{${each}}`))}, or `;
     const remedy = suggestion === null ? `${choice}put it in the last path of "from"` : `did you mean {${suggestion}}?`;
     place.refuse(`unknown variable {${name}}; ${remedy}`);
   }

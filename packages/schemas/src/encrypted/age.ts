@@ -11,6 +11,8 @@ const nonceBytes = 16;
 const tagBytes = 16;
 const chunkBytes = 65_536 + tagBytes;
 const newline = 0x0a;
+/** An agent tries its keys on each recipient in turn. */
+const recipientsMax = 1_024;
 
 /** Throws {@link ParseError} unless the bytes are a binary or an armored age file. */
 export function checkAge(bytes: Uint8Array): void {
@@ -44,7 +46,12 @@ function headerLength(bytes: Uint8Array): number {
   };
   if (nextLine() !== versionLine) throw damaged();
   let line = nextLine();
+  let recipients = 0;
   do {
+    if (++recipients > recipientsMax)
+      throw new ParseError(`has more than ${recipientsMax} recipients; let the instances share a key`, {
+        rule: 'limit',
+      });
     if (!/^-> [!-~][ -~]*$/.test(line)) throw damaged();
     // A stanza's body ends with its first short line, which may be empty.
     do {

@@ -48,7 +48,11 @@ export function encryptionProblem(bytes: Uint8Array, format: EncryptionFormat, k
 function problemOf(error: unknown, format: EncryptionFormat): EncryptionProblem {
   if (!(error instanceof ParseError)) throw error;
   // The error's `detail` is dropped, because it may quote the content.
-  const problem = { message: `${subjects[format]}: it ${error.message}`, line: error.line };
+  const isTooLarge = format === 'age' && error.rule === 'limit';
+  const problem = {
+    message: isTooLarge ? error.message : `${subjects[format]}: it ${error.message}`,
+    line: error.line,
+  };
   return error instanceof PlaintextError ? { ...problem, plaintext: error.plaintext } : problem;
 }
 

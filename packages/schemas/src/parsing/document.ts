@@ -72,6 +72,21 @@ export function lineAt(text: string, offset: number): number {
   return line;
 }
 
+/** Like {@link lineAt}, for many offsets in one text. */
+export function lineFinder(text: string): (offset: number) => number {
+  let ends: number[] | undefined;
+  return (offset) => {
+    ends ??= Array.from(text.matchAll(/\n/g), ({ index }) => index);
+    let [low, high] = [0, ends.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((ends[middle] as number) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low + 1;
+  };
+}
+
 /** An error at the end of the text belongs to the last line that has content. */
 export function errorLineAt(text: string, offset: number): number {
   return lineAt(text, Math.min(offset, text.trimEnd().length));

@@ -1,7 +1,17 @@
 import { Composer, CST, isAlias, isMap, isPair, isScalar, Lexer, Parser } from 'yaml';
 import type { Alias, Pair, ParsedNode, Scalar } from 'yaml';
 import { codePointName, quoted, type Path } from '../wording.ts';
-import { childOf, depthMax, duplicateKey, errorLineAt, isRecord, lineAt, ParseError, tooDeep } from './document.ts';
+import {
+  childOf,
+  depthMax,
+  duplicateKey,
+  errorLineAt,
+  isRecord,
+  lineAt,
+  lineFinder,
+  ParseError,
+  tooDeep,
+} from './document.ts';
 import type { ParsedDocument } from './document.ts';
 import { exactNumber } from './numbers.ts';
 import { checkCharacters, checkDirectives, checkNode, standardTag } from './yaml-rules.ts';
@@ -118,6 +128,7 @@ interface Converted {
  */
 class Converter {
   readonly #text: string;
+  readonly #lineAt: (offset: number) => number;
   readonly #options: YamlOptions;
   /** For each collection, where its members are in the text. */
   readonly #offsets = new Map<unknown, Map<string | number, number>>();
@@ -128,6 +139,7 @@ class Converter {
 
   constructor(text: string, options: YamlOptions) {
     this.#text = text;
+    this.#lineAt = lineFinder(text);
     this.#options = options;
   }
 
@@ -143,7 +155,7 @@ class Converter {
         offset = this.#offsets.get(parent)?.get(step) ?? offset;
         parent = childOf(parent, step);
       }
-      return lineAt(this.#text, offset);
+      return this.#lineAt(offset);
     };
     return { value, lineOf };
   }
@@ -259,6 +271,6 @@ class Converter {
   }
 
   #line(node: ParsedNode | null): number {
-    return lineAt(this.#text, node?.range[0] ?? 0);
+    return this.#lineAt(node?.range[0] ?? 0);
   }
 }
