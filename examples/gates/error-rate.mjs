@@ -1,5 +1,6 @@
 // A rollout gate: passes if the selected instances have served requests during the stage, and few of them failed.
 import { readFileSync } from 'node:fs';
+import { unescape } from 'node:querystring';
 
 // Adapt these to your application's counter.
 const metric = 'http_requests_total';
@@ -7,7 +8,7 @@ const nameLabel = 'pod';
 const statusLabel = 'code';
 const errorRateMax = 0.01;
 
-const { PROMETHEUS_URL, PROMETHEUS_JOB, SKERRY_ROLLOUT_INSTANCES_FILE: file } = process.env;
+const { PROMETHEUS_URL, PROMETHEUS_TOKEN, PROMETHEUS_JOB, SKERRY_ROLLOUT_INSTANCES_FILE: file } = process.env;
 const startSeconds = Number(process.env.SKERRY_ROLLOUT_STAGE_START);
 const nowSeconds = Date.now() / 1000;
 
@@ -24,12 +25,21 @@ if (names.length === 0) process.exit(0); // The change affects no instance.
 if (!PROMETHEUS_URL || !PROMETHEUS_JOB) fail('set PROMETHEUS_URL and PROMETHEUS_JOB');
 if (!(startSeconds > 0 && startSeconds < nowSeconds)) fail('SKERRY_ROLLOUT_STAGE_START is not a time in the past');
 
+// The errors of fetch quote the URL and the headers, so the credentials are checked and removed here.
+const url = URL.canParse(PROMETHEUS_URL) ? new URL(PROMETHEUS_URL) : null;
+if (!/^https?:$/.test(url?.protocol)) fail('PROMETHEUS_URL is not an HTTP URL; percent-encode a password in it');
+const token = PROMETHEUS_TOKEN?.trim();
+if (/[^!-~]/.test(token ?? '')) fail('PROMETHEUS_TOKEN has a character that is not allowed in a token');
+const login = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`).toString('base64');
+const authorization = token ? `Bearer ${token}` : (url.username || url.password) && `Basic ${login}`;
+
 // Names are untrusted, so escape them for the regular expression, and then for the string.
 const pattern = JSON.stringify(names.map((name) => name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|'));
 const range = `${Math.floor((nowSeconds - startSeconds) * 1000)}ms`;
 const query = `${metric}{job=${JSON.stringify(PROMETHEUS_JOB)}, ${nameLabel}=~${pattern}}[${range}]`;
-const response = await fetch(`${PROMETHEUS_URL.replace(/\/$/, '')}/api/v1/query`, {
+const response = await fetch(`${url.origin}${url.pathname.replace(/\/$/, '')}/api/v1/query`, {
   method: 'POST',
+  headers: authorization ? { authorization } : {},
   body: new URLSearchParams({ query, time: nowSeconds }),
   signal: AbortSignal.timeout(30_000),
 });

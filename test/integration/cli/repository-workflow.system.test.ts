@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
 import { outputOf, Program } from '../../harness/program.ts';
 import { until } from '../../harness/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { readSource } from '../../tidy/source.ts';
 import { Checkout } from './repository-checkout.ts';
 import { claimsOf, MockGitHub, workflowPath } from './repository-github.ts';
 import { Site } from './repository-site.ts';
@@ -23,6 +25,14 @@ test.skipIf(!has('actionlint', 'shellcheck'))(
     for (const command of commands) expect(await outputOf(new Program(command, { cwd: directory }))).toBe('');
   },
 );
+
+// GitHub keeps one waiting job of a concurrency group, and a job that is run again takes that place.
+test("the workflow's apply checks out the tip of the branch, so an old job that replaces a newer one applies the newest commit", () => {
+  const { jobs } = parse(readSource(`examples/config-repo/${workflowPath}`).text) as {
+    jobs: { apply: { steps: object[] } };
+  };
+  expect(jobs.apply.steps[0]).toMatchObject({ with: { ref: '${{ github.ref }}' } });
+});
 
 test('with the role bindings from the manual, a GitHub workflow may write only if a push to main triggered it', async () => {
   const site = await Site.start();

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { createServer, type RequestListener, type Server } from 'node:http';
+import { createServer, request as send, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -118,6 +118,32 @@ describe.skipIf(!hasPrometheus)('the error rate gate (skipped without prometheus
     expect(await gate(['web.1'])).toEqual(passed(0, 100));
     const variable = { SKERRY_ROLLOUT_INSTANCES_FILE: undefined, SKERRY_ROLLOUT_INSTANCES: 'web.1\nweb-1' };
     expect(await gate([], variable)).toEqual(failed('100 of 200'));
+  });
+
+  test('authenticates with the password in its URL or with a token, and never prints either', async () => {
+    const accepted = [`Basic ${Buffer.from('gate:hunter2/é').toString('base64')}`, 'Bearer hunter2'];
+    const proxy = await listen((request, response) => {
+      if (!accepted.includes(request.headers.authorization ?? '')) return void response.writeHead(401).end();
+      const { method, headers } = request;
+      request.pipe(
+        send(`${prometheus.url}${request.url}`, { method, headers }, (result) =>
+          result.pipe(response.writeHead(200, result.headers)),
+        ),
+      );
+    });
+    const gate = await stage(() => app('web.1').serve('200', 100));
+    const at = (url: string, env: Environment = {}) => gate(['web.1'], { PROMETHEUS_URL: url, ...env });
+    expect(await at(`http://gate:hunter2%2Fé@${proxy}/`)).toEqual(passed(0, 100));
+    expect(await at(`http://${proxy}`, { PROMETHEUS_TOKEN: 'hunter2\n' })).toEqual(passed(0, 100));
+    const refused = [
+      await at(`http://gate:hunter2@${proxy}`),
+      await at(`http://gate:hunter2%@${proxy}`),
+      await at(`http://gate:hunter2/@${proxy}`),
+      await at(`gate:hunter2@${proxy}`),
+      await at(`http://${proxy}`, { PROMETHEUS_TOKEN: 'hunter2\nx' }),
+    ];
+    for (const result of refused)
+      expect(result).toEqual({ code: 1, output: expect.not.stringContaining('hunter2') as string });
   });
 
   test('ignores errors from before the rollout stage, even if Prometheus first scraped them during the stage', async () => {

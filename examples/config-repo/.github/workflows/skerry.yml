@@ -87,6 +87,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          # The tip of the branch, because an old run that is started again takes the place of a newer one that waits.
+          ref: ${{ github.ref }}
           # With the whole history, Skerry orders commits by ancestry instead of by time.
           fetch-depth: 0
           persist-credentials: false
