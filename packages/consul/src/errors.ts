@@ -1,4 +1,4 @@
-import { errorEntry, type ErrorCode } from '@skerry/api';
+import { errorEntry, isRuleRefusal, type ErrorCode } from '@skerry/api';
 
 /** An error response. Consul sends the message as plain text, and clients match on its beginning. */
 export class ConsulError extends Error {
@@ -31,6 +31,7 @@ export function errorOf({ code, detail }: { readonly code: ErrorCode; readonly d
   if (code === 'UNAUTHENTICATED')
     return new ConsulError(403, `ACL not found: ${detail}. Consul tools take the token in CONSUL_HTTP_TOKEN`);
   if (code === 'FORBIDDEN') return new ConsulError(403, `Permission denied: ${detail}`);
+  if (isRuleRefusal(code)) return new ConsulError(403, `Permission denied: ${code}: ${detail}`);
   if (code === 'WRONG_LOCK_REGION') return new ConsulError(403, detail);
   if (code === 'NO_LEADER') return noLeader(detail);
   const { httpStatus, text } = errorEntry(code);

@@ -1,4 +1,4 @@
-import { errorEntry, type Answer, type ErrorCode, type Outcome } from '@skerry/api';
+import { errorEntry, isRuleRefusal, type Answer, type ErrorCode, type Outcome } from '@skerry/api';
 
 /** The gRPC status codes in use, each with the HTTP status that the JSON gateway gives it. */
 const statuses = {
@@ -104,6 +104,7 @@ export function errorOf({ code, detail }: Extract<Answer, { kind: 'error' }>, ha
   const reason = detail === '' ? text : detail;
   // A node enables history when it starts with a front end, so that error passes.
   if (retry !== 'no' || code === 'HISTORY_DISABLED') return refusal('UNAVAILABLE', reason);
+  if (isRuleRefusal(code)) return refusal('PERMISSION_DENIED', `${code}: ${reason}`);
   if (code === 'LIMIT_EXCEEDED') return refusal('RESOURCE_EXHAUSTED', reason);
   const isInvalid = httpStatus === 400 || httpStatus === 413 || code === 'SCHEMA_VIOLATION';
   return refusal(isInvalid ? 'INVALID_ARGUMENT' : 'FAILED_PRECONDITION', reason);

@@ -23,7 +23,7 @@ export type ChangeRuleResponse = WriteResponse;
 export async function listChangeRules(calls: CallRunner, options: ConsistencyOptions): Promise<ChangeRule[]> {
   const rules: ChangeRule[] = [];
   for (let after: string | null = ''; after !== null;) {
-    const query = { ...options, after, limit: 1_000, as: 'bytes' } as const;
+    const query = { ...options, after, as: 'bytes' } as const;
     const page: Page<Uint8Array> = await listKeys(calls, changeRulesPrefix, query);
     if (page.timeout) throw new SkerryError({ code: 'TIMEOUT', detail: 'while listing the protections and freezes' });
     rules.push(...changeRulesIn(page.entries));

@@ -1,13 +1,13 @@
 import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import { itself, type CallRunner } from './call-runner.ts';
+import type { KeyListOptions } from './pages.ts';
 import type { Txn, TxnResponse } from './txn.ts';
 import type {
   CallOptions,
   DeleteOptions,
   DeletePrefixOptions,
   DeletePrefixResponse,
-  ListOptions,
   Page,
   Response,
 } from '../types.ts';
@@ -19,7 +19,7 @@ const timeoutMsDefault = 1_000;
 
 /** The client methods that `deletePrefix` uses. */
 interface Store {
-  list(prefix: string, options: ListOptions<'text'>): Promise<Page>;
+  list(prefix: string, options: KeyListOptions<'text'>): Promise<Page>;
   txn(txn: Txn, options: CallOptions): Promise<TxnResponse>;
   delete(key: string, options: DeleteOptions): Promise<Response>;
 }
@@ -59,7 +59,13 @@ export async function deletePrefix(
   const pass = async (listing: () => DeleteOptions, remove: (key: string) => Promise<End>): Promise<boolean> => {
     const list = (after: string): Promise<Page> => {
       const { w: _, ...reading } = listing();
-      const page = db.list(prefix, { ...reading, after, limit: stepKeys, keysOnly: true });
+      const page = db.list(prefix, {
+        ...reading,
+        after,
+        limit: stepKeys,
+        keysOnly: true,
+        toDelete: options.bypass == null,
+      });
       // The page is requested ahead, and is dropped if the step before it fails.
       page.catch(() => {});
       return page;

@@ -8,11 +8,14 @@ import { requireFresh } from './staleness.ts';
 
 const listLimitDefault = 256;
 
+/** With `toDelete`, the node refuses the listing if the prefix could contain a protected or frozen key. */
+export type KeyListOptions<F extends Form> = ListOptions<F> & { readonly toDelete?: boolean };
+
 /** Implements `Client.list`. */
 export async function listKeys<F extends Form>(
   calls: CallRunner,
   prefix: string,
-  options: ListOptions<F>,
+  options: KeyListOptions<F>,
 ): Promise<Page<ValueOf<F>>> {
   const form = options.as ?? ('text' as F);
   const { consistent = true, after = '', keysOnly = false, limit = listLimitDefault } = options;
@@ -25,6 +28,7 @@ export async function listKeys<F extends Form>(
       limit: Math.min(limit, limitMax),
       consistent,
       keysOnly,
+      ...(options.toDelete === true && { toDelete: true }),
     },
     options,
   );

@@ -1,4 +1,5 @@
 import {
+  bypassBytesMax,
   errorEntry,
   intersection,
   prefixInterval,
@@ -8,7 +9,7 @@ import {
 } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
-import { isAdministration, keysNamedBy } from './decide.ts';
+import { isAdministration, keysNamedBy, keysWrittenBy } from './decide.ts';
 import { recordReads } from './record-reads.ts';
 import {
   branchesOf,
@@ -18,6 +19,7 @@ import {
   placeOf,
   type RecordChange,
 } from './schema-changes.ts';
+import { describeRuleWrite, ruleWriteOf, type RuleWrite } from './rule-changes.ts';
 
 type Operation = ClientRequest['operation'];
 
@@ -37,6 +39,8 @@ const recentReadsMax = 10_000;
  * entries are written at every log level except `silent`.
  */
 export class Audit {
+  /** The number of writes whose bypass was allowed. */
+  bypassCount = 0;
   #log: Logger;
   #prefixes: readonly string[];
   readonly #nowMs: () => number;
@@ -66,6 +70,12 @@ export class Audit {
       if (refused !== null) this.write(who, kind, { ...details, refused });
       return;
     }
+    const ruleWrite = ruleWriteOf(operation);
+    if (ruleWrite !== null) {
+      if (refused !== null) this.#recordRule(who, ruleWrite, { refused });
+      return;
+    }
+    if ('bypass' in operation) this.#recordBypass(who, operation, { reason: operation.bypass, refused });
     if (refused !== null && changesSchemas(operation)) this.#recordSchemas(who, allChanges(operation), { refused });
     // A purge destroys evidence, so it is recorded for every key.
     if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
@@ -96,6 +106,25 @@ export class Audit {
     details: { readonly keys: readonly string[]; readonly refused: string | null },
   ): void {
     this.#recordKeys(who, `${kind} without schemas`, details);
+  }
+
+  #recordBypass(
+    who: string,
+    operation: Operation,
+    { reason, refused }: { readonly reason: string; readonly refused: string | null },
+  ): void {
+    const keys = keysWrittenBy(operation);
+    if (refused === null && keys.length > 0) this.bypassCount++;
+    this.#recordKeys(who, `${operation.kind} with a bypass`, {
+      keys,
+      bypass: reason.slice(0, bypassBytesMax),
+      refused,
+    });
+  }
+
+  #recordRule(who: string, write: RuleWrite, outcome: object): void {
+    const { what, details } = describeRuleWrite(write);
+    this.write(who, what, { ...details, ...outcome });
   }
 
   /** Records a read of delivery records as a read of the prefix that they are about. */
@@ -144,12 +173,14 @@ export class Audit {
   }
 
   /**
-   * Records the result of an administrative request, or of one that can change schema records. `answer` is null if the
+   * Records the result of an administrative request, or of one that can change schemas or rules. `answer` is null if the
    * caller disconnected before the response.
    */
   recordResult(who: string, operation: Operation, answer: NodeAnswer | null): void {
     const { kind, ...details } = operation;
     if (isAdministration(operation)) return this.write(who, kind, { ...details, ...failureOf(answer) });
+    const ruleWrite = ruleWriteOf(operation);
+    if (ruleWrite !== null) return this.#recordRule(who, ruleWrite, failureOf(answer) ?? outcomeOf(answer));
     const confirmed = answer && confirmedChanges(operation, answer);
     if (confirmed !== null) return this.#recordSchemas(who, confirmed, {});
     this.#recordSchemas(who, allChanges(operation), failureOf(answer) ?? { unknown: 'the write timed out' });
@@ -194,6 +225,13 @@ function failureOf(answer: NodeAnswer | null): object | null {
   // A change that timed out without a leader may already be in the log.
   const isRefused = errorEntry(answer.code).definite && answer.code !== 'NO_LEADER';
   return { [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` };
+}
+
+/** A write that timed out while it waited for other regions is applied. */
+function outcomeOf(answer: NodeAnswer | null): object {
+  const outcome = answer?.kind === 'key' ? answer.outcome : undefined;
+  if (outcome === 'applied') return {};
+  return { [outcome === 'notApplied' ? 'refused' : 'unknown']: 'the write timed out' };
 }
 
 function auditLogger(log: Logger): Logger {

@@ -1,5 +1,5 @@
 import { compareText } from '@skerry/base';
-import { filterList, parseRecordKey, programAccesses } from '@skerry/protocol';
+import { bypassProblem, filterList, parseRecordKey, programAccesses, withoutRuleFields } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
 import { namesRecord } from './delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
@@ -7,6 +7,7 @@ import { filterOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
 import { reportRefusal } from './reports.ts';
 import { allRights, isSystemKey, systemPrefix, type AccessAction, type KeyAction, type Rights } from './rights.ts';
+import { filterRules, listsRules, ruleWriteOf, ruleWriteProblem } from './rule-changes.ts';
 
 type Operation = ClientRequest['operation'];
 type ListOperation = Extract<Operation, { kind: 'list' }>;
@@ -14,6 +15,7 @@ type TxnOperation = Extract<Operation, { kind: 'txn' }>;
 
 export const needsOperate = 'this operation requires a role that allows "operate"';
 export const skipNeedsOperate = 'skipping schemas requires a role that allows "operate"';
+const rulesNeedOperate = 'changing protections and freezes requires a role that allows "operate"';
 const needsWrite = 'a lease requires a role that allows "write" on some prefix';
 
 /** Removes from a response everything that its caller may not see. Returns null if nothing is left to send. */
@@ -40,7 +42,14 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     if (rights.mayOperate) return decide({ ...request, operation: plain }, rights);
     return { kind: 'refuse', why: skipNeedsOperate, action: 'operate' };
   }
-  // Delivery records are the only system keys that clients may use. A call that names one has extended rights.
+  if ('bypass' in operation || 'toDelete' in operation) return decideRuleFields(request, rights);
+  if (listsRules(operation)) return pass(request, filterRules);
+  const ruleWrite = ruleWriteOf(operation);
+  if (ruleWrite !== null) {
+    if (!rights.mayOperate) return { kind: 'refuse', why: rulesNeedOperate, action: 'operate' };
+    return badRequestIf(ruleWriteProblem(ruleWrite)) ?? pass(request);
+  }
+  // Delivery records are the only other system keys that clients may use. A call that names one has extended rights.
   if (!namesRecord(operation)) return decideByRules(request, rights);
   const decision = decideByRules(request, rights.withRecords);
   if (decision.kind !== 'pass') return decision;
@@ -49,6 +58,21 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   const { responseFilter } = decision;
   if (responseFilter === null) return decision;
   return { ...decision, responseFilter: (answer, current) => responseFilter(answer, current.withRecords) };
+}
+
+/** Checks a bypass, and removes the fields that the replica does not know. */
+function decideRuleFields(request: ClientRequest, rights: Rights): Decision {
+  const { operation } = request;
+  const decision = decide({ ...request, operation: withoutRuleFields(operation) }, rights);
+  if (decision.kind !== 'pass' || !('bypass' in operation)) return decision;
+  const key = keysWrittenBy(operation).find((one) => !rights.mayOperate && !rights.withRecords.may('bypass', one));
+  if (key === undefined) return badRequestIf(bypassProblem(operation.bypass)) ?? decision;
+  const where = JSON.stringify(parseRecordKey(key)?.prefix ?? key);
+  return { kind: 'refuse', why: `a bypass requires a role that allows "bypass" on ${where}`, action: 'bypass' };
+}
+
+function badRequestIf(detail: string | null): Decision | null {
+  return detail === null ? null : { kind: 'answer', answer: { kind: 'error', code: 'BAD_REQUEST', detail } };
 }
 
 function decideByRules(request: ClientRequest, rights: Rights): Decision {
@@ -231,6 +255,12 @@ export function keysNamedBy(operation: Operation): readonly string[] {
   if (operation.kind === 'validate') return operation.entries.map(({ key }) => key);
   if ('key' in operation) return [operation.key];
   return 'prefix' in operation ? [operation.prefix] : [];
+}
+
+/** The keys that any branch of a set, delete, update, swap or transaction writes. */
+export function keysWrittenBy(operation: Operation): readonly string[] {
+  if (operation.kind !== 'txn') return keysNamedBy(operation);
+  return [...new Set(keysOf(operation).flatMap(([action, key]) => (action === 'write' ? key : [])))];
 }
 
 function keysOf({ compares, then, otherwise }: TxnOperation): (readonly [KeyAction, string])[] {

@@ -6,6 +6,7 @@ import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from './rate-limit.ts';
 import { changesSchemas, storesDotenvSchema } from './schema-changes.ts';
 import { leaseOwner, type Caller } from './table.ts';
+import { ruleWriteOf } from './rule-changes.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
 export interface RequestAccess {
@@ -83,6 +84,9 @@ export function checkAccess(
   if (usesRecords && isBefore(5, access) && changesSchemas(request.operation))
     return refuseVersion('the schemas of a manifest', 5, access);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
+  // A node of 0.5 would enforce nothing.
+  if (ruleWriteOf(request.operation) !== null && isBefore(6, access))
+    return refuseVersion('protections and freezes', 6, access);
   if (usesRecords && isBefore(4, access)) return refuseVersion('plan, apply and rollouts', 4, access);
   if (usesRecords && isBefore(6, access) && storesDotenvSchema(request.operation))
     return refuseVersion('schemas of the format dotenv', 6, access);
@@ -178,7 +182,9 @@ interface AuditedRequest {
 }
 
 function auditDecision(decision: Decision, { request, caller, audit }: AuditedRequest): AccessResult {
-  audit?.recordDecision(caller.name, request, decision.kind === 'refuse' ? decision.why : null);
+  const error = decision.kind === 'answer' && decision.answer.kind === 'error' ? decision.answer : null;
+  const malformed = error?.code === 'BAD_REQUEST' ? error.detail : null;
+  audit?.recordDecision(caller.name, request, decision.kind === 'refuse' ? decision.why : malformed);
   if (decision.kind !== 'refuse') return decision;
   const { why, action } = decision;
   return {

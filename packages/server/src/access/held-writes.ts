@@ -4,8 +4,8 @@ import { keysNamedBy } from './decide.ts';
 interface HeldWrite {
   readonly handle: RequestHandle;
   readonly keys: readonly string[];
-  /** Null until the write's check has finished. */
-  send: (() => void) | null;
+  /** Null until the write's check has finished. See {@link HeldWrites.whenFirst}. */
+  decide: (() => (() => void) | null) | null;
 }
 
 /**
@@ -33,22 +33,30 @@ export class HeldWrites {
   }
 
   hold(handle: RequestHandle, request: ClientRequest): void {
-    const write = { handle, keys: this.#orderedKeys(request), send: null };
+    const write = { handle, keys: this.#orderedKeys(request), decide: null };
     this.#writes.set(handle, write);
     for (const key of write.keys) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set()).add(write));
   }
 
   /** Calls `send` once no earlier write of the same keys is held. */
   release(handle: RequestHandle, send: () => void): void {
+    this.whenFirst(handle, () => send);
+  }
+
+  /**
+   * Calls `decide` once no earlier write of the same keys is held. It returns the function that sends the write, or null to hold the write
+   * until its {@link release}.
+   */
+  whenFirst(handle: RequestHandle, decide: () => (() => void) | null): void {
     const write = this.#writes.get(handle);
     if (write === undefined) return;
-    write.send = send;
+    write.decide = decide;
     this.#sendUnblocked([write]);
   }
 
   /** The write stays held, but neither waits for other writes nor delays them. */
   removeFromOrder(handle: RequestHandle): void {
-    if (this.drop(handle)) this.#writes.set(handle, { handle, keys: [], send: null });
+    if (this.drop(handle)) this.#writes.set(handle, { handle, keys: [], decide: null });
   }
 
   /** Returns false if the write is not held. */
@@ -60,8 +68,11 @@ export class HeldWrites {
 
   #sendUnblocked(candidates: HeldWrite[]): void {
     for (const write of candidates) {
-      const { handle, keys, send } = write;
-      if (send === null || !this.#writes.has(handle) || keys.some((key) => this.#first(key) !== write)) continue;
+      const { handle, keys, decide } = write;
+      if (decide === null || !this.#writes.has(handle) || keys.some((key) => this.#first(key) !== write)) continue;
+      write.decide = null;
+      const send = decide();
+      if (send === null) continue;
       candidates.push(...this.#remove(write));
       send();
     }

@@ -4,18 +4,20 @@ import {
   isEmptyInterval,
   isSystemKey,
   prefixEnd,
+  prefixesOf,
   recordKinds,
-  systemPrefix,
   recordsUnder,
+  systemPrefix,
   type KeyInterval,
 } from '@skerry/protocol';
 
 /**
  * The actions that a rule can allow. `operate` is administration (members, regions, leadership, access rules), and its
  * prefix must be ''. `report` allows writing the delivery reports about a prefix, and nothing else. `schema` allows changing the
- * schema records about a prefix; `operate` includes it, and `write` does not.
+ * schema records about a prefix; `operate` includes it, and `write` does not. The same holds for `bypass`, which allows
+ * a write to skip protections and freezes.
  */
-export const accessActions = ['read', 'write', 'watch', 'report', 'schema', 'operate'] as const;
+export const accessActions = ['read', 'write', 'watch', 'report', 'schema', 'bypass', 'operate'] as const;
 export type AccessAction = (typeof accessActions)[number];
 
 /** The actions that a key is checked for. */
@@ -45,11 +47,13 @@ export class Rights {
     this.#includesRecords = includesRecords;
     const prefixesFor = (action: AccessAction): readonly string[] =>
       withoutNested(rules.filter(({ allow }) => allow.includes(action)).map(({ prefix }) => prefix));
+    const operate = prefixesFor('operate');
     this.#prefixes = {
       read: prefixesFor('read'),
       write: prefixesFor('write'),
       watch: prefixesFor('watch'),
-      operate: prefixesFor('operate'),
+      bypass: operate.length > 0 ? [''] : prefixesFor('bypass'),
+      operate,
     };
     this.#schemaPrefixes = this.mayOperate ? [''] : prefixesFor('schema');
   }
@@ -85,6 +89,14 @@ export class Rights {
     if (this.#includesRecords && action === 'write' && key.startsWith(schemaRecords))
       return isCovered(key.slice(schemaRecords.length), this.#schemaPrefixes);
     return isCovered(key, this.#prefixes[action]);
+  }
+
+  /** A pattern is part of key names, so a caller sees only the patterns that can match keys on which it has one of these actions. */
+  visiblePatterns(patterns: readonly string[], actions: readonly KeyAction[]): readonly string[] {
+    if (this.mayOperate) return patterns;
+    return patterns.filter((pattern) =>
+      prefixesOf([pattern]).some((prefix) => actions.some((action) => this.allowedPrefixes(action, prefix).length > 0)),
+    );
   }
 
   /** True if the rules allow the action on every key of the interval. Intervals never include system keys. */

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { parseRecordKey, recordsUnder } from '@skerry/protocol';
+import { changeRulesIn, changeRulesPrefix, parseRecordKey, recordsUnder } from '@skerry/protocol';
 import {
   storedConflicts,
   storedEntries,
@@ -8,7 +8,7 @@ import {
   type StoredPartition,
 } from '@skerry/replica';
 import { accessPrefix, readRecord, schemaPrefix, type RoleRecord } from '../access/records.ts';
-import { isSystemKey } from '../access/rights.ts';
+import { isSystemKey, type AccessAction } from '../access/rights.ts';
 import { conflictBody, entryBody } from '../http/bodies.ts';
 import { prefixOfCurrent } from '../schemas/prefix-schemas.ts';
 import { readSchema } from '../schemas/schema-table.ts';
@@ -121,6 +121,8 @@ function* systemLines(
     const { name, ...record } = schema;
     yield { skerry: 'schema', name, record };
   }
+  for (const rule of changeRulesIn(storedEntries(view, partition, changeRulesPrefix)))
+    if (rule.keys.every((pattern) => pattern.startsWith(prefix))) yield { skerry: 'changeRule', rule };
   // The other schema records belong to rollouts, which a backup omits.
   for (const { key, value } of storedEntries(view, partition, recordsUnder('schema', prefix))) {
     const about = prefixOfCurrent(key);
@@ -130,14 +132,23 @@ function* systemLines(
 }
 
 /**
- * A node of 0.4 refuses a role with the action "schema", which would stop its restore before the tokens. So `record` lacks that action,
- * and `withSchema` is the whole role. A role with no other action has a kind of line that 0.4 skips.
+ * A node refuses a role with an action that it does not know, which would stop its restore before the tokens. So `record` has the actions
+ * of 0.4, `withSchema` those of 0.5, and `withBypass` is the whole role. A role with no action of a release has a kind of line that this
+ * release skips.
  */
 function roleLine(id: string, role: RoleRecord): object {
-  if (!role.rules.some(({ allow }) => allow.includes('schema'))) return { skerry: 'role', id, record: role };
+  const withSchema = withoutAction(role, 'bypass');
+  const record = withoutAction(withSchema, 'schema');
+  const later = { ...(record !== withSchema && { withSchema }), ...(withSchema !== role && { withBypass: role }) };
+  if (record.rules.length > 0) return { skerry: 'role', id, record, ...later };
+  return { skerry: withSchema.rules.length > 0 ? 'schemaRole' : 'bypassRole', id, ...later };
+}
+
+/** Returns the same object if the role lacks the action. */
+function withoutAction(role: RoleRecord, action: AccessAction): RoleRecord {
+  if (!role.rules.some(({ allow }) => allow.includes(action))) return role;
   const rules = role.rules
-    .map((rule) => ({ ...rule, allow: rule.allow.filter((action) => action !== 'schema') }))
+    .map((rule) => ({ ...rule, allow: rule.allow.filter((one) => one !== action) }))
     .filter(({ allow }) => allow.length > 0);
-  if (rules.length === 0) return { skerry: 'schemaRole', id, withSchema: role };
-  return { skerry: 'role', id, record: { ...role, rules }, withSchema: role };
+  return { ...role, rules };
 }

@@ -59,6 +59,8 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
     // A node that does not know an action would ignore the whole role.
+    if (record.rules.some(({ allow }) => allow.includes('bypass')) && access.clusterVersion() < 6)
+      throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "bypass"', 6));
     if (record.rules.some(({ allow }) => allow.includes('schema')) && access.clusterVersion() < 5)
       throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "schema"', 5));
     if (record.rules.some(({ allow }) => allow.includes('report')) && access.clusterVersion() < 4)

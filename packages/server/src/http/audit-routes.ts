@@ -28,7 +28,7 @@ const actions: Readonly<Record<string, string>> = {
   'POST /nodes/*': 'backup',
 };
 
-const keyless = /^\/(openapi|v1\/(access|schemas|receipts|tickets|regions|status))/;
+const keyless = /^\/(openapi|v1\/(access|schemas|rules|receipts|tickets|regions|status))/;
 
 /** Their bodies hold a JWT, or may hold a private key by mistake. */
 const secretBodies = /^\/v1\/access\/(explain|issuers)/;

@@ -1,6 +1,9 @@
 import type { RegionId } from '@skerry/base';
 import {
   acknowledgement,
+  bypassing,
+  bypassProblem,
+  isAdmitRefusal,
   partitionOf,
   skippingSchemas,
   ticketText,
@@ -78,6 +81,7 @@ export class HttpDispatcher {
   readonly #tokens = new WeakMap<FastifyReply, CausalToken>();
   readonly #regions = new WeakMap<FastifyReply, RegionCount>();
   readonly #skipsSchemas = new WeakSet<FastifyReply>();
+  readonly #bypasses = new WeakMap<FastifyReply, string>();
 
   constructor(options: HttpDispatcherOptions) {
     this.#options = options;
@@ -107,11 +111,16 @@ export class HttpDispatcher {
     for (const end of this.#pendingAborts) end();
   }
 
-  /** Reads the query of a route that also accepts `regions`, which, like `skipSchema`, applies to every call of the request. */
+  /** Reads the query of a route that also accepts `regions`, which, like `skipSchema` and `bypass`, applies to every call of the request. */
   parameters(reply: FastifyReply, names: readonly (keyof Parameters)[]): Parameters {
     const parameters = readParameters(reply.request.url, [...names, 'regions']);
     if (parameters.regions !== undefined) this.#regions.set(reply, parameters.regions);
     if (parameters.skipSchema === true) this.#skipsSchemas.add(reply);
+    if (parameters.bypass !== undefined) {
+      const problem = bypassProblem(parameters.bypass);
+      if (problem !== null) throw new HttpError('BAD_REQUEST', `bypass: ${problem}`);
+      this.#bypasses.set(reply, parameters.bypass);
+    }
     return parameters;
   }
 
@@ -171,7 +180,9 @@ export class HttpDispatcher {
     given: WriteOperation,
     { key, timeoutMs, idempotency }: WriteOptions,
   ): Promise<Answer> {
-    const operation = this.#skipsSchemas.has(reply) ? skippingSchemas(given) : given;
+    const reason = this.#bypasses.get(reply);
+    const exempt = reason === undefined ? given : bypassing(given, reason);
+    const operation = this.#skipsSchemas.has(reply) ? skippingSchemas(exempt) : exempt;
     // A consistent set or delete neither shows nor depends on the current value.
     const isBlind = (operation.kind === 'set' || operation.kind === 'delete') && operation.consistent;
     const keys = operation.kind === 'txn' ? keysNamedBy(operation) : [key];
@@ -181,26 +192,26 @@ export class HttpDispatcher {
       ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
     };
     let answer = await this.#writeInSession(reply, request, { partition: this.partitionOf(key), idempotency });
-    if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && idempotency !== undefined)
+    if (answer.kind === 'error' && isAdmitRefusal(answer.code) && idempotency !== undefined)
       answer = await this.#earlierResultOr(reply, answer, { key, timeoutMs, idempotency, operation });
     this.#updateSessionToken(reply, { keys, answer });
     return answer;
   }
 
-  /** A request with the same idempotency key may have been applied before the node knew the schema (I8). */
+  /** A request with the same idempotency key may have been applied before the node knew the schema or rule (I8). */
   async #earlierResultOr(
     reply: FastifyReply,
-    violation: Extract<Answer, { kind: 'error' }>,
+    refusal: Extract<Answer, { kind: 'error' }>,
     { key, timeoutMs, idempotency, operation }: WriteOptions & { idempotency: Idempotency; operation: WriteOperation },
   ): Promise<Answer> {
     // A quorum-less attempt can be pending on any node, and its retry must not wait for a quorum.
     if (!('consistent' in operation) || operation.consistent) {
       const lookup = { key, timeoutMs, idempotency: { ...idempotency, mode: 'lookup' } } as const;
       const earlier = await this.write(reply, carrierTransaction(key), lookup);
-      if ('outcome' in earlier && !earlier.timeout) return earlier.outcome === 'refused' ? violation : earlier;
+      if ('outcome' in earlier && !earlier.timeout) return earlier.outcome === 'refused' ? refusal : earlier;
     }
-    const detail = `${violation.detail}; an earlier request with this Idempotency-Key may have been applied`;
-    throw new HttpError(violation.code, detail, { definite: false });
+    const detail = `${refusal.detail}; an earlier request with this Idempotency-Key may have been applied`;
+    throw new HttpError(refusal.code, detail, { definite: false, details: refusal.details });
   }
 
   /**

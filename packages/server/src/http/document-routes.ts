@@ -101,7 +101,7 @@ export class DocumentRoutes {
   async #patch(reply: FastifyReply): Promise<unknown> {
     const dispatcher = this.#dispatcher;
     const key = pathRest(reply.request.url, prefix);
-    const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
+    const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass']);
     rejectPreconditions(reply.request);
     const patchBody = readPatch(reply);
     const idempotency = dispatcher.idempotency(reply, key);

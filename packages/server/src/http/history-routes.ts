@@ -33,7 +33,7 @@ interface Target {
 type RollbackBody = WithLongList<HttpRollbackResponse, 'changes'>;
 
 const listNames = ['since', 'limit', 'before', 'consistent', 'blocking', 'timeout'] as const;
-const rollbackNames = ['revision', 'time', 'dryRun', 'message', 'skipSchema', 'blocking', 'timeout'] as const;
+const rollbackNames = ['revision', 'time', 'dryRun', 'message', 'skipSchema', 'bypass', 'blocking', 'timeout'] as const;
 
 export function addHistoryRoutes(
   app: FastifyInstance,

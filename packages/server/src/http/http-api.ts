@@ -26,6 +26,7 @@ import { addLeaseRoutes } from './lease-routes.ts';
 import { sendLongList } from './long-list.ts';
 import { pathRest, readParameters, timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
+import { addRuleRoutes } from './rule-routes.ts';
 import { runTransaction } from './txn-route.ts';
 import { addValueRoutes } from './value-routes.ts';
 import { isRetryableStreamError, sendRetryEvent, WatchStreams } from './watch-route.ts';
@@ -88,6 +89,7 @@ export class HttpApi {
     addValueRoutes(this.app, dispatcher, limits);
     addHistoryRoutes(this.app, dispatcher, options.rollbackLimits);
     addLeaseRoutes(this.app, dispatcher, limits);
+    addRuleRoutes(this.app, dispatcher, limits.httpJsonBytesMax);
     this.app.post('/v1/txn', { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) =>
       runTransaction(dispatcher, reply),
     );

@@ -19,6 +19,7 @@ const deliveryParameters: ReadonlySet<string> = new Set([
   'w',
   'regions',
   'skipSchema',
+  'bypass',
 ]);
 
 /**

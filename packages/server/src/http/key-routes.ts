@@ -91,6 +91,7 @@ async function writeKey(
     'timeout',
     'w',
     'message',
+    'bypass',
     ...setParameters,
   ]);
   const { consistent = true, w } = parameters;
@@ -124,7 +125,15 @@ async function swapKey(dispatcher: HttpDispatcher, request: FastifyRequest, repl
   if (!rest.endsWith(swapSuffix))
     throw new HttpError('METHOD_NOT_ALLOWED', 'POST is supported only on /v1/kv/<key>/swap');
   const key = rest.slice(0, -swapSuffix.length);
-  const parameters = dispatcher.parameters(reply, ['blocking', 'timeout', 'ttl', 'lease', 'message', 'skipSchema']);
+  const parameters = dispatcher.parameters(reply, [
+    'blocking',
+    'timeout',
+    'ttl',
+    'lease',
+    'message',
+    'skipSchema',
+    'bypass',
+  ]);
   const body = readJson(request.headers['content-type'], request.body, httpSwapBodySchema);
   const newValue = body.newValue === null ? null : bytesOf('newValue', body.newValue, body.encoding);
   const oldValue = body.oldValue === null ? null : bytesOf('oldValue', body.oldValue, body.encoding);

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { utf8Decode } from '@skerry/base';
-import { httpLeaseBodySchema, leaseHandlePattern, type HttpLeaseResponse } from '@skerry/protocol';
+import { httpLeaseBodySchema, isAdmitRefusal, leaseHandlePattern, type HttpLeaseResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../config/limits.ts';
@@ -134,6 +134,7 @@ export async function writeWithLease(
 }
 
 function isRefused(answer: Answer): boolean {
+  if (answer.kind === 'error') return isAdmitRefusal(answer.code);
   if (answer.kind === 'txn') return answer.outcome === 'applied' && !answer.succeeded;
   return answer.kind === 'key' && answer.outcome === 'refused';
 }

@@ -88,6 +88,7 @@ export interface Parameters {
   readonly dryRun?: boolean | undefined;
   readonly atomic?: boolean | undefined;
   readonly skipSchema?: boolean | undefined;
+  readonly bypass?: string | undefined;
   readonly allowExisting?: boolean | undefined;
   readonly prefixes?: boolean | undefined;
   readonly schema?: string | undefined;
@@ -123,6 +124,7 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   dryRun: flag,
   atomic: flag,
   skipSchema: flag,
+  bypass: text,
   allowExisting: flag,
   prefixes: flag,
   schema: text,

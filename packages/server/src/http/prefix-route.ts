@@ -1,4 +1,4 @@
-import type { HttpDeletedResponse } from '@skerry/protocol';
+import { isRuleRefusal, type HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { countdown } from '../runtime/countdown.ts';
@@ -25,6 +25,7 @@ interface Deletion {
   readonly prefix: string;
   readonly timeoutMs: number | null;
   readonly waitsForRegions: boolean;
+  readonly hasBypass: boolean;
 }
 
 /** Deletes the keys of all types under a prefix, and returns their count. */
@@ -33,7 +34,7 @@ export async function deletePrefix(
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<HttpDeletedResponse> {
-  const parameters = dispatcher.parameters(reply, ['prefix', 'all', 'blocking', 'timeout']);
+  const parameters = dispatcher.parameters(reply, ['prefix', 'all', 'bypass', 'blocking', 'timeout']);
   const { prefix, all = false } = parameters;
   if (prefix === undefined)
     throw new HttpError('BAD_REQUEST', 'prefix: is required; to delete one key, use /v1/kv/<key>');
@@ -46,6 +47,7 @@ export async function deletePrefix(
       prefix,
       timeoutMs: timeoutMsOf(parameters),
       waitsForRegions: (parameters.regions ?? 1) !== 1,
+      hasBypass: parameters.bypass !== undefined,
     }),
     region: dispatcher.region,
   };
@@ -56,7 +58,7 @@ export async function deletePrefix(
  * since the first pass (I19).
  */
 async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, deletion: Deletion): Promise<number> {
-  const { prefix, timeoutMs, waitsForRegions } = deletion;
+  const { prefix, timeoutMs, waitsForRegions, hasBypass } = deletion;
   const leftMs = countdown(timeoutMs);
   const steps = new MultiStepRequest(dispatcher, reply, {
     scope: { key: prefix, prefix: true },
@@ -68,7 +70,8 @@ async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, dele
   const local = <T>(calls: () => Promise<T>): Promise<T> => dispatcher.withoutRegions(reply, calls);
   const runPass = async (remove: typeof deleteOne): Promise<void> => {
     for (let after: string | null = ''; after !== null;) {
-      const operation = { kind: 'list', prefix, after, limit: keysPerBatch, keysOnly: true, consistent: true } as const;
+      const query = { kind: 'list', prefix, after, limit: keysPerBatch, keysOnly: true, consistent: true } as const;
+      const operation = hasBypass ? query : ({ ...query, toDelete: true } as const);
       const page: ListAnswer = expectAnswer(await dispatcher.list(reply, operation, leftMs()), 'list');
       requireInTime(page);
       const results = await local(() =>
@@ -93,9 +96,11 @@ async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, dele
     }
   } catch (error) {
     if (!(error instanceof HttpError)) throw error;
-    const { code, detail } = error.problem;
+    const { code, detail, details } = error.problem;
+    // An earlier request with the same idempotency key may have deleted keys.
+    if (isRuleRefusal(code) && deleted === 0 && steps.idempotency === undefined) throw error;
     const rest = `${deleted} keys were deleted; repeat the request to delete the rest`;
-    throw new HttpError(code, `${detail}; ${rest}`, { definite: false, deleted });
+    throw new HttpError(code, `${detail}; ${rest}`, { definite: false, deleted, details });
   }
   return deleted;
 }

@@ -248,14 +248,11 @@ function textOf(schema: object | string | boolean | null): string | null {
   }
 }
 
-/** A pattern is part of key names, so a caller sees only those that can match keys which it may read. */
 function visiblePart(schema: Schema, rights: Rights): Schema | null {
   // The schemas of a prefix are a delivery record, which needs the right to read the whole prefix.
   if (schema.prefix !== undefined) return rights.may('read', schema.prefix) ? schema : null;
   if (rights.mayOperate) return schema;
-  const keys = schema.keys.filter((key) =>
-    prefixesOf([key]).some((prefix) => rights.allowedPrefixes('read', prefix).length > 0),
-  );
+  const keys = rights.visiblePatterns(schema.keys, ['read']);
   return keys.length === 0 ? null : { ...schema, keys };
 }
 

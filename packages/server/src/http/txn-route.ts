@@ -12,7 +12,7 @@ import { rejectPreconditions } from './preconditions.ts';
 
 export async function runTransaction(dispatcher: HttpDispatcher, reply: FastifyReply): Promise<FastifyReply> {
   const { request } = reply;
-  const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout', 'skipSchema']));
+  const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout', 'skipSchema', 'bypass']));
   rejectPreconditions(request);
   const body = readJson(request.headers['content-type'], request.body, httpTxnBodySchema);
   const branch = (operations: readonly HttpTxnOperation[] = []): TxnOperation[] =>

@@ -57,7 +57,7 @@ async function changeValue(
 ): Promise<unknown> {
   const { request } = reply;
   const key = pathRest(request.url, prefix);
-  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
+  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass']);
   rejectPreconditions(request);
   const { consistent = true, w } = parameters;
   const change = changeOf(type, readJson(request.headers['content-type'], request.body, httpBodySchema(type)));

@@ -56,6 +56,8 @@ import { OpenRequests } from '../requests/requests.ts';
 import { SchemaStage } from '../schemas/schema-stage.ts';
 import type { Caller } from '../access/table.ts';
 import type { StatusSnapshot } from '../admin/status-changes.ts';
+import { RuleFreshness } from '../change-rules/freshness.ts';
+import { RuleStage } from '../change-rules/rule-stage.ts';
 
 export type { NodeStorage, Urls } from '../lifecycle/node-parts.ts';
 
@@ -66,6 +68,7 @@ export type { NodeStorage, Urls } from '../lifecycle/node-parts.ts';
 export class NodeServer {
   readonly #parts: NodeServerParts;
   readonly #requests: OpenRequests;
+  readonly #ruleFreshness: RuleFreshness;
   readonly #purges: RecordPurges;
   readonly #reportSweep: ReportSweep;
   readonly access: NodeAccess;
@@ -107,6 +110,21 @@ export class NodeServer {
     this.#node = nodeId(config.node);
     this.access = new NodeAccess(config, log, () => this.#replica);
     const schemas = new SchemaStage(this.access.schemas, regionId(config.region));
+    this.#ruleFreshness = new RuleFreshness({
+      table: this.access.changeRules,
+      ask: (request) =>
+        new Promise((resolve) =>
+          this.#requests.open({ onAnswer: (_, answer) => resolve(answer), isBackground: true }, request, null),
+        ),
+      hasPeers: () => this.#directory.length > 1,
+      stalenessMs: () => this.#replica?.stalenessMs,
+      // An ordinary election is no interruption.
+      gapMs: 2_000 + config.timing.tickMs * config.timing.electionTicksMax,
+      listLimitMax: () => config.limits.listLimitMax,
+      nowMs: () => performance.now(),
+      schedule: (delayMs, run) => void setTimeout(run, delayMs).unref(),
+    });
+    const rules = new RuleStage(this.access.changeRules, this.#ruleFreshness, regionId(config.region));
     const callerOf = (token: string | null): Caller => this.access.callerOf(token);
     this.#requests = new OpenRequests(
       {
@@ -125,7 +143,7 @@ export class NodeServer {
         watchProgress: (handle) => this.#loop?.watchProgress(handle),
         msSinceOtherWriter: (partition) => this.#replica?.msSinceOtherWriter(partition) ?? Infinity,
       },
-      { access: this.access, schemas, partitionCount: config.partitions, limits: config.limits },
+      { access: this.access, schemas, rules, partitionCount: config.partitions, limits: config.limits },
     );
     // No client is accepted or served before the loop exists, so the fallback is never visible.
     const clusterNowMs = (): number => this.#loop?.clusterNowMs() ?? 0;
@@ -437,6 +455,7 @@ export class NodeServer {
   /** Loads the access rules, and only then starts to serve clients. */
   async #serve(): Promise<void> {
     await this.access.load(this.#requests, this.#parts.storage);
+    this.#ruleFreshness.start({ isRestart: this.access.hasCachedRules });
     this.#purges.start();
     this.#reportSweep.start();
     const exposed = this.#exposureWarning();
@@ -486,6 +505,7 @@ export class NodeServer {
     clearInterval(this.#statusLogTimer);
     this.#parts.certificates?.stop();
     this.access.stop();
+    this.#ruleFreshness.stop();
     this.#purges.stop();
     this.#reportSweep.stop();
     this.#peerListener?.close();

@@ -1,5 +1,5 @@
 import { LinkedList, type Linked } from '@skerry/base';
-import type { ClientRequest, Effects, NodeAnswer, RequestHandle } from '@skerry/replica';
+import type { Answer, ClientRequest, Effects, NodeAnswer, RequestHandle } from '@skerry/replica';
 import type { ResponseFilter } from '../access/decide.ts';
 import type { HeldWrites } from '../access/held-writes.ts';
 import type { Caller } from '../access/table.ts';
@@ -29,6 +29,15 @@ export interface RequestTable {
   newHandle(): RequestHandle;
   open(owner: RequestOwner, request: ClientRequest, caller: Caller | null): RequestHandle;
   deliver(answers: Effects['answers']): void;
+}
+
+/** Sends a query for the check of `open`, with the node's own privileges. The promise stays pending if `open` ends first. */
+export function askFor(open: OpenRequest, query: ClientRequest, table: RequestTable): Promise<Answer> {
+  return new Promise((resolve) => {
+    if (table.get(open.handle) === undefined) return;
+    const handle = table.open({ onAnswer: (_, answer) => resolve(answer) }, query, null);
+    (open.authorizationQueries ??= []).push(handle);
+  });
 }
 
 /**
@@ -100,13 +109,13 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
    * before the response.
    */
   admittedRights: Rights | null = null;
-  /** True for an administrative operation that reached the replica, or a change of schemas. The audit log records its result. */
+  /** True for an administrative operation that reached the replica, or a change of schemas or rules. The audit log records its result. */
   isAudited = false;
   /**
    * The reads that the node issued itself to authorize or validate this request, such as a lookup of a lease's keys.
    * They are canceled together with this request.
    */
-  authorizationQueries: readonly RequestHandle[] | null = null;
+  authorizationQueries: RequestHandle[] | null = null;
   /** True if the response goes through the `ResponsePacer`, which spreads a burst of read responses over time. */
   isPaced = false;
   /**

@@ -5,9 +5,11 @@ import { isAdministration } from '../access/decide.ts';
 import { unauthenticated, type AccessResult } from '../access/guard.ts';
 import { overLimitOf } from '../access/rate-limit.ts';
 import { noRights } from '../access/rights.ts';
+import { ruleWriteOf } from '../access/rule-changes.ts';
 import type { Caller } from '../access/table.ts';
 import { answerBytes } from '../admission/answer-bytes.ts';
 import { ResponsePacer } from '../admission/response-pacer.ts';
+import type { RuleStage } from '../change-rules/rule-stage.ts';
 import type { SchemaStage } from '../schemas/schema-stage.ts';
 import { AdmissionStage, type AdmissionOptions } from './admission-stage.ts';
 import { AuthorizationStage } from './authorization-stage.ts';
@@ -18,11 +20,13 @@ import { ValidationStage } from './validation-stage.ts';
 
 export interface OpenRequestsOptions extends AdmissionOptions {
   readonly schemas: SchemaStage | null;
+  readonly rules: RuleStage | null;
 }
 
 const defaults: OpenRequestsOptions = {
   access: { audit: null, hasLoadedRules: true, nowMs: () => Date.now() },
   schemas: null,
+  rules: null,
   partitionCount: 1,
   limits: { requestsOpenMax: 20_000 },
   nowMs: () => performance.now(),
@@ -55,10 +59,12 @@ export class OpenRequests implements RequestTable {
   constructor(target: RequestTarget, options: Partial<OpenRequestsOptions> = {}) {
     this.#target = target;
     this.#options = { ...defaults, ...options };
-    const { access, schemas, nowMs } = this.#options;
+    const { access, schemas, rules, partitionCount, nowMs } = this.#options;
     const authorization = new AuthorizationStage(this, {
       access,
       validation: schemas === null ? null : new ValidationStage(schemas, this, this.#options),
+      rules,
+      partitionCount,
       nowMs,
       dispatch: (open, verdict) => this.#dispatch(open, verdict),
     });
@@ -192,16 +198,19 @@ export class OpenRequests implements RequestTable {
     const { caller } = open.source;
     open.responseFilter = verdict.responseFilter;
     if (verdict.responseFilter !== null) open.admittedRights = caller?.rights() ?? null;
-    open.isAudited ||= caller !== null && isAdministration(verdict.request.operation);
+    const { operation } = verdict.request;
+    open.isAudited ||= caller !== null && (isAdministration(operation) || ruleWriteOf(operation) !== null);
     this.#target.request(open.handle, this.#watches.track(open, verdict.request));
   }
 
-  /** A client that has changed the schemas of a prefix expects its next write to meet the new ones. */
+  /** A client that has changed a rule or the schemas of a prefix expects its next write to meet the new ones. */
   #respondOnceInForce(open: OpenRequest, answer: NodeAnswer): void {
     const respond = (): void => {
       if (this.#open.has(open.handle)) this.#respond(open, answer, this.#options.nowMs());
     };
-    const inForce = this.#options.schemas?.untilInForce(open.request.operation, answer) ?? null;
+    const { schemas, rules } = this.#options;
+    const { operation } = open.request;
+    const inForce = schemas?.untilInForce(operation, answer) ?? rules?.untilInForce(operation, answer) ?? null;
     if (inForce === null) respond();
     else void inForce.then(respond);
   }

@@ -5,7 +5,7 @@ import { changesSchemas } from '../access/schema-changes.ts';
 import { callerKey } from '../access/table.ts';
 import type { SchemaStage } from '../schemas/schema-stage.ts';
 import { firstPartitionOf, overloadError, type AdmissionOptions } from './admission-stage.ts';
-import type { OpenRequest, RequestTable } from './open-request.ts';
+import { askFor, type OpenRequest, type RequestTable } from './open-request.ts';
 
 /** The longest delay of the timer that rejects a held write. */
 const heldCheckMs = 10_000;
@@ -43,10 +43,7 @@ export class ValidationStage {
     const ask = (query: ClientRequest): Promise<Answer> => {
       // The query needs a quorum, and the write that follows it changes nothing, so later writes need not wait.
       awaitingValidation.removeFromOrder(handle);
-      return new Promise((resolve) => {
-        if (this.#table.get(handle) === undefined) return;
-        open.authorizationQueries = [this.#table.open({ onAnswer: (_, answer) => resolve(answer) }, query, null)];
-      });
+      return askFor(open, query, this.#table);
     };
     const { caller } = source;
     const { audit } = this.#options.access;

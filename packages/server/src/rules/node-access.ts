@@ -1,9 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isJwt } from '@skerry/base';
-import type { LoginOptions } from '@skerry/protocol';
+import { isChangeRuleKey, type LoginOptions } from '@skerry/protocol';
 import { unversionedRelease, type Release, type Replica, type Storage } from '@skerry/replica';
 import type { ProxySettings } from '@skerry/sockets';
 import type { Logger } from 'pino';
+import { RuleTable } from '../change-rules/rule-table.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { OpenRequests } from '../requests/requests.ts';
 import { SchemaTable } from '../schemas/schema-table.ts';
@@ -40,11 +41,12 @@ type AccessSettings = Pick<
  */
 const cachedRulesAfterMs = 2_000;
 
-/** The access rules and schemas that one node enforces, from its settings and from the store. */
+/** The access rules, schemas, protections and freezes that one node enforces, from its settings and from the store. */
 export class NodeAccess implements RequestAccess {
   readonly table: AccessTable;
   readonly jwts: JwtCallers;
   readonly schemas: Schemas;
+  readonly changeRules: RuleTable = new RuleTable(() => Date.now());
   readonly audit: Audit;
   readonly clusterVersion: () => Release;
   readonly mayReachVersion: (release: Release) => boolean;
@@ -108,7 +110,7 @@ export class NodeAccess implements RequestAccess {
       new RulesFeed(requests, new PrefixSchemasCache(storage), (changes) => this.schemas.table.apply(changes)),
     ];
     const waiting = new AbortController();
-    const cacheFallback = this.#feeds.every(({ hasCachedRules }) => hasCachedRules)
+    const cacheFallback = this.hasCachedRules
       ? [pause(cachedRulesAfterMs, null, { signal: waiting.signal, ref: false })]
       : [];
     await Promise.race([Promise.all(this.#feeds.map((feed) => feed.load())), ...cacheFallback]);
@@ -118,7 +120,13 @@ export class NodeAccess implements RequestAccess {
 
   #apply(changes: readonly RuleChange[]): void {
     this.schemas.table.apply(changes.filter(({ key }) => isSchemaKey(key)));
-    this.table.apply(changes.filter(({ key }) => !isSchemaKey(key)));
+    this.changeRules.apply(changes.filter(({ key }) => isChangeRuleKey(key)));
+    this.table.apply(changes.filter(({ key }) => !isSchemaKey(key) && !isChangeRuleKey(key)));
+  }
+
+  /** True if an earlier start of this node has loaded the rules, which may have changed since. */
+  get hasCachedRules(): boolean {
+    return this.#feeds?.every(({ hasCachedRules }) => hasCachedRules) ?? false;
   }
 
   /** True once the rules are loaded. */

@@ -30,7 +30,7 @@ export interface RecordCache {
   save(records: RuleRecords, changedKeys: ReadonlySet<string>): void;
 }
 
-/** The access rules, and the operators' schemas. */
+/** The access rules, the protections and freezes, and the operators' schemas. */
 export class RulesCache implements RecordCache {
   readonly prefix: string = accessPrefix;
   readonly holdsRights = true;

@@ -3,7 +3,6 @@ import {
   allSteps,
   candidateLimits,
   prefixSchemaName,
-  ticketText,
   validateEntriesMax,
   violationText,
   type TxnOperation,
@@ -11,6 +10,7 @@ import {
   type Violation,
 } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
+import { refusalOfWrite, type RetryContext } from '../access/retry-refusal.ts';
 import { branchesOf, changesSchemas, confirmedChanges } from '../access/schema-changes.ts';
 import { pollUntil } from '../runtime/poll.ts';
 import { candidateValues, prefixOfStart } from './candidate-values.ts';
@@ -23,11 +23,7 @@ import type { KeyedValue, Schemas } from './schemas.ts';
 type Operation = ClientRequest['operation'];
 type ErrorAnswer = Extract<Answer, { kind: 'error' }>;
 
-export interface StageContext extends ValidationOptions {
-  /** The initial partition of the request's first key. */
-  readonly partition: number;
-  /** Sends a request with the node's own privileges. It is canceled when the caller's request ends. */
-  readonly ask: (request: ClientRequest) => Promise<Answer>;
+export interface StageContext extends ValidationOptions, Omit<RetryContext, 'region'> {
   /** Decides and audits whether the caller may start a rollout whose candidate violates the schemas of these keys. */
   readonly mayViolate: (keys: readonly string[]) => boolean;
 }
@@ -76,9 +72,8 @@ export class SchemaStage {
       ? await this.#checkRecords(operation, context)
       : withCandidates(valuesOf(operation));
     const refusal = 'kind' in values ? values : await this.#refusalOf(values, context);
-    if (refusal?.code !== 'SCHEMA_VIOLATION' || request.id?.retry !== true) return refusal;
-    const ticket = ticketText({ region: this.#region, partition: context.partition, ...request.id });
-    return refusalOfRetry(request, { ...refusal, ticket }, context);
+    if (refusal?.code !== 'SCHEMA_VIOLATION') return refusal;
+    return refusalOfWrite(request, refusal, { ...context, region: this.#region });
   }
 
   /** Resolves when this node enforces the schema records that the operation has changed. Null if it does already. */
@@ -185,24 +180,6 @@ function valuesOfBranch(steps: readonly TxnOperation[], changes: readonly Parsed
 function detailOf(found: readonly Found[]): string {
   const texts = found.slice(0, listedMax).map(({ key, violation }) => violationText(key, violation));
   return [...texts, ...(found.length > listedMax ? [`and ${found.length - listedMax} more`] : [])].join('; ');
-}
-
-/**
- * An earlier attempt may have passed a node that did not know the schema (I8). Resolving its ticket either prevents it
- * permanently, or shows that the log has its result, which the retry then receives. The refusal keeps the ticket if the
- * outcome stays unknown.
- */
-async function refusalOfRetry(
-  { operation, timeoutMs }: ClientRequest,
-  refusal: ErrorAnswer & { readonly ticket: string },
-  { ask }: StageContext,
-): Promise<Answer | null> {
-  // A quorum-less write cannot be prevented once a node has stored it.
-  if ('consistent' in operation && !operation.consistent) return refusal;
-  const { ticket, ...definite } = refusal;
-  const earlier = await ask({ operation: { kind: 'resolve', ticket }, timeoutMs });
-  if (!('outcome' in earlier) || earlier.timeout) return refusal;
-  return earlier.outcome === 'notApplied' ? definite : null;
 }
 
 /** The values that any branch of an operation can write. */

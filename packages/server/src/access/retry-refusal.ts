@@ -1,0 +1,34 @@
+import type { RegionId } from '@skerry/base';
+import { ticketText } from '@skerry/protocol';
+import type { Answer, ClientRequest } from '@skerry/replica';
+
+type ErrorAnswer = Extract<Answer, { kind: 'error' }>;
+
+export interface RetryContext {
+  readonly region: RegionId;
+  /** The initial partition of the request's first key. */
+  readonly partition: number;
+  /** Sends a request with the node's own privileges. It is canceled when the caller's request ends. */
+  readonly ask: (request: ClientRequest) => Promise<Answer>;
+}
+
+/**
+ * Returns the response to a write that a schema, a protection or a freeze refuses, or null if the write must reach the replica.
+ *
+ * An earlier attempt may have passed a node that did not know the rule (I8). Resolving its ticket either prevents it
+ * permanently, or shows that the log has its result, which the retry then receives. The refusal keeps the ticket if the
+ * outcome stays unknown.
+ */
+export async function refusalOfWrite(
+  { operation, id, timeoutMs }: ClientRequest,
+  refusal: ErrorAnswer,
+  { region, partition, ask }: RetryContext,
+): Promise<ErrorAnswer | null> {
+  if (id?.retry !== true) return refusal;
+  const ticket = ticketText({ region, partition, ...id });
+  // A quorum-less write cannot be prevented once a node has stored it.
+  if ('consistent' in operation && !operation.consistent) return { ...refusal, ticket };
+  const earlier = await ask({ operation: { kind: 'resolve', ticket }, timeoutMs });
+  if (!('outcome' in earlier) || earlier.timeout) return { ...refusal, ticket };
+  return earlier.outcome === 'notApplied' ? refusal : null;
+}
