@@ -45,6 +45,7 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         accepts --in-flight and --value
   --experiment history  measure the overhead of history by alternating between two regions, --rounds times
   --experiment schemas  measure the overhead of 1,000 schemas for writes of other keys, in one region, --rounds times
+  --experiment rules    the same for 100 protections and freezes
   --experiment scaling  measure the throughput of 3, 6 and 12 nodes in the simulator
   --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks, which
                         accepts only runs of committed code
@@ -92,6 +93,7 @@ const experiments = [
   'secure',
   'history',
   'schemas',
+  'rules',
   'scaling',
 ] as const;
 

@@ -42,7 +42,7 @@ export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerat
   else if (flags.experiment === 'flame') for (const name of flags.workloads) yield await flames(flags, context, name);
   else if (flags.experiment === 'start') yield await start(flags, context);
   else if (flags.experiment === 'secure') yield await secure(flags, context);
-  else if (flags.experiment === 'history' || flags.experiment === 'schemas')
+  else if (flags.experiment === 'history' || flags.experiment === 'schemas' || flags.experiment === 'rules')
     yield await overhead(flags.experiment, flags, context);
   else if (flags.experiment === 'scaling') yield scaling(context);
   else if (flags.quick) yield* quick(flags, context);

@@ -13,6 +13,7 @@ import { regionBugs } from './bugs-regions.ts';
 import { replicaBugs } from './bugs-replica.ts';
 import { repositoryBugs } from './bugs-repositories.ts';
 import { rolloutBugs } from './bugs-rollouts.ts';
+import { ruleBugs } from './bugs-rules.ts';
 import { slowLinkBugs } from './bugs-slow-links.ts';
 import { storageBugs } from './bugs-storage.ts';
 import { topologyBugs } from './bugs-topologies.ts';
@@ -39,4 +40,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...storageBugs,
   ...loadBugs,
   ...slowLinkBugs,
+  ...ruleBugs,
 ];

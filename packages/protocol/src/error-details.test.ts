@@ -43,7 +43,7 @@ test('the details of a node take precedence over its text', () => {
 
 test('a client skips the details of a later release, and those of an unexpected type', () => {
   const wire = [
-    ['rule', 'holidays'],
+    ['quota', 'holidays'],
     ['regions', ['a']],
     ['bytesMax', 'many'],
     ['constructor', 'x'],

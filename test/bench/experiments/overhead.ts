@@ -7,9 +7,10 @@ import { interleaved } from '../lib/rounds.ts';
 import { ratioByPairs, spreadOf } from '../lib/statistics.ts';
 
 /** The share of the consistent sets per second that must remain with each feature. */
-const keptMin = { history: 0.85, schemas: 0.95 };
-const schemaCount = 1_000;
-const schemasInFlight = 50;
+const keptMin = { history: 0.85, schemas: 0.95, rules: 0.95 };
+/** How many schemas, and how many protections and freezes, are set. */
+const counts = { schemas: 1_000, rules: 100 };
+const changesInFlight = 50;
 
 export type Feature = keyof typeof keptMin;
 export type Overhead = Readonly<Record<'off' | 'on', readonly Measurement[]>>;
@@ -22,7 +23,7 @@ interface Context {
 }
 
 export function measureOverhead(feature: Feature, flags: Flags, context: Context): Promise<Overhead> {
-  return feature === 'history' ? measureHistory(flags, context) : measureSchemas(flags, context);
+  return feature === 'history' ? measureHistory(flags, context) : measurePatterns(feature, flags, context);
 }
 
 /** Two regions, one of them with history, take the same load in turns. A long `--prime` fills the history, so that it is trimmed too. */
@@ -43,10 +44,14 @@ async function measureHistory(flags: Flags, { directory, folder, say }: Context)
 }
 
 /**
- * One region takes the load with and without schemas in turns, because two regions of the same build differ by more than the target allows.
+ * One region takes the load with and without schemas or rules in turns, because two regions of the same build differ by more than the target allows.
  * The order reverses each round.
  */
-async function measureSchemas(flags: Flags, { directory, folder, say }: Context): Promise<Overhead> {
+async function measurePatterns(
+  feature: keyof typeof counts,
+  flags: Flags,
+  { directory, folder, say }: Context,
+): Promise<Overhead> {
   const plain = skerrySystem('skerry', directory, { partitions: flags.partitions });
   let url = '';
   const startAndLocate: SystemUnderTest['start'] = async (options) => {
@@ -62,8 +67,8 @@ async function measureSchemas(flags: Flags, { directory, folder, say }: Context)
     for (let turn = 0; turn < 2 * flags.rounds; turn++) {
       if (turn % 2 === 1) {
         state = state === 'on' ? 'off' : 'on';
-        await changeSchemas(url, state === 'on' ? 'PUT' : 'DELETE');
-        say(`Schemas are ${state}`);
+        await changePatterns(feature, url, state === 'on' ? 'PUT' : 'DELETE');
+        say(`The ${feature} are ${state}`);
       }
       const [series] = await interleaved([system], runOf(flags, flags.seconds), { rounds: 1, say });
       measured[state].push(...(series?.rounds ?? []));
@@ -75,18 +80,21 @@ async function measureSchemas(flags: Flags, { directory, folder, say }: Context)
 }
 
 /** No pattern matches a key of the load, but those that start with a wildcard keep the match going to its last character. */
-async function changeSchemas(url: string, method: 'PUT' | 'DELETE'): Promise<void> {
+async function changePatterns(feature: keyof typeof counts, url: string, method: 'PUT' | 'DELETE'): Promise<void> {
   const change = async (at: number): Promise<void> => {
     const pattern = [`service-${at}/*/app.yaml`, `k1/${at}/**`, `*/service-${at}.json`, `**.${at}.json`][at % 4];
-    const content = { headers: { 'content-type': 'application/json' }, body: JSON.stringify({ keys: [pattern] }) };
+    const isFreeze = feature === 'rules' && at % 3 === 0;
+    const path = feature === 'schemas' ? `schemas/s${at}` : `rules/${isFreeze ? 'freeze' : 'protection'}/r${at}`;
+    const body = JSON.stringify({ keys: [pattern], ...(isFreeze && { untilMs: Date.now() + 3_600_000 }) });
+    const content = { headers: { 'content-type': 'application/json' }, body };
     const response = await (method === 'PUT'
-      ? fetch(`${url}/v1/schemas/s${at}?allowExisting=true`, { method, ...content })
-      : fetch(`${url}/v1/schemas/s${at}`, { method }));
+      ? fetch(`${url}/v1/${path}${feature === 'schemas' ? '?allowExisting=true' : ''}`, { method, ...content })
+      : fetch(`${url}/v1/${path}`, { method }));
     const text = await response.text();
-    if (!response.ok) throw new Error(`${method} of schema ${at} failed: ${text}`);
+    if (!response.ok) throw new Error(`${method} of ${path} failed: ${text}`);
   };
-  for (let first = 0; first < schemaCount; first += schemasInFlight)
-    await Promise.all(Array.from({ length: schemasInFlight }, (_, at) => change(first + at)));
+  for (let first = 0; first < counts[feature]; first += changesInFlight)
+    await Promise.all(Array.from({ length: changesInFlight }, (_, at) => change(first + at)));
 }
 
 function start(system: SystemUnderTest, { nodes, profile }: Flags, folder: string): Promise<MeasuredSystem> {

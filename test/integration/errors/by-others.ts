@@ -8,6 +8,13 @@ const counted = 'client_request_errors_total';
 const jsonPost = { method: 'POST', headers: { 'content-type': 'application/json' } };
 const alone = { alone: true } as const;
 
+/** Sets a rule of this kind, and writes a key that it covers. */
+async function writeUnder(httpUrl: string, kind: string, fields: object): ReturnType<typeof problemOf> {
+  const put = { ...jsonPost, method: 'PUT', body: JSON.stringify({ keys: [`${kind}/*`], ...fields }) };
+  await until('the cluster to finalize', async () => (await fetch(`${httpUrl}/v1/rules/${kind}/x`, put)).ok);
+  return problemOf(`${httpUrl}/v1/kv/${kind}/a`, { method: 'PUT', body: 'v' });
+}
+
 /** What the HTTP APIs add. */
 export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   NOT_FOUND: [
@@ -86,6 +93,16 @@ export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
         await until('the cluster to finalize', async () => (await fetch(`${httpUrl}/v1/schemas/x`, put)).ok);
         return problemOf(`${httpUrl}/v1/kv/checked/a.json`, { method: 'PUT', body: '{' });
       },
+      counted,
+    },
+  ],
+  PROTECTED: [
+    { what: 'a write of a protected key', provoke: ({ httpUrl }) => writeUnder(httpUrl, 'protection', {}), counted },
+  ],
+  FROZEN: [
+    {
+      what: 'a write of a frozen key',
+      provoke: ({ httpUrl }) => writeUnder(httpUrl, 'freeze', { untilMs: Date.now() + 3_600_000 }),
       counted,
     },
   ],
