@@ -14,7 +14,10 @@ export const ruleBugs: readonly PlantedBug[] = [
         replace: "action === 'write' ? { kind: 'keys', interval: { key: interval.key } } : none",
       },
     ],
-    caughtBy: test(`${directory}/every-operation.system.test.ts`, 'the native protocol changes no covered key'),
+    caughtBy: test(
+      `${directory}/rule-stage.test.ts`,
+      'a range delete is refused if its range could contain a covered key',
+    ),
   },
   {
     name: 'promotion-ignores-values',
@@ -27,8 +30,8 @@ export const ruleBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test(
-      'test/integration/rules/rules.system.test.ts',
-      'is refused unless it has exactly the form and the values of its rollout, and passes only once',
+      `${directory}/rule-stage.test.ts`,
+      "a promotion passes only with its candidate's value, and only while the start has the version that was checked",
     ),
   },
   {

@@ -13,6 +13,9 @@ interface Compiled {
   readonly ranges: readonly KeyInterval[];
 }
 
+/** Limits the work for a very long bound. A shorter prefix can only add rules to a result. */
+const prefixLengthMax = 1_024;
+
 const none: readonly ChangeRule[] = [];
 
 /** Finds the protections and freezes that cover keys, whether or not they are in force. Results are sorted like `rules`. */
@@ -41,7 +44,9 @@ export class RuleMatcher {
    */
   overlapping(interval: KeyInterval): readonly ChangeRule[] {
     if (interval.end === undefined) return this.covering(interval.key);
-    return this.#compiled.filter((compiled) => overlaps(compiled, interval)).map(({ rule }) => rule);
+    const prefix = sharedPrefixOf(interval);
+    if (!this.#keys.matchesSomeUnder(prefix)) return none;
+    return this.#compiled.filter((compiled) => overlaps(compiled, interval, prefix)).map(({ rule }) => rule);
   }
 }
 
@@ -62,22 +67,21 @@ function trieOf(patterns: readonly string[]): KeyPatterns<true> {
   return trie;
 }
 
-function overlaps({ except, literals, wildcards, ranges }: Compiled, interval: KeyInterval): boolean {
+function overlaps({ except, literals, wildcards, ranges }: Compiled, interval: KeyInterval, shared: string): boolean {
   if (literals.some((key) => intersection({ key }, interval) !== null && except.match(key).length === 0)) return true;
   return ranges.some((range) => {
-    const common = intersection(range, interval);
-    if (common === null) return false;
-    const prefix = sharedPrefixOf(common);
+    if (intersection(range, interval) === null) return false;
+    const prefix = range.key.length > shared.length ? range.key : shared;
     return wildcards.matchesSomeUnder(prefix) && !except.matchesAllUnder(prefix);
   });
 }
 
 /** A prefix of every key in the interval. For the interval of a prefix, it is that prefix. */
 function sharedPrefixOf({ key, end = '' }: KeyInterval): string {
-  if (prefixEnd(key) === end) return key;
+  if (key.length <= prefixLengthMax && prefixEnd(key) === end) return key;
   let prefix = '';
   for (const character of key) {
-    if (!end.startsWith(character, prefix.length)) break;
+    if (prefix.length >= prefixLengthMax || !end.startsWith(character, prefix.length)) break;
     prefix += character;
   }
   return prefix;

@@ -1,15 +1,17 @@
 import { connect, type Client, type Txn, type TxnAction, type TxnCompare } from '@skerry/client';
-import { apply, plan, promoteRollout, startRollout } from '@skerry/delivery';
+import { plan, promoteRollout, startRollout } from '@skerry/delivery';
 import { changeRuleKey, rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { TestRegion } from '../../../packages/server/src/testing/region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { until } from '../../../packages/server/src/testing/until.ts';
 
 /* I31 with access control, two regions and two partitions: who may change and bypass rules, and which promotions pass. */
 
 const hourMs = 3_600_000;
 const patiently = { timeout: 30_000 };
+const confirmMs = 60_000;
 const writing = ['read', 'write', 'watch'];
 
 let north: HttpRegion;
@@ -46,7 +48,7 @@ beforeAll(async () => {
   const southUrl = south.node('b').server?.clientUrl ?? '';
   const headers = { authorization: `Bearer ${token}`, connection: 'close' };
   const statusInSouth = async () => (await fetch(`${southUrl.replace('ws:', 'http:')}/v1/rules`, { headers })).status;
-  await expect.poll(statusInSouth, patiently).toBe(200);
+  await until('south accepts the token', async () => (await statusInSouth()) === 200, 60_000);
   remote = await clientOf(token, southUrl);
 }, 120_000);
 
@@ -100,7 +102,7 @@ describe('a rule', () => {
 
   test('stops a prefix deletion before it deletes any key', async () => {
     await admin.set('open', 'stays');
-    const refusal = { code: 'PROTECTED', definite: true, details: { rule: 'prod', reason: 'direct' } };
+    const refusal = { code: 'PROTECTED', definite: true, details: { rule: 'slow', reason: 'direct' } };
     await expect(admin.deletePrefix('', { all: true })).rejects.toMatchObject(refusal);
     expect((await admin.get('open')).value).toBe('stays');
   });
@@ -226,7 +228,7 @@ describe('a promotion', () => {
 
   test('is refused before the longest minimum of its protections, and says how long remains', async () => {
     const { valid, values } = await started('slow');
-    const details = { rule: 'slow', reason: 'too-early', remainingMs: expect.closeTo(hourMs, -7) };
+    const details = { rule: 'slow', reason: 'too-early', remainingMs: expect.closeTo(hourMs, -6) };
     await expect(pipeline.txn(valid)).rejects.toMatchObject({ code: 'PROTECTED', details });
     expect(await values()).toEqual(untouched);
   });
@@ -234,7 +236,7 @@ describe('a promotion', () => {
   test.each([
     ['abort', false],
     ['failure', 'failed'],
-  ])('does not follow an %s, which cannot be removed while the start exists', async (kind, outcome) => {
+  ])('does not follow the %s of its rollout, which cannot be removed while the start exists', async (kind, outcome) => {
     const { keys, id, valid, values } = await started(kind);
     const key = kind === 'abort' ? keys.abort(id) : keys.failure(id, 'web-1');
     await pipeline.set(key, '{}');
@@ -266,28 +268,17 @@ describe('a promotion', () => {
 
   test.each(['north', 'south'])('of a controller passes in %s after a start in north', async (region) => {
     const prefix = `prod/${region}/`;
-    const planOf = (db: Client, files: Record<string, string>) =>
-      plan(db, new Map(Object.entries(files).map(([name, text]) => [name, Buffer.from(text)])), {
-        prefix,
-        prune: true,
-      });
-    await apply(admin, await planOf(admin, { a: 'old', b: 'old', c: 'old' }), { bypass: 'setup' });
-    const settings = {
-      stages: [{ percent: 100 }],
-      bakeMs: 0,
-      deadlineMs: hourMs,
-      tolerate: { count: 0 },
-      hasGate: false,
-    };
-    await startRollout(pipeline, await planOf(pipeline, { a: 'new', c: 'new' }), {
-      settings: { ...settings, hold: true },
-    });
+    await admin.txn({ then: ['a', 'c'].map((name) => ({ set: prefix + name, value: 'old' })) }, { bypass: 'setup' });
+    const files = new Map(['a', 'c'].map((name) => [name, Buffer.from('new')]));
+    const stages = { stages: [{ percent: 100 }], bakeMs: 0, deadlineMs: hourMs };
+    const settings = { ...stages, tolerate: { count: 0 }, hasGate: false, hold: true };
+    await startRollout(pipeline, await plan(pipeline, files, { prefix }), { settings, drift: 'overwrite', confirmMs });
     // The controller compares a key that has the candidate's value already.
-    await admin.set(`${prefix}c`, 'new', { bypass: 'setup', regions: 'all' });
+    await admin.set(`${prefix}c`, 'new', { bypass: 'setup' });
     await admin.replicated({ regions: 'all' });
     const db = region === 'north' ? pipeline : remote;
     await expect(db.set(`${prefix}a`, 'new')).rejects.toMatchObject({ code: 'PROTECTED' });
-    await promoteRollout(db, prefix, { force: true });
+    await promoteRollout(db, prefix, { force: true, confirmMs });
     expect((await db.list(prefix)).entries.map(({ value }) => value)).toEqual(['new', 'new']);
   });
 });

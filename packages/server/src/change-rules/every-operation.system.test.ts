@@ -189,7 +189,7 @@ beforeAll(async () => {
   await put('rules/protection/rule', { keys: ['protected/**'], except: ['*/switch'] });
   await put('rules/freeze/rule', { keys: ['frozen/**'], except: ['*/switch'], untilMs: Date.now() + 3_600_000 });
   subscribe('fastify.initialization', noteRoutes);
-  server = await region.startNode('c', {});
+  server = await region.startNode('c', { bootstrap: ['a', 'b', 'c'] });
   unsubscribe('fastify.initialization', noteRoutes);
   await region.untilReady('c');
   socket = new TokenClient(await TestClient.greeted(server.clientUrl));

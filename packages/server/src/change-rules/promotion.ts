@@ -131,7 +131,11 @@ function comparedChanges(
 
 function byKey<T extends { readonly key: string }>(items: readonly T[]): ReadonlyMap<string, readonly T[]> {
   const groups = new Map<string, T[]>();
-  for (const item of items) groups.set(item.key, [...(groups.get(item.key) ?? []), item]);
+  for (const item of items) {
+    const group = groups.get(item.key) ?? [];
+    group.push(item);
+    groups.set(item.key, group);
+  }
   return groups;
 }
 

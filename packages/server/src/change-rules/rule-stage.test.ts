@@ -1,5 +1,12 @@
 import { clientId, regionId, utf8Encode } from '@skerry/base';
-import { changeRuleKey, encodeChangeRule, type ChangeRuleInput, type RequestMessage } from '@skerry/protocol';
+import {
+  changeRuleKey,
+  encodeChangeRule,
+  rolloutKeys,
+  type ChangeRuleInput,
+  type Compare,
+  type RequestMessage,
+} from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { anyone } from '../access/table.ts';
@@ -26,6 +33,7 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 } = {}) {
   const schedule = (delayMs: number, run: () => void) => void setTimeout(run, delayMs);
   const region = {
     rules: [] as (typeof protection)[],
+    keys: new Map<string, Answer>(),
     /** When the node lost contact with its peers. */
     cutMs: null as number | null,
     /** False if a partition that the writes do not use has no quorum. */
@@ -40,7 +48,10 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 } = {}) {
     const timeout = region.cutMs !== null || (isList && !region.canList);
     if (timeout && nowMs() < sinceMs + (timeoutMs ?? Infinity))
       return schedule(10, () => serve(handle, request, sinceMs));
-    const single = operation.kind === 'resolve' ? region.earlier : found;
+    const single =
+      operation.kind === 'resolve'
+        ? region.earlier
+        : (region.keys.get(Reflect.get(operation, 'key') as string) ?? found);
     const answer = isList ? { kind: 'list', entries: region.rules, next: null, timeout } : { ...single, timeout };
     schedule(0, () => requests.deliver([{ handle, answer: answer as Answer }]));
   };
@@ -80,7 +91,7 @@ function setUp({ isRestart = false, clusterVersion = 6 as 5 | 6 } = {}) {
 it('a write of an uncovered key reaches the replica immediately, at any time', async () => {
   const { table, send, sequences } = setUp();
   table.apply([protection]);
-  await pass(60_000);
+  await pass(10_000);
   send(set('staging/a'));
   expect(sequences()).toEqual([1]);
 });
@@ -112,6 +123,35 @@ it('a rule needs cluster version 0.6, and there are at most 1,000', async () => 
   for (const { send } of [old, full]) send(write);
   await pass();
   expect([...old.answers, ...full.answers]).toMatchObject([{ code: 'UPGRADE_FIRST' }, { code: 'LIMIT_EXCEEDED' }]);
+});
+
+it('a range delete is refused if its range could contain a covered key', async () => {
+  const { table, send, sequences, answers } = setUp();
+  table.apply([protection]);
+  for (const end of ['prod/', 'prod/a', ''])
+    send({ kind: 'program', steps: [{ kind: 'delete', interval: { key: 'p', end } }], consistent: true });
+  await pass();
+  expect([sequences(), answers]).toMatchObject([[1], [{ code: 'PROTECTED' }, { code: 'PROTECTED' }]]);
+});
+
+it("a promotion passes only with its candidate's value, and only while the start has the version that was checked", async () => {
+  const { table, region, send, passed, answers } = setUp();
+  table.apply([protection]);
+  const keys = rolloutKeys('prod/');
+  const start = utf8Encode(JSON.stringify({ changes: [{ key: 'prod/a', value: 'v', replaces: null }] }));
+  region.keys.set(keys.start('r1'), { ...found, value: start, version: '0' } as Answer);
+  const compares: Compare[] = [
+    { kind: 'value', key: keys.current, equals: utf8Encode('{"id":"r1"}') },
+    { kind: 'version', key: keys.start('r1'), relation: '>', version: null },
+    { kind: 'version', key: keys.abort('r1'), relation: '=', version: null },
+    { kind: 'version', key: keys.promotion('r1'), relation: '=', version: null },
+  ];
+  for (const write of [{ ...set('prod/a'), value: utf8Encode('other') }, set('prod/a')])
+    send({ kind: 'txn', compares, then: [set(keys.promotion('r1')), write], otherwise: [] });
+  await pass(100);
+  expect(answers).toMatchObject([{ code: 'PROTECTED', details: { reason: 'not-a-promotion' } }]);
+  const pinned = compares.with(1, { kind: 'version', key: keys.start('r1'), relation: '=', version: '0' });
+  expect(passed).toMatchObject([{ id: { sequence: 2 }, operation: { compares: pinned } }]);
 });
 
 describe('a retry that a rule refuses (I8)', () => {
@@ -168,7 +208,7 @@ describe('a node that may have missed a rule', () => {
     region.cutMs = 0;
     await pass(3_000);
     for (const operation of [set('prod/a'), set('b'), set('c', false)]) send(operation);
-    await pass(60_000);
+    await pass(5_000);
     Object.assign(region, { cutMs: null, rules: [protection] });
     await pass(300);
     expect(sequences()).toEqual([3]);
@@ -194,7 +234,7 @@ describe('a node that may have missed a rule', () => {
     send(set('a'), { timeoutMs: 1_000 });
     await pass(520);
     expect(sequences()).toEqual([1]);
-    await pass(60_000);
+    await pass(10_000);
     send(set('a'));
     expect(sequences()).toEqual([1, 2]);
   });

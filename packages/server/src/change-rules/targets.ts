@@ -26,20 +26,19 @@ export type Target = { readonly interval: KeyInterval } & (
 );
 
 const none: readonly Target[] = [];
+const noKeys: ReadonlySet<string> = new Set();
 
 /** Everything that any branch of an operation can change. The compiler requires a case for each new operation. */
 export function targetsOf(operation: Operation, caller: Pick<Caller, 'rights'>): readonly Target[] {
   switch (operation.kind) {
     case 'set':
     case 'delete':
-      return targetsOfStep(operation, []);
+      return targetsOfStep(operation, noKeys);
     case 'swap':
     case 'update':
       return [{ kind: 'keys', interval: { key: operation.key } }];
     case 'txn':
-      return [operation.then, operation.otherwise].flatMap((steps) =>
-        steps.flatMap((one) => targetsOfStep(one, steps)),
-      );
+      return [...targetsOfBranch(operation.then), ...targetsOfBranch(operation.otherwise)];
     case 'program':
       return programAccesses(operation.steps).flatMap(({ action, interval }): Target | readonly Target[] =>
         action === 'write' ? { kind: 'keys', interval } : none,
@@ -92,7 +91,14 @@ export function targetsOf(operation: Operation, caller: Pick<Caller, 'rights'>):
   }
 }
 
-function targetsOfStep(step: TxnOperation, branch: readonly TxnOperation[]): readonly Target[] {
+function targetsOfBranch(steps: readonly TxnOperation[]): readonly Target[] {
+  const deleted = new Set<string>();
+  for (const { kind, key } of steps) if (kind === 'delete' && isSystemKey(key)) deleted.add(key);
+  return steps.flatMap((step) => targetsOfStep(step, deleted));
+}
+
+/** `deleted` has the system keys that the step's branch deletes. A start that is written again has a new version, so its time begins again. */
+function targetsOfStep(step: TxnOperation, deleted: ReadonlySet<string>): readonly Target[] {
   const { key } = step;
   if (step.kind === 'get') return none;
   if (!isSystemKey(key)) return [{ kind: 'keys', interval: { key } }];
@@ -106,10 +112,7 @@ function targetsOfStep(step: TxnOperation, branch: readonly TxnOperation[]): rea
   if (event === 'start') return step.kind === 'set' ? [{ kind: 'start', interval, prefix, value: step.value }] : none;
   const targets: Target[] = [];
   if (event === 'promotion' && step.kind === 'set') targets.push({ kind: 'promotion', interval, prefix, id });
-  const start = rolloutKeys(prefix).start(id);
-  const endsRollout = (): boolean =>
-    branch.findLast((one) => one.kind !== 'get' && one.key === start)?.kind === 'delete';
-  if (step.kind === 'set' ? step.lease !== undefined : !endsRollout())
+  if (step.kind === 'set' ? step.lease !== undefined : !deleted.has(rolloutKeys(prefix).start(id)))
     targets.push({ kind: 'evidence', interval, prefix, id });
   return targets;
 }

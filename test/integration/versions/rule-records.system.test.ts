@@ -1,0 +1,37 @@
+import { connect, type ChangeRule } from '@skerry/client';
+import { expect, onTestFinished, test } from 'vitest';
+import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
+import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { readJson } from './folders.ts';
+
+/** A freeze and a protection as 0.6 stores them, roles with the action `bypass`, and their lines in a backup. */
+interface Recorded {
+  readonly records: Readonly<Record<string, string>>;
+  readonly rules: readonly ChangeRule[];
+  readonly roles: Readonly<Record<string, object>>;
+  readonly backupLines: readonly object[];
+}
+
+test('the rules of 0.6 are listed, enforced and backed up as they were recorded', async () => {
+  const { records, rules, roles, backupLines } = readJson<Recorded>('format-9-rules', 'recorded.json');
+  const region = await HttpRegion.start(['a'], { partitions: 1 });
+  const db = await connect({ endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken });
+  onTestFinished(async () => {
+    await db.close();
+    await region.stop();
+  });
+  await region.untilFinalized();
+  for (const [key, value] of Object.entries(records)) await db.set(key, value);
+  for (const [name, body] of Object.entries(roles)) await region.call(`PUT /v1/access/roles/${name}`, { body });
+  expect(await db.changeRules()).toEqual(rules);
+  await expect(db.set('prod/shop/app.yaml', '')).rejects.toMatchObject({ code: 'FROZEN' });
+  await expect(db.set('prod/shop/kill-switch.json', '')).rejects.toMatchObject({ code: 'PROTECTED' });
+
+  const linesOf = async (query: string): Promise<unknown[]> => {
+    const text = await (await region.secure.fetch(`GET /admin/backup?${query}`, { port: 'admin' })).text();
+    const lines = text.split('\n').filter((line) => /^\{"skerry":"(?:changeRule|\w*[rR]ole)"/.test(line));
+    return lines.map((line) => JSON.parse(line) as unknown);
+  };
+  expect(await linesOf('access=true')).toEqual(backupLines);
+  expect(await linesOf('prefix=prod/')).toEqual([{ skerry: 'changeRule', rule: rules[0] }]);
+});
