@@ -15,6 +15,11 @@ export interface HistoryOperation {
   readonly sinceMs?: number;
   /** The `next` of the previous page. */
   readonly before?: string;
+  /**
+   * With `prefix`: a revision for each partition, by its number. The node does not search those revisions or earlier ones. Unlike
+   * `sinceMs`, this depends on no clock. It is only a hint, because a node of 0.5 searches its whole history.
+   */
+  readonly afterRevisions?: readonly number[];
 }
 
 /**

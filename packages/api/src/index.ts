@@ -52,7 +52,7 @@ export {
   type ValueType,
   type ValueView,
 } from './value-types.ts';
-export { partitionOf } from './partition.ts';
+export { parentPartition, partitionOf } from './partition.ts';
 export { leasesPerRequestMax } from './limits.ts';
 export { isRenewal } from './renewals.ts';
 export { acknowledgement, isLargeResult } from './acknowledgement.ts';

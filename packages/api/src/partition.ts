@@ -7,3 +7,10 @@ import { hashText, partitionId, type PartitionId } from '@skerry/base';
 export function partitionOf(key: string, partitionCount: number): PartitionId {
   return partitionId(partitionCount === 1 ? 0 : hashText(key) % partitionCount);
 }
+
+/** The partition whose split created the partition `id`, in a region that started with `initialCount` partitions. It must not be one of those. */
+export function parentPartition(id: number, initialCount: number): number {
+  let modulus = initialCount;
+  while (2 * modulus <= id) modulus *= 2;
+  return id - modulus;
+}

@@ -56,6 +56,10 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       about: 'read and write keys',
       load: async () => (await import('./commands/kv.ts')).kvCommand,
     },
+    changes: {
+      about: 'list or follow the changes and rollouts under a prefix, with their authors',
+      load: async () => (await import('./commands/changes.ts')).changesCommand,
+    },
     history: {
       about: 'enable, disable and inspect the recording of history; for a key, see kv history',
       load: async () => (await import('./commands/history.ts')).historyCommand,

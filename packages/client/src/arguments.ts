@@ -139,6 +139,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     bufferBytesMax: number,
     after: text,
     before: orNull(text),
+    afterRevisions: list,
     cursor: textOrNull,
     context: textOrNull,
     lease: orNull(text),

@@ -44,7 +44,7 @@ import type {
   RollbackResponse,
 } from './operations/history-types.ts';
 import {
-  getAtRevision,
+  getPastValue,
   purgeHistory,
   readDiff,
   readHistory,
@@ -76,6 +76,7 @@ import type {
   ListOptions,
   Page,
   ReplicatedResponse,
+  RegionIdentity,
   Response,
   SetOptions,
   SwapOptions,
@@ -145,9 +146,9 @@ export class Client extends TypedValues {
    */
   get<F extends Form = 'text'>(key: string, options: GetOptions<F> = {}): Promise<Response<ValueOf<F>>> {
     try {
-      const { consistent = true, r, as: form = 'text' as F, revision } = options;
+      const { consistent = true, r, as: form = 'text' as F, revision, time } = options;
       checkKey(key);
-      if (revision != null) return getAtRevision(this.#calls, key, { ...options, revision });
+      if (revision != null || time != null) return getPastValue(this.#calls, key, options);
       const operation: ReadOfKey =
         r === undefined ? { kind: 'get', key, consistent } : { kind: 'get', key, consistent, r };
       return this.#calls.read(operation, options, responseIn(form));
@@ -592,6 +593,11 @@ export class Client extends TypedValues {
     return endpoint === null || welcome === null
       ? null
       : { cluster: welcome.cluster, region: welcome.region, node: welcome.node, url: endpoint };
+  }
+
+  /** Identifies the numbering of the home region's revisions. It is null while no node of that region is connected and ready. */
+  get homeIdentity(): RegionIdentity | null {
+    return this.#regions.homeIdentity;
   }
 
   /** The name of the client's cluster. It never changes, because the client rejects the nodes of any other cluster. */

@@ -31,6 +31,7 @@ export type {
   ReceiptStatus,
   ReceiptWaitOptions,
   RegionCount,
+  RegionIdentity,
   ReplicatedResponse,
   Response,
   SchemaOptions,

@@ -152,6 +152,20 @@ export interface GetOptions<F extends Form = Form> extends ReadOptions {
    * `HISTORY_TRIMMED` if that value is no longer kept.
    */
   readonly revision?: number;
+  /** Like `revision`, for the value that the home region had at this time: a `Date`, or milliseconds since the Unix epoch. */
+  readonly time?: Date | number;
+}
+
+/** A region. Revisions can be compared only within one life of one region. */
+export interface RegionIdentity {
+  /** The name of the cluster. */
+  readonly cluster: string;
+  /** The name of the region. */
+  readonly region: string;
+  /** Changes when the region is rebuilt, restored or created again. It is null on a node of 0.5. */
+  readonly life: number | null;
+  /** The number of partitions before any split. */
+  readonly initialPartitions: number;
 }
 
 /** Options for writes that appear in the history. */

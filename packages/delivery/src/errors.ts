@@ -1,6 +1,7 @@
 /**
  * - `BAD_PREFIX`, `BAD_DIRECTORY`: an argument is wrong.
  * - `BAD_MANIFEST`: the manifest of a repository has a mistake. Each line of `details` names one.
+ * - `BAD_CURSOR`: a cursor of `followChanges` is malformed, or belongs to another region or prefix.
  * - `BAD_RECORD`: this release cannot read the apply record.
  * - `BUSY`: the prefix kept changing while it was read.
  * - `INVALID`: a file is unreadable, violates a schema or cannot be stored.
@@ -16,6 +17,7 @@ export type DeliveryErrorCode =
   | 'BAD_PREFIX'
   | 'BAD_DIRECTORY'
   | 'BAD_MANIFEST'
+  | 'BAD_CURSOR'
   | 'BAD_RECORD'
   | 'BUSY'
   | 'INVALID'

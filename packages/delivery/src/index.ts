@@ -1,5 +1,9 @@
 export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './apply.ts';
 export { changeSetOf, transactionOf, type ChangeSet, type Decisions, type Origin } from './change-set.ts';
+export { followChanges, readChanges, type FollowChangesOptions, type ReadChangesOptions } from './changes/changes.ts';
+export { changeText, type ChangeGap, type ChangeLine, type ChangeLineKind } from './changes/lines.ts';
+export { resolveKeyVersion, resolveRollout, type ResolvedKeyVersion } from './changes/resolve.ts';
+export type { ChangesClient } from './changes/source.ts';
 export { findClashes } from './clashes.ts';
 export { compare, isFromApply, type Snapshot } from './compare.ts';
 export {

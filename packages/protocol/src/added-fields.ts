@@ -24,6 +24,9 @@ export const wholeFeature = 'whole';
 /** The node refuses a change of members that would cost a quorum, and accepts `force` to override that. */
 export const forceFeature = 'force';
 
+/** The node accepts `afterRevisions` on a query of the history. */
+export const afterRevisionsFeature = 'afterRevisions';
+
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write. */
 export const schemasFeature = 'schemas';
 
@@ -60,7 +63,15 @@ export function renewalTimeIn(features: readonly string[]): number | null {
 /** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
 export const nodeFeatures: FeaturesMessage = {
   kind: 'features',
-  features: [afterFeature, regionsFeature, historyFeature, wholeFeature, forceFeature, rulesFeature],
+  features: [
+    afterFeature,
+    regionsFeature,
+    historyFeature,
+    wholeFeature,
+    forceFeature,
+    afterRevisionsFeature,
+    rulesFeature,
+  ],
 };
 
 /** Returns the response as a client that has not announced {@link indirectFeature} can read it. A relayed region stays `up`. */

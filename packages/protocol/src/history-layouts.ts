@@ -77,7 +77,15 @@ type Kind = 'history' | 'range' | 'purge' | 'historyStatus' | 'setHistory';
 export const historyOperations: KindAlternatives<Extract<Operation | ControlOperation, { kind: Kind }>> = {
   history: [
     40,
-    { key: keyText, prefix: bool, limit, consistent: bool, sinceMs: optional(uint), before: optional(text) },
+    {
+      key: keyText,
+      prefix: bool,
+      limit,
+      consistent: bool,
+      sinceMs: optional(uint),
+      before: optional(text),
+      afterRevisions: added(list(uint)),
+    },
   ],
   range: [
     41,

@@ -36,6 +36,7 @@ export {
 } from './messages.ts';
 export {
   afterFeature,
+  afterRevisionsFeature,
   forceFeature,
   historyFeature,
   indirectFeature,

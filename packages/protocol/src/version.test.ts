@@ -17,7 +17,7 @@ const released: Readonly<Record<number, string>> = {
   1: '7c549400fe30773723092cde68dc5549',
   // Version 2 may gain operations, which an older node rejects with UNKNOWN_OPERATION. It may also gain messages and
   // fields that are sent only after the other side has announced them (`added-fields.ts`).
-  2: '6529d30a116ebe8a0ed02ea27efdbe63',
+  2: '6e1012d235d1b54aa7399b55daa8d071',
 };
 
 it('the message layouts match the recorded hash of this protocol version', () => {

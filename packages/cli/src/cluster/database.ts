@@ -130,6 +130,7 @@ export interface ReadOptions extends CallOptions {
   /** The number of local views to merge. */
   readonly r?: number;
   readonly revision?: number;
+  readonly time?: Date;
 }
 
 export interface WriteOptions extends CallOptions {

@@ -1,6 +1,7 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { CliError, exitCode } from '../base/exit-code.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
+import { parseTime } from '../history/point.ts';
 import {
   bypassOption,
   bytesOf,
@@ -78,20 +79,29 @@ function getCommand(context: CliContext): Command {
     .argument('<key>')
     .option('-v, --versions', 'also print the version, on a separate line')
     .option('--revision <number>', 'print the value that the key had at this revision; see kv history', parseCount)
+    .addOption(
+      new Option('--at <time>', 'print the value that the key had at a timestamp, or a duration such as 2h ago')
+        .argParser(parseTime)
+        .conflicts('revision'),
+    )
     .option('--bytes', 'print the raw bytes of the value, without adding a newline')
     .addHelpText(
       'after',
       `
 Examples:
   skerry kv get app/mode
+  skerry kv get app/mode --at 2026-12-30T14:03Z
   skerry kv get app/key.pem --bytes > key.pem`,
     );
-  return onSession<ReadFlags & { bytes?: boolean; versions?: boolean; revision?: number }>(
+  return onSession<ReadFlags & { bytes?: boolean; versions?: boolean; revision?: number; at?: Date }>(
     context,
     command,
     async (session, flags, [key = '']) => {
-      if (flags.revision !== undefined) reportIfHomeIsDown(session);
-      const at = flags.revision === undefined ? {} : { revision: flags.revision };
+      if (flags.revision !== undefined || flags.at !== undefined) reportIfHomeIsDown(session);
+      const at = {
+        ...(flags.revision !== undefined && { revision: flags.revision }),
+        ...(flags.at && { time: flags.at }),
+      };
       const result = await session.db.get(key, { ...readOptions(flags, session), ...at });
       const code = printValue(session, result, flags.bytes === true);
       if (flags.versions === true && session.output !== 'json' && code === exitCode.valid)

@@ -1,16 +1,20 @@
 import {
   abortRollout,
   promoteRollout,
+  readOverview,
+  rolloutChanges,
   rolloutPrefixes,
   rolloutStatus,
   type RolloutOptions,
   type RolloutOutcome,
 } from '@skerry/delivery';
 import { Command, Option } from 'commander';
-import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { asCliError, clientOf } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { formatJson } from '../output/format.ts';
+import { changesJson, changesText } from '../rollout/changes-text.ts';
+import { readFreezes } from '../rollout/delivery-status.ts';
 import { gateOption, untestedOption } from '../rollout/flags.ts';
 import { namesText } from '../rollout/outcome-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
@@ -64,7 +68,7 @@ Examples:
     if (name !== 'ls') command.argument('<prefix>', 'the prefix that was applied');
     rollout.addCommand(command);
     return onLongSession<RolloutFlags>(context, command, async (session, flags, [prefix = '', id]) => {
-      const isRead = name === 'ls' || name === 'status';
+      const isRead = name === 'ls' || name === 'status' || name === 'diff';
       const author = isRead ? null : await tokenName(session, context);
       const options = {
         ...callOptions(flags, session.terminal),
@@ -84,6 +88,9 @@ Examples:
     '--show-secrets',
     'print the values that a schema marks as secret',
   );
+  add('diff', 'show the values that an open or ended rollout changes', diff)
+    .argument('<id>', 'the rollout')
+    .option('--show-secrets', 'print the values that a schema marks as secret');
   withBypass(add('resume', 'continue an open rollout whose command has ended', resume))
     .addOption(gateOption())
     .addOption(skipSchema());
@@ -112,13 +119,20 @@ Examples:
 
 async function list(session: Session, { options }: Call): Promise<ExitCode> {
   const db = clientOf(session);
+  const { prefixes } = await readOverview(db, { ...options, namesUnhealthy: true });
+  const overviews = new Map(prefixes.map((row) => [row.prefix, row]));
+  // A prefix that expects instances may never have had one.
+  const expecting = prefixes.filter(({ expected }) => expected > 0).map(({ prefix }) => prefix);
   const rows = [];
-  for (const prefix of await rolloutPrefixes(db, options)) {
-    const { summaries, open, headcount } = await rolloutStatus(db, prefix, options);
-    rows.push({ prefix, summary: summaries[0] ?? null, unattended: open?.unattended === true, headcount });
+  for (const prefix of [...new Set([...(await rolloutPrefixes(db, options)), ...expecting])].sort()) {
+    const { summaries, open, headcount, backlog } = await rolloutStatus(db, prefix, options);
+    const { unhealthyInstances: unhealthy = [], unknown = 0 } = overviews.get(prefix) ?? {};
+    const [summary = null] = summaries;
+    rows.push({ prefix, summary, unattended: open?.unattended === true, headcount, unhealthy, unknown, backlog });
   }
   const missing = rows.map(({ prefix, headcount }) => missingLine(prefix, headcount)).join('');
-  session.terminal.out(session.output === 'json' ? formatJson({ rollouts: rows }) : summariesText(rows) + missing);
+  if (session.output !== 'json') session.terminal.out(summariesText(rows) + missing);
+  else session.terminal.out(formatJson({ rollouts: rows, freezes: await readFreezes(db, options) }));
   return exitCode.valid;
 }
 
@@ -126,6 +140,18 @@ async function status(session: Session, { prefix, flags, options }: Call): Promi
   const db = clientOf(session);
   const found = await rolloutStatus(db, prefix, { ...options, showSecrets: flags.showSecrets === true });
   session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
+  return exitCode.valid;
+}
+
+async function diff(session: Session, { prefix, id = '', flags, options }: Call): Promise<ExitCode> {
+  const query = { ...options, id, showSecrets: flags.showSecrets === true };
+  const changes = await rolloutChanges(clientOf(session), prefix, query);
+  if (changes === null)
+    throw new CliError(`not found: ${prefix} has no rollout ${id}, or no longer keeps its values`, exitCode.refused);
+  const text = (): string => changesText(changes, { from: 'stored', to: 'candidate' }, flags);
+  session.terminal.out(
+    session.output === 'json' ? formatJson({ prefix, id, changes: changesJson(changes, flags) }) : text(),
+  );
   return exitCode.valid;
 }
 

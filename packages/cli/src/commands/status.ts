@@ -27,7 +27,15 @@ interface Row {
 }
 
 export function statusCommand(context: CliContext): Command {
-  const command = withConnection(new Command('status')).addHelpText('after', '\nExample:\n  skerry status -o json');
+  const command = withConnection(new Command('status')).addHelpText(
+    'after',
+    `
+The text also lists the unhealthy, missing and waiting instances, the open rollouts and the freezes that the token may see.
+They do not change the exit code. To get them as JSON, run skerry rollout ls -o json.
+
+Example:
+  skerry status -o json`,
+  );
   return onSession<ConnectionFlags>(context, command, async ({ db, terminal, output }) => {
     const members = await db.members();
     const region = db.region();
@@ -47,10 +55,9 @@ export function statusCommand(context: CliContext): Command {
     } else {
       terminal.out(statusTable(replies.flatMap(rowsOf)));
       terminal.err(otherRegionsText(replies.map(({ reply }) => reply)));
-      // Without a quorum, reports neither change nor expire.
-      if (db.client !== undefined && isAvailable) {
-        const { missingInstancesText } = await import('../rollout/missing-instances.ts');
-        terminal.out(await missingInstancesText(db.client, terminal.interrupted));
+      if (db.client !== undefined) {
+        const { deliveryStatusText } = await import('../rollout/delivery-status.ts');
+        terminal.out(await deliveryStatusText(db.client, { hasQuorum: isAvailable, signal: terminal.interrupted }));
       }
     }
     if (members.length === 0)

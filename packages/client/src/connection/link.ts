@@ -1,4 +1,5 @@
 import {
+  afterRevisionsFeature,
   decodeServerFrame,
   detailsFeature,
   encodeFrame,
@@ -392,7 +393,9 @@ export class Link {
     for (const message of messages) {
       if (message.kind !== 'features') continue;
       this.#isSupported ||= message.features.includes(wholeFeature);
-      this.#acceptsNewFields ||= [forceFeature, rulesFeature].every((one) => message.features.includes(one));
+      this.#acceptsNewFields ||= [forceFeature, rulesFeature, afterRevisionsFeature].every((one) =>
+        message.features.includes(one),
+      );
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
@@ -498,6 +501,10 @@ function isUrgent(message: ClientMessage): boolean {
 /** Removes the fields that a node of 0.5 rejects. Such a node has no protections or freezes, and forces every change of members. */
 function forPreviousRelease(message: ClientMessage): ClientMessage {
   if (message.kind !== 'request') return message;
+  if (message.operation.kind === 'history') {
+    const { afterRevisions: _, ...operation } = message.operation;
+    return { ...message, operation };
+  }
   if (message.operation.kind !== 'changeMembers')
     return { ...message, operation: withoutRuleFields(message.operation) };
   const { force: _, ...operation } = message.operation;

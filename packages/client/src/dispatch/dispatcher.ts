@@ -108,6 +108,11 @@ export class Dispatcher {
     return this.#connector.current?.url ?? null;
   }
 
+  /** The life of the region, as the connected node announces it. */
+  get life(): number | null {
+    return this.#connector.current?.life ?? null;
+  }
+
   get isUp(): boolean {
     return this.#connector.current !== null;
   }

@@ -16,6 +16,7 @@ import { RegionSelector, type RegionSelectorOptions } from './region-selector.ts
 import { RegionProber, type RegionProberOptions } from './region-prober.ts';
 import { refusalOfSize } from '../sizes.ts';
 import { SessionToken } from '../session/token.ts';
+import type { RegionIdentity } from '../types.ts';
 
 export interface RegionsOptions extends DispatcherOptions, RegionSelectorOptions, Omit<RegionProberOptions, 'link'> {
   readonly endpoints: readonly string[];
@@ -143,6 +144,13 @@ export class Regions {
   /** The home region, or `''` until it has been chosen. */
   get home(): RegionId {
     return this.#selector.home ?? this.#options.pinned?.region ?? ('' as RegionId);
+  }
+
+  /** Null while no node of the home region is connected. */
+  get homeIdentity(): RegionIdentity | null {
+    const { isUp, welcome, life } = this.#lanes.get(this.home) ?? this.#current;
+    if (!isUp || welcome?.region !== this.home || life === 0) return null;
+    return { cluster: welcome.cluster, region: welcome.region, life, initialPartitions: welcome.partitionCount };
   }
 
   get failover(): boolean {

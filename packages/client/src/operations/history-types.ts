@@ -22,6 +22,11 @@ export interface HistoryOptions<F extends Form = Form> extends ConsistencyOption
   readonly limit?: number;
   /** The `next` of the previous page. */
   readonly before?: string;
+  /**
+   * With `prefix`: a revision for each partition, by its number, as `db.historyStatus()` returns them. The node then searches only the
+   * later revisions. A node of 0.5 ignores this option, so also compare the revisions of the entries.
+   */
+  readonly afterRevisions?: readonly number[];
 }
 
 /** One change of a register. */

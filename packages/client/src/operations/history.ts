@@ -28,7 +28,7 @@ import type {
 
 const pageLimitDefault = 256;
 const callNames = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions'];
-const historyNames = ['prefix', 'since', 'limit', 'before', 'consistent', 'as', ...callNames];
+const historyNames = ['prefix', 'since', 'limit', 'before', 'afterRevisions', 'consistent', 'as', ...callNames];
 const diffNames = ['prefix', 'revision', 'time', 'as', ...callNames];
 const rollbackNames = ['dryRun', 'atomic', 'all', 'ifVersion', 'message', 'skipSchema', 'bypass', ...diffNames];
 
@@ -39,13 +39,14 @@ export async function readHistory<F extends Form>(
   options: HistoryOptions<F>,
 ): Promise<HistoryPage<ValueOf<F>>> {
   checkKnownOptions(options, historyNames);
-  const { prefix = false, consistent = true, since, limit = pageLimitDefault } = options;
+  const { prefix = false, consistent = true, since, afterRevisions, limit = pageLimitDefault } = options;
   const form = options.as ?? ('text' as F);
   const query = {
     key: checkName(key, prefix),
     prefix,
     consistent,
     ...(since != null && { sinceMs: timeOf(since, 'since') }),
+    ...(afterRevisions !== undefined && { afterRevisions }),
   };
   const wanted = Math.min(limit, calls.limits?.listLimitMax ?? limit);
   // Access rules can empty a page, so the call continues until it has something to return.
@@ -151,19 +152,24 @@ export async function switchHistory(calls: CallRunner, enabled: boolean, options
   return historyStatusOf(answerOf(await calls.ask({ kind: 'setHistory', enabled }, options), 'historyStatus'));
 }
 
-/** Implements `Client.get` with the option `revision`. */
-export async function getAtRevision<F extends Form>(
+/** Implements `Client.get` with the option `revision` or `time`. */
+export async function getPastValue<F extends Form>(
   calls: CallRunner,
   key: string,
-  options: GetOptions<F> & { readonly revision: number },
+  options: GetOptions<F>,
 ): Promise<Response<ValueOf<F>>> {
-  const { revision, consistent = true } = options;
-  const query = { key, prefix: false, after: '', limit: 1, consistent, changedOnly: false, revision };
+  const { revision, time, consistent = true } = options;
+  const point = {
+    ...(revision != null && { revision }),
+    // A region that was filled from another one would otherwise claim that the key did not exist.
+    ...(time != null && { timeMs: timeOf(time, 'time'), recordedOnly: true as const }),
+  };
+  const query = { key, prefix: false, after: '', limit: 1, consistent, changedOnly: false, ...point };
   const { settlement, region } = await calls.ask({ kind: 'range', ...query }, options);
   const page = settlement.kind === 'expired' ? null : expect(settlement.answer, 'range');
   const { value = null, version = null, purged = false } = page?.entries[0] ?? {};
-  if (purged)
-    throw new SkerryError({ code: 'HISTORY_TRIMMED', detail: `the value at revision ${revision} was purged` });
+  const when = revision == null ? 'that time' : `revision ${revision}`;
+  if (purged) throw new SkerryError({ code: 'HISTORY_TRIMMED', detail: `the value at ${when} was purged` });
   const timeout = page?.timeout ?? true;
   return responseIn(options.as ?? ('text' as F))({ valid: !timeout, timeout, value, version, region });
 }

@@ -33,7 +33,9 @@ export class Stop extends Error {
 export function writeAbort(store: RolloutStore, id: string, cause: AbortCause): Promise<boolean> {
   const { code, commit } = cause;
   const attribution = store.attribution();
-  const then = [{ set: store.keys.abort(id), value: JSON.stringify({ ...cause, ...attribution }) }];
+  const then = [
+    { set: store.keys.abort(id), value: JSON.stringify({ ...cause, ...attribution, region: store.region }) },
+  ];
   const verdict: AbortRecord = { code, reason: replacedReason, ...(commit && { commit }), ...attribution };
   if (verdictCodes.includes(code)) then.push({ set: store.keys.verdict(id, code), value: JSON.stringify(verdict) });
   return store.write({ if: store.notEnded(id), then });
@@ -70,7 +72,7 @@ export async function writePromotion(
   const kept = all.filter(({ isStored }) => isStored).map((change) => ({ key: change.key, version: change.version }));
   const promotion = {
     set: store.keys.promotion(id),
-    value: JSON.stringify({ ...store.attribution(), forced: false, ...remarks }),
+    value: JSON.stringify({ ...store.attribution(), region: stored.region ?? store.region, forced: false, ...remarks }),
   };
   const isWritten = await store.write(
     {

@@ -71,7 +71,12 @@ export interface ValueHash {
   readonly hash: string | null;
 }
 
-export interface SummaryRecord extends Attribution {
+/** The region in which a record was written. A controller of 0.5 does not record it. */
+interface Located {
+  readonly region?: string;
+}
+
+export interface SummaryRecord extends Attribution, Located {
   readonly stages: readonly string[];
   readonly keyCount: number;
   /** The hash of the git commit that started the rollout. A controller of 0.5 records neither it nor `hashes`. */
@@ -124,7 +129,7 @@ export interface FailedInstance {
   readonly afterMs: number | null;
 }
 
-export interface AbortRecord extends RolloutAbort {
+export interface AbortRecord extends RolloutAbort, Located {
   /** The stage that was running; 0 before the first. */
   readonly stage?: number;
   readonly instance?: FailedInstance;
@@ -134,7 +139,7 @@ export interface AbortRecord extends RolloutAbort {
   readonly commit?: string;
 }
 
-export interface PromotionRecord extends RolloutPromotion {
+export interface PromotionRecord extends RolloutPromotion, Located {
   /** True if an operator forced the promotion. A controller of 0.4 does not record this. */
   readonly forced?: boolean;
   /** The changed keys that an instance would run, and that none had confirmed. */

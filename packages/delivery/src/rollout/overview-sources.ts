@@ -1,3 +1,4 @@
+import { compareText } from '@skerry/base';
 import { SkerryError, type Page, type WatchBatch } from '@skerry/client';
 import {
   parseRecordKey,
@@ -177,6 +178,12 @@ export interface InstanceCounts {
   readonly unknown: number;
 }
 
+export type UnhealthyInstance = Pick<InstanceReport, 'name' | 'region' | 'reason'>;
+
+function isUnhealthy({ state, recovering }: InstanceReport): boolean {
+  return state === 'unhealthy' || recovering === true;
+}
+
 /** The report records of one prefix. */
 export class Reports implements Collector {
   /** By the name of the record, as are the failures and heartbeats. */
@@ -228,6 +235,17 @@ export class Reports implements Collector {
     return backlogOf(this.#instances.values(), reachable);
   }
 
+  /** The instances that {@link count} counts as unhealthy, by name. */
+  unhealthy(reachable: ReadonlySet<string>): UnhealthyInstance[] {
+    const superseded = supersededProcesses(this.#instances.values());
+    return [...this.#instances.values()]
+      .filter(
+        (report) => isUnhealthy(report) && !superseded.has(report.process) && reachable.has(servingRegion(report)),
+      )
+      .map(({ name, region, reason }) => ({ name, region, reason }))
+      .sort((a, b) => compareText(a.name, b.name));
+  }
+
   count(reachable: ReadonlySet<string>): InstanceCounts {
     const superseded = supersededProcesses(this.#instances.values());
     const counts = { instances: 0, baking: 0, unhealthy: 0, unknown: 0 };
@@ -235,7 +253,7 @@ export class Reports implements Collector {
       if (superseded.has(report.process)) continue;
       counts.instances++;
       if (!reachable.has(servingRegion(report))) counts.unknown++;
-      else if (report.state === 'unhealthy' || report.recovering === true) counts.unhealthy++;
+      else if (isUnhealthy(report)) counts.unhealthy++;
       else if (report.state === 'baking') counts.baking++;
     }
     return counts;

@@ -13,6 +13,7 @@ import {
   type InstanceCounts,
   type ScanPage,
   type Source,
+  type UnhealthyInstance,
 } from './overview-sources.ts';
 import { sleep, type RolloutCallOptions, type RolloutClient } from './store.ts';
 
@@ -26,7 +27,7 @@ import { sleep, type RolloutCallOptions, type RolloutClient } from './store.ts';
  * A transaction could read many prefixes in one request. However, it would lock their keys, and could thereby delay an abort.
  */
 
-export type { InstanceCounts, LastApply };
+export type { InstanceCounts, LastApply, UnhealthyInstance };
 
 export interface Overview {
   /** False below cluster version 0.4, which has no prefixes. */
@@ -42,6 +43,8 @@ export interface PrefixOverview extends InstanceCounts {
   /** The number of instances that should be registered. */
   readonly expected: number;
   readonly backlog: Backlog;
+  /** Present with the option `namesUnhealthy`. */
+  readonly unhealthyInstances?: readonly UnhealthyInstance[];
   /** Null if there is no apply record, and `unreadable` if this release cannot decode it. */
   readonly applied: LastApply | 'unreadable' | null;
   /** The last rollout. It is `unknown` until it has been read. */
@@ -67,6 +70,8 @@ export interface EndedOverview {
 export interface OverviewOptions extends RolloutCallOptions {
   /** The shortest time between two results. The intervals of all reads are multiples of it. The default is 500. */
   readonly tickMs?: number;
+  /** If true, each prefix lists its unhealthy instances. The default is false, which keeps the results of a large fleet small. */
+  readonly namesUnhealthy?: boolean;
   /** Milliseconds since the Unix epoch. The default is `Date.now`. */
   readonly wallClock?: () => number;
 }
@@ -132,6 +137,7 @@ const noReports = new Reports();
 class Follower {
   readonly #source: Source;
   readonly #wallClock: () => number;
+  readonly #namesUnhealthy: boolean;
   readonly #stop = new AbortController();
   readonly #mirrors: { readonly apply: Mirror<AppliedState>; readonly report: Mirror<Reports> };
   readonly #known = new Map<string, Known>();
@@ -152,10 +158,12 @@ class Follower {
   /** The tick at which each kind of read is due. A listing is needed only for prefixes that the token may not watch. */
   readonly #due = { regions: 0, scan: 0, open: 0, listing: Infinity };
 
-  constructor(db: RolloutClient, { blocking = true, timeoutMs, signal, wallClock = Date.now }: OverviewOptions) {
+  constructor(db: RolloutClient, options: OverviewOptions) {
+    const { blocking = true, timeoutMs, signal, wallClock = Date.now, namesUnhealthy = false } = options;
     const source = { db, call: { blocking, ...(timeoutMs !== undefined && { timeoutMs }), signal: this.#stop.signal } };
     this.#source = source;
     this.#wallClock = wallClock;
+    this.#namesUnhealthy = namesUnhealthy;
     this.#mirrors = {
       apply: new Mirror(source, 'apply', () => new AppliedState()),
       report: new Mirror(source, 'report', () => new Reports()),
@@ -323,6 +331,11 @@ class Follower {
       this.#hasScanned && this.#unlisted().length === 0 && rows.every(({ rollout }) => rollout.state !== 'unknown');
     const prefixes = rows
       .filter(({ applied, instances, rollout }) => applied !== null || instances > 0 || rollout.state === 'open')
+      .map((row) =>
+        this.#namesUnhealthy
+          ? { ...row, unhealthyInstances: this.#reportsOf(row.prefix).unhealthy(this.#reachable) }
+          : row,
+      )
       .sort((a, b) => compareText(a.prefix, b.prefix));
     return { isSupported: true, isComplete, prefixes };
   }

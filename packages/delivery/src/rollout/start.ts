@@ -213,6 +213,7 @@ function writesOf(
   const { id, stages } = start;
   const summary: SummaryRecord = {
     ...by,
+    region: start.region ?? store.region,
     stages: stages.map(stageText),
     keyCount: changes.length,
     commit,

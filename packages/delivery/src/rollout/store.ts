@@ -80,6 +80,11 @@ export class RolloutStore {
     return { author: this.options.author ?? null, timeMs: (this.options.wallClock ?? Date.now)() };
   }
 
+  /** The region that serves the calls at present. */
+  get region(): string {
+    return this.db.connection?.region ?? this.db.home;
+  }
+
   async get(key: string): Promise<Stored | null> {
     const { value, version, timeout } = await this.db.get(key, { ...this.#call, as: 'bytes' });
     if (timeout) throw this.#timeout();
@@ -242,7 +247,7 @@ export function countOfUp(regions: readonly RegionStatus[]): RegionCount {
 }
 
 /** Rejects with `ABORTED` when the signal aborts. */
-export function sleep({ runtime }: RolloutClient, delayMs: number, signal?: AbortSignal): Promise<void> {
+export function sleep({ runtime }: Pick<Client, 'runtime'>, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const stop = (): void => {
       cancel();

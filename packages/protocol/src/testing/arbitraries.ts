@@ -205,7 +205,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('addNonVoter'), region, urls: few(text) }),
   fc.record({ kind: kind('forceVoters'), region, voting: fc.boolean() }),
   fc.record({ kind: kind('replicated') }),
-  record({ kind: kind('history'), ...historyQuery }, { sinceMs: uint, before: text }),
+  record({ kind: kind('history'), ...historyQuery }, { sinceMs: uint, before: text, afterRevisions: few(uint) }),
   record(
     { kind: kind('range'), ...historyQuery, after: text, changedOnly: fc.boolean() },
     { revision: uint, timeMs: uint, recordedOnly: fc.constant(true as const) },

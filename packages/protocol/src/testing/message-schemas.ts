@@ -254,6 +254,7 @@ const operation = z.discriminatedUnion('kind', [
     kind: z.literal('history'),
     ...historyQuery,
     sinceMs: uint.exactOptional(),
+    afterRevisions: z.array(uint).exactOptional(),
     before: text.exactOptional(),
   }),
   z.strictObject({

@@ -216,7 +216,8 @@ function* changesOfPrefix(state: StateMachine, operation: HistoryOperation & Nar
   const reader = new HistoryReader(state);
   /** For each key that was listed, the version that its next entry wrote. */
   const versions: Map<string, RegisterVersion | null> = new Map();
-  for (const changes of reader.changesDescending(isListed, from, operation.sinceMs ?? 0)) {
+  const end = { sinceMs: operation.sinceMs ?? 0, after: operation.afterRevisions?.[state.partition] ?? 0 };
+  for (const changes of reader.changesDescending(isListed, from, end)) {
     for (const change of changes) {
       const { key, revision } = change;
       const known = versions.get(key);

@@ -1,4 +1,5 @@
 import { hashText, partitionId, replicaId, type PartitionId, type ReplicaId } from '@skerry/base';
+import { parentPartition } from '@skerry/api';
 import type { Dot } from '@skerry/crdt';
 
 /**
@@ -63,9 +64,8 @@ export function sliceOf(number: number, roots: number): Slice {
 
 /** The hash range whose split created the partition `id`, which must not be an initial partition. */
 export function parentOf(id: number, roots: number): Slice {
-  let modulus = roots;
-  while (2 * modulus <= id) modulus *= 2;
-  return { id: partitionId(id - modulus), modulus };
+  const parent = parentPartition(id, roots);
+  return { id: partitionId(parent), modulus: id - parent };
 }
 
 /**

@@ -8,7 +8,8 @@ import { withVoters } from '../voters/plan.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
 
-interface ScriptedOptions extends Pick<Plan, 'timing'>, Partial<Pick<Plan, 'limits'>> {
+interface ScriptedOptions
+  extends Pick<Plan, 'timing'>, Partial<Pick<Plan, 'limits' | 'nodeCount' | 'partitionCount' | 'history'>> {
   readonly seed?: number;
   /** If true, the regions start with the current cluster version. Otherwise they stay at 0.3. */
   readonly isNew?: boolean;
@@ -16,7 +17,7 @@ interface ScriptedOptions extends Pick<Plan, 'timing'>, Partial<Pick<Plan, 'limi
 
 const delayMs = { min: 40, max: 40 };
 
-/** Regions of one node, with round trips of 80 ms and no random faults. */
+/** Regions of one node by default, with round trips of 80 ms and no random faults. */
 export class ScriptedCluster {
   readonly system: System;
   readonly #doors: ClientListeners;
@@ -24,15 +25,17 @@ export class ScriptedCluster {
   readonly #processes: RoamingProcess[] = [];
   readonly #processOf: Map<Client, RoamingProcess> = new Map();
 
-  constructor(regionCount: number, { seed = 1, timing, limits = {}, isNew = false }: ScriptedOptions) {
+  constructor(regionCount: number, options: ScriptedOptions) {
+    const { seed = 1, timing, limits = {}, isNew = false, nodeCount = 1, partitionCount = 2, history } = options;
     this.#random = new SeededRandom(seed);
     const { replication: _, splits: __, ...upgraded } = withVoters(drawWorld(1, new SeededRandom(1)));
     const { finalizeShare: _finalize, legacyRuleShare: _legacyRule, ...created } = upgraded;
     const drawn = isNew ? created : upgraded;
     const plan = {
       ...drawn,
-      nodeCount: 1,
-      partitionCount: 2,
+      nodeCount,
+      partitionCount,
+      ...(history && { history }),
       others: Array.from({ length: regionCount - 1 }, () => ({ nodeCount: 1, spareCount: 0, clientCount: 0 })),
       timing,
       limits,

@@ -86,15 +86,18 @@ export class HistoryReader {
     return at === null || at <= this.#history.meta.oldestRevision ? null : this.change(key, at);
   }
 
-  /** Yields the kept changes of the listed keys from `revision` down to the time `sinceMs`, one chunk at a time. */
+  /** Yields the kept changes of the listed keys from `revision` down to the time `sinceMs` or the revision `after`, one chunk at a time. */
   *changesDescending(
     isListed: (key: string) => boolean,
     revision: number,
-    sinceMs: number,
+    { sinceMs, after }: { readonly sinceMs: number; readonly after: number },
   ): Generator<readonly TimedChange[], void, undefined> {
     for (let at = this.#chunkBefore(chunkNamePrefix(revision + 1)); at !== null; at = this.#chunkBefore(at.name)) {
       if (at.chunk.wallMs < sinceMs || at.chunk.lastRevision <= this.#history.meta.oldestRevision) return;
-      const changes = this.#changesIn(at.chunk, isListed).filter((change) => change.revision <= revision);
+      if (at.chunk.lastRevision <= after) return;
+      const changes = this.#changesIn(at.chunk, isListed).filter(
+        (one) => one.revision <= revision && one.revision > after,
+      );
       yield changes.reverse();
     }
   }

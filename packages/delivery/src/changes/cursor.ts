@@ -1,0 +1,82 @@
+import { utf8Encode } from '@skerry/base';
+import type { RegionIdentity } from '@skerry/client';
+import { DeliveryError } from '../errors.ts';
+import { hashOf } from '../record.ts';
+import type { RolloutPosition } from './rollout-position.ts';
+import type { HistoryPosition } from './writes.ts';
+
+/* A cursor is JSON in base64url, followed by a checksum of that JSON and of the prefix. */
+
+export interface Cursor {
+  readonly origin: Pick<RegionIdentity, 'cluster' | 'region' | 'life'>;
+  readonly history: HistoryPosition;
+  readonly rollouts: RolloutPosition;
+}
+
+type Fields = readonly [
+  format: number,
+  cluster: string,
+  region: string,
+  life: number | null,
+  history: HistoryPosition,
+  settledMs: number,
+  count: number,
+  listed: readonly string[],
+  unlisted: readonly string[],
+];
+
+const format = 1;
+
+export function encodeCursor({ origin, history, rollouts }: Cursor, prefix: string): string {
+  const { settledMs, count, listed, unlisted } = rollouts;
+  const fields: Fields = [
+    format,
+    origin.cluster,
+    origin.region,
+    origin.life,
+    history,
+    settledMs,
+    count,
+    listed,
+    unlisted,
+  ];
+  const body = urlSafe(btoa(JSON.stringify(fields)));
+  return `${body}.${checksumOf(body, prefix)}`;
+}
+
+export function decodeCursor(text: string, prefix: string): Cursor {
+  const [body = ''] = text.split('.', 1);
+  const fields = text === `${body}.${checksumOf(body, prefix)}` ? parse(body) : null;
+  if (fields?.[0] !== format) throw refusal(`is damaged, or was not printed for the prefix ${JSON.stringify(prefix)}`);
+  const [, cluster, region, life, history, settledMs, count, listed, unlisted] = fields;
+  return { origin: { cluster, region, life }, history, rollouts: { settledMs, count, listed, unlisted } };
+}
+
+/** Throws unless the cursor's revisions are those of this region. A node of 0.5 does not report its life, so that is not compared. */
+export function requireOrigin({ origin }: Cursor, { cluster, region, life }: RegionIdentity): void {
+  if (origin.cluster !== cluster) throw refusal(`belongs to the cluster ${origin.cluster}, and this is ${cluster}`);
+  if (origin.region !== region)
+    throw refusal(`belongs to ${origin.region}, and this is ${region}`, `connect to ${origin.region}, or `);
+  if (origin.life !== null && life !== null && origin.life !== life)
+    throw refusal(`belongs to another region named ${region}, or to the time before this one was rebuilt or restored`);
+}
+
+function refusal(problem: string, remedy = ''): DeliveryError {
+  return new DeliveryError('BAD_CURSOR', `the cursor ${problem}; ${remedy}start again from a time, without the cursor`);
+}
+
+function parse(body: string): Fields | null {
+  try {
+    return JSON.parse(atob(body.replaceAll('-', '+').replaceAll('_', '/'))) as Fields;
+  } catch {
+    return null;
+  }
+}
+
+function checksumOf(body: string, prefix: string): string {
+  return urlSafe(hashOf(utf8Encode(`${body}.${prefix}`)).slice(0, 8));
+}
+
+function urlSafe(base64: string): string {
+  return base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+}

@@ -1,0 +1,93 @@
+import { listText } from '../rollout/reasons.ts';
+
+/* The model that `skerry changes` and the console show. Names and messages in it are untrusted text. It never has a value. */
+
+export type ChangeLineKind = 'write' | 'rollout-started' | 'rollout-promoted' | 'rollout-aborted' | 'gap';
+
+/** Says that changes may be missing before the lines that follow. */
+export interface ChangeGap {
+  /**
+   * - `history-off`: the region records no history, so only rollouts are listed.
+   * - `history-trimmed`: the history does not reach back far enough.
+   * - `too-many`: only the newest writes were read.
+   * - `rollouts-trimmed`: a prefix has had more rollouts than it keeps.
+   * - `rollouts-late`: records have appeared with times that the cursor had passed.
+   */
+  readonly reason: 'history-off' | 'history-trimmed' | 'too-many' | 'rollouts-trimmed' | 'rollouts-late';
+  /** The same as a sentence. */
+  readonly detail: string;
+}
+
+/** Adjacent writes with the same region, author and message, the start or end of a rollout, or a gap. */
+export interface ChangeLine {
+  readonly kind: ChangeLineKind;
+  /**
+   * In milliseconds since the Unix epoch. For writes, it is when the queried region committed the last one. For a gap, it is when
+   * the kept changes begin, or null if that is unknown.
+   */
+  readonly timeMs: number | null;
+  /** The region where the change was made, or null if it is unknown. */
+  readonly region: string | null;
+  /** The name of the access token. */
+  readonly author: string | null;
+  /** The message, without the part that names a bypass. */
+  readonly message: string | null;
+  /** The hash of a git commit. A message has only its first digits. */
+  readonly commit: string | null;
+  /** The reason that was given for bypassing a protection or a freeze. */
+  readonly bypass: string | null;
+  /** The keys that changed, or that a rollout's candidate changes, in order. A controller of 0.5 does not record the latter. */
+  readonly keys: readonly string[];
+  /** The keys among `keys` that were deleted. */
+  readonly deleted: readonly string[];
+  readonly rollout: {
+    readonly id: string;
+    readonly prefix: string;
+    /** Why it ended, such as `passed`, `forced`, `operator` or `instance-failed`. It is null for a start. */
+    readonly reason: string | null;
+    /** The instance whose failure ended it. */
+    readonly instance: string | null;
+  } | null;
+  readonly gap: ChangeGap | null;
+}
+
+/** A line of this kind, whose other fields are empty. */
+export function emptyLine(kind: ChangeLineKind): ChangeLine {
+  const attribution = { region: null, author: null, message: null, commit: null, bypass: null };
+  return { kind, timeMs: null, ...attribution, keys: [], deleted: [], rollout: null, gap: null };
+}
+
+export function gapLine(reason: ChangeGap['reason'], detail: string, timeMs: number | null = null): ChangeLine {
+  return { ...emptyLine('gap'), timeMs, gap: { reason, detail } };
+}
+
+/** The hash at the start of a message, where `apply` puts it. A longer number, such as a date, is not taken for one. */
+export function commitIn(message: string | null): string | null {
+  return /^(?:\d{7}|(?!\d+\b)[0-9a-f]{7,64})(?= |$)/.exec(message ?? '')?.[0] ?? null;
+}
+
+/** Describes a line in one sentence, without its time and region. Escape the result before you show it. */
+export function changeText(line: ChangeLine): string {
+  const { author, message, commit, bypass, gap } = line;
+  if (gap !== null) return `Gap: ${gap.detail}`;
+  const notes = [
+    ...(commit === null || message?.startsWith(commit.slice(0, 7)) === true ? [] : [`commit ${commit.slice(0, 7)}`]),
+    ...(bypass === null ? [] : [`bypass: ${bypass}`]),
+  ];
+  // The notes precede the message, so that a long message cannot push them out of sight.
+  const head = `${author ?? '(no author)'} ${actionText(line)}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
+  return message ? `${head}: ${message}` : head;
+}
+
+function actionText({ kind, keys, deleted, rollout }: ChangeLine): string {
+  if (rollout === null) {
+    const gone = new Set(deleted);
+    const written = keys.filter((key) => !gone.has(key));
+    const changes = written.length > 0 ? [`changed ${listText(written)}`] : [];
+    return [...changes, ...(gone.size > 0 ? [`deleted ${listText(deleted)}`] : [])].join(', and ');
+  }
+  const name = `the rollout ${rollout.id} of ${rollout.prefix}`;
+  if (kind === 'rollout-started') return `started ${name}${keys.length > 0 ? ` for ${listText(keys)}` : ''}`;
+  if (kind === 'rollout-promoted') return `promoted ${name}${rollout.reason === 'forced' ? ' by force' : ''}`;
+  return `aborted ${name} [${rollout.reason}${rollout.instance === null ? '' : ` on ${rollout.instance}`}]`;
+}

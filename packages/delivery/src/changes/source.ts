@@ -1,0 +1,22 @@
+import type { CallOptions, Client } from '@skerry/client';
+import type { RolloutCallOptions } from '../rollout/store.ts';
+
+/** The calls of a client that the list of changes uses. */
+export type ChangesClient = Pick<
+  Client,
+  'get' | 'list' | 'entries' | 'history' | 'historyStatus' | 'regions' | 'homeIdentity' | 'runtime'
+>;
+
+/** The changes under one prefix, as the home region has them. */
+export interface Source {
+  readonly db: ChangesClient;
+  readonly prefix: string;
+  readonly call: CallOptions;
+}
+
+export function sourceOf(db: ChangesClient, prefix: string, options: RolloutCallOptions): Source {
+  const { blocking = true, timeoutMs, signal } = options;
+  // Each region has its own history, so the records of rollouts must come from the same one.
+  const call = { blocking, regions: 1, failover: false, ...(timeoutMs !== undefined && { timeoutMs }) };
+  return { db, prefix, call: { ...call, ...(signal && { signal }) } };
+}
