@@ -13,6 +13,7 @@ const terminal: Terminal = {
   env: {},
   interrupted: new AbortController().signal,
   trapAllSignals: () => {},
+  divertSignals: () => {},
   ignoreOutputErrors: () => {},
   ask: () => Promise.resolve(null),
   input: async function* () {},

@@ -43,7 +43,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
       load: async () => (await import('./commands/freeze.ts')).freezeCommand,
     },
     agent: {
-      about: 'keep a prefix as files, reload an application, and take part in staged rollouts',
+      about: 'keep a prefix as files, reload or run an application, and take part in staged rollouts',
       load: async () => (await import('./commands/agent.ts')).agentCommand,
     },
     schema: {
@@ -302,7 +302,7 @@ async function reportTypedError(error: SkerryError, terminal: Terminal): Promise
   return httpStatus === 404 || httpStatus === 409 || httpStatus === 412 ? exitCode.refused : exitCode.failure;
 }
 
-/** Only a node uses exit codes from this value up. They force an exit, because a stalled disk can keep handles open. */
+/** A node uses exit codes from this value up. They force an exit, because a stalled disk can keep handles open. */
 const nodeExitCodeMin = 64;
 
 /** The program's entry point. Runs the command line of this process. */

@@ -23,6 +23,22 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect([host.content(), host.loaded]).toEqual([A, [A]]);
   });
 
+  test('with a budget, stored values become the version on disk only when they are kept', async () => {
+    const host = hostOf(layout, { hasBudget: true });
+    await host.start();
+    await host.installer.activate(versionOf(A));
+    // Without a version to return to, the application keeps its files.
+    expect([(await host.start()).initial, host.content()]).toEqual([undefined, A]);
+    await host.install(A);
+    await host.installer.activate(versionOf(B));
+    expect(host.content()).toEqual(B);
+    await host.start();
+    expect(host.content()).toEqual(A);
+    await host.install(B);
+    await host.start();
+    expect(host.content()).toEqual(B);
+  });
+
   test('a candidate that fails its check is removed from the disk', async () => {
     const host = hostOf(layout);
     await host.start({ check: 'grep -q A "$SKERRY_DIR/main"' });

@@ -25,7 +25,9 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly check: string | undefined;
   /** The time limit of each run of `check`. */
   readonly timeoutMs: number;
-  /** Null without `--reload`. */
+  /** If true, only `keep` records new stored values, because they are not good until the application has started on them. */
+  readonly hasBudget?: boolean;
+  /** Null without `--reload`, and with a command, whose supervisor decides about reloads. */
   readonly reloader: Pick<Reloader, 'prepare' | 'awaitEarlier' | 'run'> | null;
   /** Absent without `--cache`. */
   readonly cache?: VersionCache | undefined;
@@ -207,10 +209,12 @@ export class Installer {
 
   async #install(version: PrefixVersion): Promise<void> {
     const content = this.#valid(version);
-    if (version.rollout === null) return this.#directory.installStored(content, this.#originOf(version));
+    const isStored = version.rollout === null;
+    if (isStored && (this.#options.hasBudget !== true || this.#directory.isRecorded(content)))
+      return this.#directory.installStored(content, this.#originOf(version));
     await this.#directory.state.ensure();
     await this.#options.reloader?.prepare();
-    await this.#directory.installCandidate(content);
+    await this.#directory.installCandidate(content, { isStored });
   }
 
   async #reload(fields: object): Promise<void> {

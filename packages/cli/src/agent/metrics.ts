@@ -9,6 +9,10 @@ export interface AgentStatus {
   readonly status: InstanceStatus | null;
   readonly sinceContactMs: number | null;
   readonly repairs: number;
+  /** Null without a budget. */
+  readonly startFailures: number | null;
+  /** Null without a command. */
+  readonly restarts: number | null;
 }
 
 export interface MetricsAddress {
@@ -31,12 +35,22 @@ export async function serveMetrics(address: MetricsAddress, status: () => AgentS
   return () => server.close().closeAllConnections();
 }
 
-function registryOf({ status, sinceContactMs, repairs }: AgentStatus): Registry {
+function registryOf({ status, sinceContactMs, repairs, startFailures, restarts }: AgentStatus): Registry {
   const registry = new Registry();
   const gauge = (name: keyof typeof agentMetricHelp, ...labelNames: string[]): Gauge =>
     new Gauge({ name: `skerry_${name}`, help: agentMetricHelp[name], labelNames, registers: [registry] });
-  const help = agentMetricHelp.agent_repairs_total;
-  new Counter({ name: 'skerry_agent_repairs_total', help, registers: [registry] }).inc(repairs);
+  const count = (name: keyof typeof agentMetricHelp, value: number): void =>
+    new Counter({ name: `skerry_${name}`, help: agentMetricHelp[name], registers: [registry] }).inc(value);
+  count('agent_repairs_total', repairs);
+  if (restarts !== null) count('agent_command_restarts_total', restarts);
+  if (startFailures !== null) {
+    count('agent_start_failures_total', startFailures);
+    gauge('agent_switched_without_slot').set(Number(status?.withoutSlot === true));
+    gauge('agent_slot_held').set(Number(status?.hasSlot === true));
+    const byReason = gauge('agent_waiting', 'reason');
+    for (const reason of ['slot', 'start', 'failure', 'quorum'])
+      byReason.set({ reason }, Number(reason === status?.waiting));
+  }
   if (sinceContactMs !== null) gauge('agent_last_contact_timestamp_seconds').set((Date.now() - sinceContactMs) / 1_000);
   if (status === null) return registry;
   const { version, keyVersion, rollout, state } = status;

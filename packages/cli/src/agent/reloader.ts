@@ -87,19 +87,19 @@ export class Reloader {
     return true;
   }
 
-  /** Runs one reload with `SKERRY_DIR` set to `directory`. Rejects with the reason. */
-  run(directory: string): Promise<void> {
-    const run = this.#lastRun.then(() => this.#run(directory));
+  /** Runs one reload with `SKERRY_DIR` set to `directory`, and with these further variables. Rejects with the reason. */
+  run(directory: string, variables: HookOptions['env'] = {}): Promise<void> {
+    const run = this.#lastRun.then(() => this.#run({ ...variables, SKERRY_DIR: directory }));
     this.#lastRun = run.catch(() => {});
     return run;
   }
 
-  async #run(directory: string): Promise<void> {
+  async #run(variables: HookOptions['env']): Promise<void> {
     const { command, timeoutMs, output } = this.#options;
     await this.prepare();
     if ((await this.awaitEarlier()) && this.#isReloading())
       throw new Error('reload cannot start: the reload of an earlier agent could not be killed; end that process');
-    const env = { ...this.#options.env, SKERRY_DIR: directory };
+    const env = { ...this.#options.env, ...variables };
     await runHook(command, { name: 'reload', env, timeoutMs, output, mayDetach: true, guard: this.#watch });
   }
 

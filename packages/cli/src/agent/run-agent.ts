@@ -11,23 +11,29 @@ import {
   type RolloutOptions,
 } from '@skerry/config';
 import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
 import { CommandOutput } from './command-output.ts';
+import { Supervision } from './command/supervision.ts';
 import { decrypterOf, formatsOf, type DecryptionOptions } from './decryption.ts';
 import { directoryWarnings } from './directory-warnings.ts';
 import { probeHealth } from './hooks.ts';
-import { describeVersion, Installer, type Inheritance, type InstallerOptions } from './installer.ts';
+import { Installer, type Inheritance, type InstallerOptions } from './installer.ts';
 import { needsHome, prefixesOf } from './layers.ts';
 import type { MetricsAddress } from './metrics.ts';
 import { Reloader } from './reloader.ts';
+import type { RestartOptions } from './restart-flags.ts';
 import { requireSops } from './sops.ts';
+import { StatusLog } from './status-log.ts';
 import { VersionCache } from './version-cache.ts';
 import { VersionedDirectory, type DirectoryOptions } from './versioned-directory.ts';
 
 export interface AgentOptions
   extends
-    Omit<InstallerOptions, 'reloader' | 'onRepair' | 'decrypts' | 'output'>,
+    Omit<InstallerOptions, 'reloader' | 'onRepair' | 'decrypts' | 'output' | 'hasBudget'>,
     Omit<DirectoryOptions, 'onCleanupError' | 'decrypts'>,
     DecryptionOptions,
+    RestartOptions,
+    Pick<Terminal, 'divertSignals'>,
     Omit<RolloutOptions, 'health'> {
   readonly dir: string;
   /** The value of `--cache`. */
@@ -47,7 +53,14 @@ export interface AgentOptions
  * Problems of these kinds are separate events, so each is logged. Other kinds recur with each retry, and are logged
  * only when their message changes.
  */
-const eventKinds: ReadonlySet<InstanceProblem['kind']> = new Set(['candidate', 'repair', 'reset', 'empty']);
+const eventKinds: ReadonlySet<InstanceProblem['kind']> = new Set([
+  'candidate',
+  'repair',
+  'reset',
+  'empty',
+  'start',
+  'slot',
+]);
 const withoutInit =
   'warning: as process 1, the agent cannot reap the children of commands that time out; start it with an init, as in: tini -s -- skerry agent';
 const wrongClusterRemedy =
@@ -62,8 +75,11 @@ const contactCheckMs = 500;
  */
 const signalSkewMs = 200;
 
-/** Runs until `signal` aborts or, with `--once`, until the directory has a version. */
-export async function runAgent(options: AgentOptions): Promise<void> {
+/**
+ * Runs until `signal` aborts, until the command has exited for good or, with `--once`, until the directory has a version.
+ * Resolves with the exit code.
+ */
+export async function runAgent(options: AgentOptions): Promise<number> {
   if (options.sops) await requireSops(options);
   const directory = await VersionedDirectory.open(options.dir, {
     ...options,
@@ -74,7 +90,7 @@ export async function runAgent(options: AgentOptions): Promise<void> {
   let cache: VersionCache | undefined;
   try {
     if (options.cacheDir !== undefined) cache = await VersionCache.open(options.cacheDir, options);
-    await new Agent(directory, { ...options, cache }).run();
+    return await new Agent(directory, { ...options, cache }).run();
   } finally {
     cache?.close();
     directory.close();
@@ -86,13 +102,19 @@ class Agent {
   readonly #options: AgentOptions;
   readonly #installer: Installer;
   readonly #output: CommandOutput;
+  /** Null without a command. */
+  readonly #supervision: Supervision | null;
+  readonly #hasBudget: boolean;
+  /** Aborts, with the reason, when the command has exited or cannot start, and there is no version to return to. */
+  readonly #commandEnded = new AbortController();
   #client: Client | null = null;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
   /** The number of files that are being decrypted. */
   #decrypting = 0;
   #hasExplainedSilence = false;
-  #repairs = 0;
+  /** How often each kind of problem has occurred. */
+  readonly #counts = new Map<InstanceProblem['kind'], number>();
   /**
    * The last problem of each kind since the status was last healthy. It keeps retries from logging the same problem
    * again.
@@ -106,25 +128,39 @@ class Agent {
     const stateDirectory = directory.state.path;
     const output = new CommandOutput(options.logCommandOutput ? options.log : null);
     this.#output = output;
+    const reloader = command === undefined ? null : new Reloader({ ...options, command, stateDirectory, output });
+    this.#supervision =
+      options.command &&
+      new Supervision(options.command, {
+        ...options,
+        directory,
+        reloader,
+        awaitSignals: () => this.#awaitSignals(),
+        onExit: ({ reason }) => void (options.signal.aborted || this.#follower?.exited(reason)),
+      });
+    this.#hasBudget = options.command !== null || options.restartLimits.maxUnavailable !== undefined;
     this.#installer = new Installer(directory, {
       ...options,
       decrypts: formatsOf(options),
       output,
-      reloader: command === undefined ? null : new Reloader({ ...options, command, stateDirectory, output }),
+      hasBudget: this.#hasBudget,
+      reloader: options.command === null ? reloader : null,
       onRepair: (message) => this.#onProblem({ kind: 'repair', message }),
     });
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<number> {
     const { prefix, onceTimeoutMs, log } = this.#options;
     const stopMetrics = await this.#serveMetrics();
     try {
       const { path, layout } = this.#directory;
       log('started', `keeping ${prefix} in ${path}`, { prefix, dir: path, layout: layout.name });
       if (process.pid === 1 && onceTimeoutMs === null) log('problem', withoutInit, { kind: 'init' });
-      const use = { layout: this.#options.layout, isNotified: this.#options.reload !== undefined };
+      const isNotified = this.#options.reload !== undefined || this.#supervision !== null;
+      const use = { layout: this.#options.layout, isNotified };
       for (const { kind, message } of directoryWarnings(this.#directory, use)) log('problem', message, { kind });
       await this.#warnOfIdentity();
+      await this.#supervision?.takeOver();
       const inherited = await this.#installer.start();
       const options = this.#followOptions(inherited);
       this.#follower = followPrefix(() => this.#connect(), options);
@@ -135,10 +171,27 @@ class Agent {
       if (onceTimeoutMs !== null && isStillEmpty) throw new CliError(this.#noKeys(), exitCode.refused);
     } finally {
       stopMetrics();
-      await this.#follower?.close();
+      // The stop notice is stored first, and its health check needs the command.
+      await this.#follower?.close().finally(() => this.#supervision?.supervisor.stop());
       await this.#installer.discardPlaintext();
     }
+    const { signal: ended } = this.#commandEnded;
+    if (ended.aborted) return this.#conclude(String(ended.reason));
     log('stopped', 'stopped');
+    return exitCode.valid;
+  }
+
+  /** Logs why the agent ends without a signal, and returns the exit code. */
+  #conclude(reason: string): number {
+    const isRefused = this.#problems.has('check') || this.#problems.has('activate');
+    const ownCode = isRefused ? exitCode.refused : this.#isDenied ? exitCode.failure : exitCode.timeout;
+    const code = this.#supervision?.supervisor.lastExit?.status ?? ownCode;
+    this.#options.log('stopped', `stopped with exit code ${code}: ${reason}`, { code, reason });
+    return code;
+  }
+
+  get #isDenied(): boolean {
+    return /^(FORBIDDEN|UNAUTHENTICATED|WRONG_CLUSTER)$/.test(this.#problems.get('unreachable')?.code ?? '');
   }
 
   /**
@@ -162,7 +215,8 @@ class Agent {
 
   /** Logs when Skerry becomes unreachable, and when it is back, until the agent stops. */
   async #logContact(follower: PrefixFollower): Promise<void> {
-    const { signal, log } = this.#options;
+    const { log } = this.#options;
+    const signal = AbortSignal.any([this.#options.signal, this.#commandEnded.signal]);
     let loadingMs = performance.now();
     for (let wasLost = false; !signal.aborted;) {
       // The follower counts contact only once it has the whole prefix, which can take minutes on a slow link.
@@ -189,7 +243,19 @@ class Agent {
         throw new Error(problem);
       log('problem', `${problem} yet`, { kind: 'check' });
     }
+    this.#supervision?.supervisor.check(version);
     await this.#installer.check(version, signal);
+  }
+
+  #activate(version: PrefixVersion, closed: AbortSignal): Promise<void> {
+    const install = (): Promise<void> => this.#installer.activate(version);
+    return this.#supervision?.supervisor.activate(version, install, closed) ?? install();
+  }
+
+  async #verify(): Promise<string | null> {
+    const damage = await this.#installer.verify();
+    this.#supervision?.onVerified(damage);
+    return damage;
   }
 
   #noKeys(): string {
@@ -198,8 +264,19 @@ class Agent {
 
   #followOptions(inherited: Inheritance): FollowPrefixOptions {
     const { prefix, layers, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
+    const { command, restartLimits } = this.#options;
+    const statusLog = new StatusLog(log);
     return {
       ...inherited,
+      ...restartLimits,
+      ...(command !== null && {
+        command: {
+          waitMs: command.waitMs,
+          stopTimeoutMs: command.stopTimeoutMs,
+          onEnd: (reason) => this.#commandEnded.abort(reason),
+        },
+        restarts: (version) => this.#supervision?.supervisor.restarts(version) ?? true,
+      }),
       // With --cluster, the client rejects every other cluster.
       keepCluster: this.#options.cluster === null,
       decrypt: (ciphertext, value) => this.#decrypt(ciphertext, value),
@@ -213,17 +290,14 @@ class Agent {
       healthTimeoutMs,
       healthMisses,
       check: (version, signal) => this.#step(this.#check(version, signal, inherited), version),
-      activate: (version) => this.#step(this.#installer.activate(version), version),
+      activate: (version, closed) => this.#step(this.#activate(version, closed), version),
       keep: (version) => this.#step(this.#installer.keep(version), version),
       withdraw: () => this.#installer.withdraw(),
-      verify: this.#options.onceTimeoutMs === null ? () => this.#installer.verify() : undefined,
+      verify: this.#options.onceTimeoutMs === null ? () => this.#verify() : undefined,
       onStatus: (status) => {
-        const { version, state, reason, note } = status;
         // A run of --once explains its outcome with these problems.
-        if (state === 'healthy' && this.#options.onceTimeoutMs === null) this.#problems.clear();
-        if (version === null && reason === null) return;
-        const remark = reason ?? note;
-        log('state', `${describeVersion(status)}: ${state}${remark === null ? '' : `: ${remark}`}`, status);
+        if (status.state === 'healthy' && this.#options.onceTimeoutMs === null) this.#problems.clear();
+        statusLog.write(status);
       },
       onProblem: (problem) =>
         this.#onProblem(
@@ -236,15 +310,21 @@ class Agent {
 
   #onProblem(problem: InstanceProblem): void {
     const { kind, message } = problem;
-    if (kind === 'repair') this.#repairs++;
+    this.#counts.set(kind, this.#countOf(kind) + 1);
     if (eventKinds.has(kind) || this.#problems.get(kind)?.message !== message)
       this.#options.log('problem', message, problem);
     this.#problems.set(kind, problem);
     this.#explainSilence(message);
   }
 
+  #countOf(kind: InstanceProblem['kind']): number {
+    return this.#counts.get(kind) ?? 0;
+  }
+
   #explainSilence(failure: string): void {
     const { logCommandOutput, log } = this.#options;
+    // The command writes to the agent's own streams, so its output is never discarded.
+    if (this.#supervision?.supervisor.lastExit != null) return;
     const isDiscarded = / exited with \d/.test(failure) && (this.#output.hasSecrets || failure.includes('sops exited'));
     if (!isDiscarded || logCommandOutput || this.#hasExplainedSilence) return;
     this.#hasExplainedSilence = true;
@@ -279,25 +359,29 @@ class Agent {
     }
   }
 
+  /** Stored values that are starting do not wait, because they could meanwhile count as started, and become the last good version. */
+  async #awaitSignals(): Promise<void> {
+    const status = this.#follower?.status;
+    if (status?.starting !== true || status.rollout !== null) await delay(signalSkewMs);
+  }
+
   /** The timeout limits the wait for Skerry. It does not interrupt a decryption, a check or a reload. */
   async #syncOnce(follower: PrefixFollower, timeoutMs: number): Promise<void> {
     const { signal, log } = this.#options;
     const deadlineMs = performance.now() + timeoutMs;
-    const isDenied = (): boolean =>
-      /^(FORBIDDEN|UNAUTHENTICATED|WRONG_CLUSTER)$/.test(this.#problems.get('unreachable')?.code ?? '');
     do {
       const reason = await Promise.race([follower.synced, delay(pollMs, undefined, { signal, ref: false })]);
       if (reason === null) return;
       // `synced` may stay pending while the follower retries a failed check, so the reported problem ends the wait too.
       const failure = reason ?? this.#problems.get('check')?.message;
       if (failure !== undefined) throw new CliError(failure, exitCode.refused);
-    } while (this.#isInStep || this.#decrypting > 0 || (performance.now() < deadlineMs && !isDenied()));
+    } while (this.#isInStep || this.#decrypting > 0 || (performance.now() < deadlineMs && !this.#isDenied));
     const failure = this.#problems.get('activate');
     if (failure !== undefined) throw new CliError(failure.message, exitCode.refused);
     const problem = this.#problems.get('unreachable') ?? this.#problems.get('behind');
     const why = problem?.message ?? `Skerry did not respond within ${timeoutMs} ms`;
     if (follower.status.version === null)
-      throw new CliError(`no version is available: ${why}`, isDenied() ? exitCode.failure : exitCode.timeout);
+      throw new CliError(`no version is available: ${why}`, this.#isDenied ? exitCode.failure : exitCode.timeout);
     log('problem', `keeping the version on disk: ${why}`, { kind: 'unreachable' });
   }
 
@@ -307,7 +391,9 @@ class Agent {
     return serveMetrics(this.#options.metrics, () => ({
       status: this.#follower?.status ?? null,
       sinceContactMs: this.#follower?.sinceContactMs ?? null,
-      repairs: this.#repairs,
+      repairs: this.#countOf('repair'),
+      startFailures: this.#hasBudget ? this.#countOf('start') : null,
+      restarts: this.#supervision && Math.max(0, this.#supervision.supervisor.starts - 1),
     }));
   }
 }

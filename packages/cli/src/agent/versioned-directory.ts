@@ -165,15 +165,24 @@ export class VersionedDirectory {
     await this.#spare.update(content.values);
   }
 
-  /** Switches to a candidate, after preparing everything that the return from it needs. */
-  async installCandidate(content: Content): Promise<void> {
+  /** Whether the recorded version has these files. */
+  isRecorded(content: Content): boolean {
+    return this.#stored?.digest === this.#digestOf(content);
+  }
+
+  /**
+   * Switches to a candidate, after preparing everything that the return from it needs. Stored values that have yet to
+   * start are installed in the same way, but with `isStored`, the next agent keeps them if it has nothing to return to.
+   */
+  async installCandidate(content: Content, { isStored = false }: { readonly isStored?: boolean } = {}): Promise<void> {
     const next = await this.#obtain(content);
     const needsReload = await this.#prepareReaders(next);
     if (next !== this.#linked) await this.layout.prepare(next, this.#linked?.files ?? null);
-    if (this.#stored?.files == null) await this.state.setLacksReturn(true);
-    else await this.#secureReturn(next, next !== this.#linked);
+    if (this.#stored?.files != null) await this.#secureReturn(next, next !== this.#linked);
+    else if (!isStored) await this.state.setLacksReturn(true);
     if (needsReload) await this.state.markReloadPending();
     await this.#switchTo(next);
+    if (isStored) await this.state.setLacksReturn(false);
   }
 
   /**
@@ -253,11 +262,15 @@ export class VersionedDirectory {
     return tree;
   }
 
+  #digestOf(content: Content): string {
+    return digestOf(filesOf(content), content.decrypted === undefined ? '' : this.#salt);
+  }
+
   /** Returns an intact version with these files, and writes one if there is none. */
   async #obtain(content: Content): Promise<VersionTree> {
     await this.state.ensure();
     const files = filesOf(content);
-    const digest = digestOf(files, content.decrypted === undefined ? '' : this.#salt);
+    const digest = this.#digestOf(content);
     const known = [...new Set([this.#linked, this.#stored, this.#active, this.#staged])].filter(
       (tree) => tree !== null,
     );

@@ -26,6 +26,8 @@ export interface Terminal {
   readonly interrupted: AbortSignal;
   /** Makes SIGHUP and SIGQUIT abort `interrupted` too, instead of killing the process immediately. */
   trapAllSignals(): void;
+  /** Passes these signals to `onSignal`. They then neither abort `interrupted` nor have their default effect. */
+  divertSignals(signals: readonly NodeJS.Signals[], onSignal: (signal: NodeJS.Signals) => void): void;
   /** Drops output that cannot be written, for example to a full disk, instead of exiting. */
   ignoreOutputErrors(): void;
 }
@@ -103,6 +105,9 @@ export function processTerminal(): Terminal {
     trapAllSignals: () => {
       process.on('SIGHUP', interrupt);
       process.on('SIGQUIT', interrupt);
+    },
+    divertSignals: (signals, onSignal) => {
+      for (const signal of signals) process.on(signal, () => onSignal(signal)).off(signal, interrupt);
     },
     ignoreOutputErrors: () => {
       ignoresOutputErrors = true;

@@ -5,7 +5,14 @@ import type { LayoutName } from '../agent/file-set.ts';
 import { isUrl } from '../agent/hooks.ts';
 import { layersProblem, splitLayers } from '../agent/layers.ts';
 import { logTo } from '../agent/log.ts';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import {
+  commandWordsOf,
+  restartOptionsOf,
+  waitMsDefault,
+  withRestartFlags,
+  type RestartFlags,
+} from '../agent/restart-flags.ts';
+import { CliError } from '../base/exit-code.ts';
 import { CredentialFileError } from '../cluster/credentials.ts';
 import { clientOf, parsePrefix } from '../delivery/planning.ts';
 import {
@@ -26,7 +33,7 @@ import {
   type ConnectionFlags,
 } from '../session/settings.ts';
 
-interface AgentFlags extends ConnectionFlags {
+interface AgentFlags extends ConnectionFlags, RestartFlags {
   readonly prefix: string;
   readonly dir: string;
   readonly cache?: string;
@@ -41,18 +48,14 @@ interface AgentFlags extends ConnectionFlags {
   readonly check?: string;
   readonly reload?: string;
   readonly commandTimeout: number;
-  readonly health?: string;
   readonly healthInterval?: number;
   readonly healthTimeout?: number;
   readonly healthMisses?: number;
   readonly metricsPort?: number;
   readonly metricsHost: string;
-  readonly once?: true;
-  readonly timeout?: number;
 }
 
 const fileModeDefault = 0o600;
-const onceTimeoutMsDefault = 10_000;
 
 const help = `
 The agent writes each version to a hidden directory, runs --check, switches to it atomically, and runs --reload. If a
@@ -79,8 +82,21 @@ that version again, and starts without Skerry. Each agent needs its own director
 
 In a pattern of --executable, * matches within one segment of a file's path, and ** matches anything.
 
-Commands run in /bin/sh. SKERRY_DIR is the new version for --check, and --dir for the others. The token needs the
-actions read, watch and report on the whole prefix.
+--check, --reload and --health run in /bin/sh. SKERRY_DIR is the new version for --check, and --dir for the others. The
+token needs the actions read, watch and report on the whole prefix.
+
+A command after -- runs without a shell, with the agent's standard streams and environment, but without Skerry's
+credentials, the SOPS_AGE_ variables and NODE_OPTIONS. --env-from names files after layers and decryption, and a later
+file wins. A changed environment restarts the command. A change of other files runs --reload, with the command's process
+ID in SKERRY_COMMAND_PID, or restarts the command if there is no --reload. The agent forwards HUP, USR1 and USR2, and logs
+to standard error.
+
+With a command or --max-unavailable, a healthy instance waits for a slot before it restarts. It returns from a stored
+version that does not start, and the other instances then try that version one at a time.
+
+If the command exits after it has started on stored values, or no version is left to return to, the agent exits with the
+command's status. If the command could never be run, the exit code is 2 for an empty prefix, a missing file or a failed
+check, and 3 if Skerry does not respond and the disk has no version.
 
 With --once, the exit code is 2 if the version fails its check or reload, or if neither the prefix nor the disk has any
 files. It is 3 if Skerry does not respond and the disk has no version.
@@ -88,10 +104,12 @@ files. It is 3 if Skerry does not respond and the disk has no version.
 Examples:
   skerry agent --prefix shop/ --dir /etc/shop --layout volume --reload "nginx -s reload" --health http://127.0.0.1:8080/healthz
   skerry agent --prefix shop/ --dir /config --layers "default,{region}" --home north --once
-  skerry agent --prefix prod/shop/ --dir /run/shop --age-identity /etc/shop/age.key --sops`;
+  skerry agent --prefix prod/shop/ --dir /run/shop --age-identity /etc/shop/age.key --sops
+  skerry agent --prefix prod/orders/ --dir /run/orders --env-from app.env --health http://127.0.0.1:8080/healthz -- gunicorn orders:app
+  skerry agent --prefix shop/ --dir /etc/shop --reload "systemctl restart shop" --health http://127.0.0.1:8080/healthz --start-timeout 60s --max-unavailable 1`;
 
 export function agentCommand(context: CliContext): Command {
-  const command = new Command('agent')
+  const command = withRestartFlags(new Command('agent'))
     .requiredOption('--prefix <prefix>', 'prefix to keep as files; it must end with /', parsePrefix)
     .requiredOption('--dir <path>', 'where the application reads the files', parseText)
     .addOption(new Option('--layout <layout>', 'how --dir switches between versions').choices(['volume', 'link']))
@@ -113,11 +131,13 @@ export function agentCommand(context: CliContext): Command {
     .option('--metrics-port <port>', 'serve Prometheus metrics at /metrics on this port', parseCount)
     .option('--metrics-host <address>', 'address on which to serve metrics', '127.0.0.1')
     .addOption(new Option('--once', 'write the stored values and exit').conflicts(['health', 'metricsPort']))
-    .option('--timeout <ms>', 'with --once, how long to wait for Skerry (default: 10s)', parseDuration)
+    .option('--timeout <ms>', 'with --once or a command, how long to wait for Skerry (default: 10s)', parseDuration)
     .addHelpText('after', help);
   groupOptions(command, {
     'Write the files:': ['--prefix', '--dir', '--layout', '--layers', '--mode', '--executable', '--cache'],
     'Check and reload the application:': ['--check', '--reload', '--command-timeout', '--log-command-output'],
+    'Run the application as a command:': ['--env-from', '--stop-signal', '--stop-timeout'],
+    'Limit restarts:': ['--max-unavailable', '--start-timeout', '--min-healthy'],
     'Report health to rollouts:': [
       '--instance',
       '--health',
@@ -126,15 +146,14 @@ export function agentCommand(context: CliContext): Command {
       '--health-misses',
     ],
     'Decrypt secrets:': ['--age-identity', '--sops'],
-    'Run once:': ['--once', '--timeout'],
+    'Wait for Skerry, or run once:': ['--once', '--timeout'],
     'Serve metrics:': ['--metrics-port', '--metrics-host'],
   });
-  return onRun<AgentFlags>(context, withConnection(command), (flags) => run(context, flags));
+  return onRun<AgentFlags>(context, withConnection(command), (flags) => run(context, flags, commandWordsOf(command)));
 }
 
-async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promise<number> {
-  if (flags.timeout !== undefined && flags.once !== true)
-    throw new CliError('--timeout needs --once; to limit --check and --reload, use --command-timeout');
+async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: readonly string[]): Promise<number> {
+  const restartOptions = restartOptionsOf(flags, words);
   // Commander would quote an invalid argument, and later messages name the file.
   if (/AGE-SECRET-KEY-/i.test(flags.ageIdentity ?? ''))
     throw new CliError('--age-identity takes the path of an identity file, not the key itself');
@@ -151,7 +170,10 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
     const { endpoints, ...route } = routeOf(settings);
     return clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) });
   };
-  await runAgent({
+  // Standard output belongs to the command.
+  const write = (line: string): void => (words.length > 0 ? terminal.err(line) : terminal.out(line));
+  return runAgent({
+    ...restartOptions,
     prefix: flags.prefix,
     dir: flags.dir,
     cacheDir: flags.cache,
@@ -173,13 +195,13 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
     healthTimeoutMs: flags.healthTimeout,
     healthMisses: flags.healthMisses,
     metrics: flags.metricsPort === undefined ? null : { host: flags.metricsHost, port: flags.metricsPort },
-    onceTimeoutMs: flags.once === true ? (flags.timeout ?? onceTimeoutMsDefault) : null,
+    onceTimeoutMs: flags.once === true ? (flags.timeout ?? waitMsDefault) : null,
     connect: connectClient,
     env: terminal.env,
-    log: logTo(terminal, resolveOutput(flags, terminal.env)),
+    log: logTo(write, resolveOutput(flags, terminal.env)),
     signal: terminal.interrupted,
+    divertSignals: (signals, onSignal) => terminal.divertSignals(signals, onSignal),
   }).finally(() => ended.abort());
-  return exitCode.valid;
 }
 
 /** Another service may write the token or a certificate later. Until then, the agent runs from its files and retries. */

@@ -1,10 +1,15 @@
-import { hasInEnvironment, listProcesses, type ListedProcess } from './processes.ts';
+import { hasInEnvironment, listProcesses, type ListedProcess, type ProcessIdentity } from './processes.ts';
 
 export interface TreeOptions {
   /** The command's first process, or null if it is unknown. Its descendants belong to the command. */
   readonly root: number | null;
-  /** The process group in which the command was started. The command shares it with its caller. */
-  readonly group: number;
+  /**
+   * The process group that the command shares with its caller. Null if the command has a session of its own, so that a
+   * group with one of its processes has no others.
+   */
+  readonly group: number | null;
+  /** Processes that are known to belong to the command. */
+  readonly known?: readonly ProcessIdentity[];
   /** A `NAME=value` entry in the command's environment, which distinguishes its processes from others in the group. */
   readonly mark: string;
   readonly list?: () => readonly ListedProcess[];
@@ -14,8 +19,9 @@ export interface TreeOptions {
  * Tracks all processes of a command. Signaling only the first process is not enough: `sh -c 'backup & wait'` does not
  * forward signals, so `backup` would keep running.
  *
- * A separate process group would detach the command from the terminal (password prompts, Ctrl-Z). Processes are
- * therefore found through their parents or, if those have exited, through {@link TreeOptions.mark}.
+ * A separate process group would detach the command from the terminal (password prompts, Ctrl-Z), and a process can
+ * leave its group. Processes are therefore found through their parents or, if those have exited, through
+ * {@link TreeOptions.mark}.
  */
 export class CommandTree {
   readonly #options: TreeOptions;
@@ -24,20 +30,22 @@ export class CommandTree {
 
   constructor(options: TreeOptions) {
     this.#options = options;
+    for (const { pid, born } of options.known ?? []) this.#known.set(pid, born);
   }
 
-  /** Returns the ids of the command's running processes. */
-  scan(): number[] {
+  /** Returns the ids of the command's running processes. `ownGroup` is a group that certainly belongs to the command now. */
+  scan(ownGroup: number | null = null): number[] {
     const { root, group, mark, list = listProcesses } = this.#options;
     const all = list().filter(({ pid }) => pid !== process.pid);
     const found = new Set<number>();
     for (const { pid, born, group: its } of all) {
       const isKnown = this.#known.has(pid) ? this.#known.get(pid) === born : pid === root && this.#known.size === 0;
-      if (isKnown || (its === group && hasInEnvironment(pid, mark))) found.add(pid);
+      if (isKnown || its === ownGroup || (its === (group ?? its) && hasInEnvironment(pid, mark))) found.add(pid);
     }
     for (let before = -1; before !== found.size;) {
       before = found.size;
-      for (const { pid, parent } of all) if (found.has(parent)) found.add(pid);
+      const groups = new Set(group === null ? all.filter(({ pid }) => found.has(pid)).map((one) => one.group) : []);
+      for (const { pid, parent, group: its } of all) if (found.has(parent) || groups.has(its)) found.add(pid);
     }
     for (const { pid, born } of all) if (found.has(pid)) this.#known.set(pid, born);
     return [...found];
@@ -75,7 +83,7 @@ export async function terminateTree(tree: CommandTree, { graceMs, force }: EndOp
 }
 
 /** Ignores a process that has exited or belongs to another user. The caller keeps waiting for the latter. */
-function send(pid: number, signal: NodeJS.Signals): void {
+export function send(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {

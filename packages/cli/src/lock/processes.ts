@@ -10,6 +10,15 @@ export interface ListedProcess {
   readonly born: string;
 }
 
+/** The system reuses process ids, so an id alone may name another process later. */
+export type ProcessIdentity = Pick<ListedProcess, 'pid' | 'born'>;
+
+/** Returns null if the process has exited or is not visible. */
+export function identityOf(pid: number): ProcessIdentity | null {
+  const listed = process.platform === 'linux' ? readStat(pid) : listProcesses().find((one) => one.pid === pid);
+  return listed == null ? null : { pid, born: listed.born };
+}
+
 /**
  * Lists the running processes of this machine, excluding zombies. Returns an empty list if the system cannot provide
  * one.

@@ -52,6 +52,7 @@ export function testTerminal(options: TestTerminalOptions = {}): TestTerminal {
     env: { SKERRY_DATA: '/nonexistent', SKERRY_ENDPOINTS: 'ws://127.0.0.1:7110', ...options.env },
     interrupted: abort.signal,
     trapAllSignals: () => {},
+    divertSignals: () => {},
     ignoreOutputErrors: () => {},
     printed,
     errors: () => err,
