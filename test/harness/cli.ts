@@ -16,6 +16,8 @@ const unbundledBin = join(checkoutRoot, 'packages', 'cli', 'bin', 'skerry.mjs');
 export interface Launch {
   /** The command of another build, such as an earlier release. The default is this build, unbundled if there are `nodeArgs`. */
   readonly bin?: string | undefined;
+  /** A script that starts Node.js and the command, in place of `bin` and `nodeArgs`. */
+  readonly script?: string;
   /** A command that runs its arguments, such as `unshare`. */
   readonly wrapper?: readonly string[];
   /** The flags of Node.js itself. */
@@ -30,7 +32,11 @@ export interface CommandResult {
   readonly err: string;
 }
 
-export function skerryCommand(args: readonly string[], { bin, wrapper = [], nodeArgs = [] }: Launch = {}): string[] {
+export function skerryCommand(
+  args: readonly string[],
+  { bin, script, wrapper = [], nodeArgs = [] }: Launch = {},
+): string[] {
+  if (script !== undefined) return [...wrapper, script, ...args];
   return [...wrapper, process.execPath, ...nodeArgs, bin ?? (nodeArgs.length > 0 ? unbundledBin : skerryBin), ...args];
 }
 
