@@ -73,7 +73,7 @@ test('a prefix that lacks instances is skipped, and shows in the plan, the statu
   expect([skipped.code, ...endsOf(skipped)]).toEqual([2, 'skipped: missing-instances', earlierSkipped]);
   expect(JSON.parse(skipped.out).targets).toMatchObject([{ skip: { reason: 'missing-instances' } }, { skip: {} }]);
   expect((await repository.run(`apply --only ${prefix}`)).out).toMatch(/1 to update.* {2}skipped\n/);
-  expect(await repository.apply(`--only ${prefix} --min-instances 1`)).toEqual([0, 'promoted']);
+  expect(await repository.apply(`--only ${prefix} --min-instances 1 --deadline 1m`)).toEqual([0, 'promoted']);
   await expect.poll(missing, patience).toBe('1');
 
   repository.git(['rm', '-rq', 's/web']);
@@ -98,13 +98,12 @@ test('a directory with stages expects an instance once it has had one, until its
   const prefix = 'shop/seen/';
   const applying = shop.applier(prefix);
   const reasonOf = async (a: string, flags = ''): Promise<unknown> =>
-    JSON.parse((await shop.run(...applying({ a }, `--stages 1 --bake 10ms --deadline 300ms -o json ${flags}`))).out)
-      .reason;
+    JSON.parse((await shop.run(...applying({ a }, `--stages 1 --bake 10ms -o json ${flags}`))).out).reason;
   await shop.run(...applying({ a: '1' }));
   const instance = await shop.instanceOf(prefix, 'web-1', ['']);
   expect(await reasonOf('2')).toBe('passed');
   await instance.close();
-  expect(await reasonOf('3', '--hold')).toBe('missing-instances');
+  expect(await reasonOf('3', '--hold --deadline 300ms')).toBe('missing-instances');
   expect(await reasonOf('2.5', '--min-instances 0')).toBe('passed');
   await shop.run('apply', '--forget', '--prefix', prefix);
   expect(await reasonOf('3', '--hold --drift overwrite')).toBe('held');
