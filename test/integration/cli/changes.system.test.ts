@@ -49,12 +49,15 @@ test('the person on call finds a hotfix, its author and its values from the vers
   const id = config.version.rollout ?? '';
   const [started] = linesOf(await shop.run('changes', 'shop/', '--rollout', id, '-o', 'json'));
   expect((await shop.run(...(started?.values ?? '').split(' ').slice(1))).out).toContain('+value-3');
+  await shop.db.setChangeRule({ kind: 'freeze', name: 'sale', keys: ['shop/cart/**'], untilMs: Date.UTC(2100, 0) });
   await expect
     .poll(async () => (await shop.run('status')).out, patience)
-    .toContain(`Open rollout: ${prefix}: ${id} is held: second\n`);
+    .toContain(
+      `Open rollout: ${prefix}: ${id} is held: second\nFreeze: sale covers shop/cart/** until 2100-01-01T00:00:00.000Z\n`,
+    );
   expect((await shop.run('rollout', 'promote', prefix)).code).toBe(0);
 
-  const { version } = await shop.db.set(`${prefix}app`, 'value-4', { message: 'hot\nfix' });
+  const { version } = await shop.db.set(`${prefix}app`, 'value-4', { message: 'hot\nfix', bypass: 'incident 4711' });
   await expect.poll(() => config.version, patience).toMatchObject({ keyVersion: version, rollout: null });
   isBroken = true;
   await expect
@@ -62,10 +65,11 @@ test('the person on call finds a hotfix, its author and its values from the vers
     .toContain(`Unhealthy instances: ${prefix}: 1 of 1 instance: web-1`);
   expect(JSON.parse((await shop.run('rollout', 'ls', '-o', 'json')).out)).toMatchObject({
     rollouts: [{ prefix, unhealthy: [{ name: 'web-1' }], backlog: { count: 0 } }],
+    freezes: [{ name: 'sale' }],
   });
 
   const [hotfix] = linesOf(await shop.run('changes', prefix, '--key-version', version ?? '', '-o', 'json'));
-  expect(hotfix).toMatchObject({ message: 'hot\nfix', keys: [`${prefix}app`] });
+  expect(hotfix).toMatchObject({ message: 'hot\nfix', bypass: 'incident 4711', keys: [`${prefix}app`] });
   await shop.run('kv', 'del', `${prefix}app`, '-m', 'later');
   expect((await shop.run(...(hotfix?.values ?? '').split(' ').slice(1))).out).toBe('value-4\n');
 
@@ -78,7 +82,7 @@ test('the person on call finds a hotfix, its author and its values from the vers
       .sort(),
   ).toEqual([
     '',
-    expect.stringContaining(String.raw` changed shop/web/app: hot\nfix`),
+    expect.stringContaining(String.raw` changed shop/web/app (bypass: incident 4711): hot\nfix`),
     'pipeline changed shop/web/app, shop/web/secret/db: 1a2b3c4 first',
     'pipeline changed shop/web/app: second',
     'pipeline deleted shop/web/app: later',
