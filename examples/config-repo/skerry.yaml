@@ -16,5 +16,13 @@ targets:
   - prefix: staging/{service}/
     from: [common/, 'services/{service}/base/', 'services/{service}/staging/']
     rollout: { stages: [100%], bake: 30s }
+  # This replaces the generated target, because orders reads only its environment, and no shared file should restart it.
+  - prefix: staging/orders/
+    from: services/orders/staging/
+    schemas: &orders { '*/app.env': { file: services/orders/schema.json, format: dotenv } }
+    rollout: { stages: [100%], bake: 30s }
   - prefix: prod/{service}/
     from: [common/, 'services/{service}/base/', 'services/{service}/prod/']
+  - prefix: prod/orders/
+    from: services/orders/prod/
+    schemas: *orders

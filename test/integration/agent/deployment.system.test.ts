@@ -149,20 +149,21 @@ test("the manual's unit and pod stop the agent before the application", () => {
 });
 
 test.each([0, 1])(
-  "systemd unit %i of the manual keeps the agent's files in memory across restarts, and loads the age private key as a credential",
+  "systemd unit %i of the manual keeps the agent's files in memory across restarts and its cache on disk, and loads the age private key as a credential",
   (index) => {
     const unit = blockOfManual('ini', index);
     const setting = (name: string): string => new RegExp(`^${name}=([^:\n]*)`, 'm').exec(unit)?.[1] ?? '';
     expect(unit).toContain(`--dir /run/${setting('RuntimeDirectory')} `);
     expect(unit).toContain(`--age-identity \${CREDENTIALS_DIRECTORY}/${setting('LoadCredential')} `);
+    expect(unit).toContain(`--cache /var/lib/${setting('StateDirectory')} `);
     expect(setting('RuntimeDirectoryPreserve')).toBe('yes');
   },
 );
 
-test("the pod in the manual keeps the agent's files in memory, and mounts the age private key only in the agent containers", () => {
+test("the pod in the manual keeps the agent's files in memory, below the sticky root of the volume, and mounts the age private key only in the agent containers", () => {
   const config = { name: 'config', mountPath: '/config' };
   const agent = {
-    command: expect.arrayContaining(['--dir=/config', '--age-identity=/identity/age.key']),
+    command: expect.arrayContaining(['--dir=/config/shop', '--age-identity=/identity/age.key']),
     volumeMounts: [config, { name: 'run' }, { name: 'identity', mountPath: '/identity' }],
   };
   expect(parse(blockOfManual('yaml'))).toMatchObject({

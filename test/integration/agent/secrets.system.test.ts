@@ -7,12 +7,14 @@ import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
 import { startAgent } from '../../harness/cli.ts';
 import type { Program } from '../../harness/program.ts';
 import { ageEncrypt, createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
+import { endProcessesIn } from '../../lib/leftover-processes.ts';
 import { freePorts } from '../../lib/ports.ts';
 
 const deadEndpoint = async (): Promise<string> => `ws://127.0.0.1:${(await freePorts(1))[0]}`;
 
 function agentIn(root: string, flags: readonly string[], env: Readonly<Record<string, string>>): Program {
-  return killedAtEnd(startAgent(['--prefix', 'shop/', '--dir', 'files', ...flags], { cwd: root, env }));
+  const onKill = (): void => void endProcessesIn(root);
+  return killedAtEnd(startAgent(['--prefix', 'shop/', '--dir', 'files', ...flags], { cwd: root, env, onKill }));
 }
 
 test('an agent with --sops does not start without that program', async () => {
@@ -68,5 +70,26 @@ describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)
     expect(offline.stdout).toContain('missing.key cannot be read');
     expect(offline.stdout).not.toContain('reloaded');
     expect([read('files/token'), read('files/db.env')]).toEqual(['second\n', 'PASSWORD=one\n']);
+  });
+
+  test('starts its command from --cache after a reboot while Skerry is down, and keeps no plaintext on the disk', async () => {
+    const root = temporaryDirectory();
+    const own = createIdentity(root, 'own');
+    await db.set('orders/app.env', 'TIMEOUT_MS=500\n');
+    await db.set('orders/db.sops.env', sopsEncrypt('db.sops.env', 'PASSWORD=hunter2\n', { to: [own] }));
+    const flags = '--prefix orders/ --cache disk --age-identity own.key --sops'.split(' ');
+    const env = { SKERRY_ENDPOINTS: skerry.cluster.nodes[0]?.clientUrl ?? '' };
+    expect(await agentIn(root, [...flags, '--once', '--timeout', '5m'], env).ended).toMatchObject({ code: 0 });
+
+    const command = ['--', 'sh', '-c', 'echo "started with $TIMEOUT_MS $PASSWORD"; exec sleep 600'];
+    const afterReboot = '--dir empty --env-from app.env --env-from db.env --timeout 100ms'.split(' ');
+    const offline = agentIn(root, [...flags, ...afterReboot, ...command], { SKERRY_ENDPOINTS: await deadEndpoint() });
+    await offline.prints('started with 500 hunter2');
+    offline.signal('SIGTERM');
+    const { stdout, stderr } = await offline.ended;
+    expect(stdout).toBe('started with 500 hunter2\n');
+    expect(stderr).not.toMatch(/hunter2|layout link/);
+    expect(readdirSync(join(root, 'disk'))).toEqual(['stored-version']);
+    expect(readFileSync(join(root, 'disk/stored-version'), 'latin1')).not.toContain('hunter2');
   });
 });

@@ -189,14 +189,13 @@ describe('the example repository:', () => {
 
     // The failure ends the bake, so its length costs nothing.
     const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.staged));
-    expect(outcomesOf(applied, 2)).toEqual(
-      Object.fromEntries(
-        services.flatMap((service) => [
-          [`staging/${service}/`, 'failed instance-failed'],
-          [`prod/${service}/`, 'not-started earlier-failed'],
-        ]),
+    expect(outcomesOf(applied, 2)).toEqual({
+      ...Object.fromEntries(services.map((service) => [`staging/${service}/`, 'failed instance-failed'])),
+      ...Object.fromEntries(
+        [...services, 'orders'].map((service) => [`prod/${service}/`, 'not-started earlier-failed']),
       ),
-    );
+      'staging/orders/': 'not-started earlier-failed',
+    });
     for (const instance of staging) expect(instance.ran('http.yaml')).toEqual([good, bad, good]);
     for (const instance of prod) expect(instance.ran('http.yaml')).toEqual([good]);
     expectExit(await site.plan('--check'), 2);
@@ -219,6 +218,7 @@ describe('the example repository:', () => {
     expect(outcomesOf(applied, 2)).toEqual({
       'staging/search/': 'applied no-instances',
       'prod/search/': 'failed instance-failed',
+      'prod/orders/': 'not-started earlier-failed',
     });
     const histories = prod.map((one) => one.ran('app.yaml')).toSorted((a, b) => a.length - b.length);
     expect(histories).toEqual([[before], [before, bad, before]]);
