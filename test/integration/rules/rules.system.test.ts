@@ -64,7 +64,11 @@ function audited(what: string): unknown[] {
 
 async function whileFrozen(keys: string, run: () => Promise<unknown>): Promise<void> {
   await admin.setChangeRule({ kind: 'freeze', name: 'now', keys: [keys], untilMs: Date.now() + hourMs });
-  await run().finally(() => admin.deleteChangeRule({ kind: 'freeze', name: 'now' }));
+  try {
+    await run();
+  } finally {
+    await admin.deleteChangeRule({ kind: 'freeze', name: 'now' });
+  }
 }
 
 describe('a rule', () => {
