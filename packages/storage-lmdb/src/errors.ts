@@ -7,6 +7,8 @@ export type StorageOpenErrorCode =
   | 'FOLDER_IN_USE'
   /** The directory does not exist or contains no storage, and `create` was false. */
   | 'FOLDER_MISSING'
+  /** This process may not write the directory, or one of its files. The message names the owner. */
+  | 'FOLDER_DENIED'
   /** The integrity check could not finish. This does not indicate that the data is corrupt. */
   | 'CHECK_FAILED'
   /** The directory has a storage format that this version of Skerry cannot read. */

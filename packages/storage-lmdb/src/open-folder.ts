@@ -9,6 +9,7 @@ import {
 } from './environment.ts';
 import { StorageOpenError } from './errors.ts';
 import { lockDataFolder } from './data-lock.ts';
+import { explainDenial } from './denied-access.ts';
 import { lockFileName } from './folder-lock.ts';
 import { verifyFolder, type VerifyOptions } from './guard.ts';
 import {
@@ -60,10 +61,16 @@ const defaultMapBytesMax = 64 * gibibyte;
 const firstMapBytesMax = 16 * gibibyte;
 
 /** Opens or creates a data directory and passes its ownership to `take`. If either step fails, nothing stays open. */
-export async function openFolder<T>(options: OpenFolderOptions, take: (folder: OpenFolder) => Promise<T>): Promise<T> {
+export function openFolder<T>(options: OpenFolderOptions, take: (folder: OpenFolder) => Promise<T>): Promise<T> {
+  return lockAndOpen(options, take).catch((error: unknown) => {
+    throw explainDenial(error, resolve(options.folder), isOwnFile);
+  });
+}
+
+async function lockAndOpen<T>(options: OpenFolderOptions, take: (folder: OpenFolder) => Promise<T>): Promise<T> {
   const folder = resolve(options.folder);
   const create = options.create ?? true;
-  if (!existsSync(folder)) {
+  if (statSync(folder, { throwIfNoEntry: false }) === undefined) {
     if (!create) throw new StorageOpenError('FOLDER_MISSING', `${folder} does not exist`);
     makeFolder(folder);
   }

@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } fro
 import { dirname, join, resolve } from 'node:path';
 import { StorageOpenError } from './errors.ts';
 import { lockDataFolder } from './data-lock.ts';
+import { explainDenial } from './denied-access.ts';
 import { lockFileName } from './folder-lock.ts';
 import { syncFolder } from './identity.ts';
 
@@ -13,10 +14,18 @@ export const retiredPrefix = 'corrupt-';
  * the directory is opened again, it gets a new identity, and the node recovers its data from its peers.
  *
  * Returns the new location, which is inside the directory if that is a mount point and cannot be moved. Throws
- * `StorageOpenError` with `FOLDER_IN_USE` or `FOLDER_MISSING`.
+ * `StorageOpenError` with `FOLDER_IN_USE`, `FOLDER_MISSING` or `FOLDER_DENIED`.
  */
 export function retireFolder(path: string, nowMs: number = Date.now()): string {
   const folder = resolve(path);
+  try {
+    return lockAndMove(folder, nowMs);
+  } catch (error) {
+    throw explainDenial(error, folder, (name) => name.startsWith(lockFileName));
+  }
+}
+
+function lockAndMove(folder: string, nowMs: number): string {
   if (!existsSync(folder)) throw new StorageOpenError('FOLDER_MISSING', `${folder} does not exist`);
   const unlock = lockDataFolder(folder);
   try {
