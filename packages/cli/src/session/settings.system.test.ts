@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { writeDevState, type DevState } from '../cluster/dev-state.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { resolveOutput, resolveSettings, type ConnectionFlags } from './settings.ts';
@@ -79,6 +79,24 @@ describe('settings', () => {
     } finally {
       process.chdir(before);
     }
+  });
+
+  test("default to the image's own node, and never advise a dev cluster there", () => {
+    using folder = temporaryFolder();
+    const before = process.cwd();
+    process.chdir(folder.path);
+    onTestFinished(() => process.chdir(before));
+    const image = { SKERRY_HOST: '0.0.0.0', SKERRY_DATA_FOLDER: '/data' };
+    const node = { ...image, SKERRY_ADVERTISE_CLIENT_URL: 'ws://127.0.0.1:8000' };
+    const of = (env: Record<string, string>, flags: ConnectionFlags = {}): string =>
+      resolveSettings(flags, { ...node, ...env }).endpoints.join();
+    expect(of({})).toBe('ws://127.0.0.1:7110');
+    expect(of({ SKERRY_HOST: '::', SKERRY_CLIENT_PORT: '7120' })).toBe('ws://[::1]:7120');
+    expect(of({ SKERRY_ADVERTISE_CLIENT_URL: 'wss://n1.example:443' })).toBe('wss://n1.example:443');
+    expect(of({ SKERRY_CLIENT_PORT: 'tcp://10.96.0.7:7110' })).toBe('ws://127.0.0.1:8000');
+    expect(withConfig({ endpoints: [file] }, (config) => of({}, { config }))).toBe(file);
+    expect(() => of({ SKERRY_DATA: folder.path })).toThrow('no dev cluster is running');
+    expect(() => resolveSettings({}, image)).toThrow(/^no endpoint is set.* --endpoint or SKERRY_ENDPOINTS/);
   });
 
   test('take the home region and failover from the flag, then the environment, then the config file', () => {

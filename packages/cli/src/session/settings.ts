@@ -8,7 +8,8 @@ import {
   type Credentials,
   type CredentialSettings,
 } from '../cluster/credentials.ts';
-import { readDevState, requireRunningDevState, type DevState } from '../cluster/dev-state.ts';
+import { readDevState, readRunningDevState, requireRunningDevState, type DevState } from '../cluster/dev-state.ts';
+import { localNodeEndpoint } from '../cluster/local-node.ts';
 import { accessTokenIn } from '../cluster/secret-variables.ts';
 import { withLogin } from '../login/login-token.ts';
 import type { OutputFormat } from '../output/format.ts';
@@ -43,14 +44,16 @@ type Environment = Readonly<Record<string, string | undefined>>;
  * Resolves the settings. A flag overrides the environment, which overrides the config file.
  *
  * If no endpoints are set, uses those of the running dev cluster's first region, and of the home region in case the
- * first is down. Throws if there is no dev cluster either, because another cluster may listen on the default port.
+ * first is down. Next comes the node that the environment describes, as in its container. Throws if there is none either,
+ * because another cluster may listen on the default port.
  */
 export function resolveSettings(flags: ConnectionFlags, env: Environment, interrupted?: AbortSignal): Settings {
   const file = configOf(flags, env);
   const named =
     requireSome('--endpoint', flags.endpoint) ??
     splitList(env['SKERRY_ENDPOINTS']) ??
-    requireSome('endpoints', file.endpoints);
+    requireSome('endpoints', file.endpoints) ??
+    localNode(env);
   const dev = named === undefined ? devState(env) : devStateWith(named, env);
   const home = homeOf(flags, env, file);
   const regions = dev?.regions.filter(({ name }, index) => index === 0 || name === home) ?? [];
@@ -206,6 +209,17 @@ function requireSome(where: string, endpoints: readonly string[] | undefined): r
 const otherClusterHint =
   '. Nothing was sent. To use another cluster, set --endpoint or SKERRY_ENDPOINTS, or set SKERRY_DATA to ' +
   'the directory of a dev cluster';
+
+/** The image sets `SKERRY_DATA_FOLDER`, and a dev cluster is no remedy there. */
+function localNode(env: Environment): string[] | undefined {
+  if (!env['SKERRY_DATA_FOLDER'] || env['SKERRY_DATA'] || readRunningDevState(defaultDataDir) !== null)
+    return undefined;
+  const endpoint = localNodeEndpoint(env);
+  if (endpoint !== null) return [endpoint];
+  throw new CliError(
+    'no endpoint is set. Nothing was sent. Set --endpoint or SKERRY_ENDPOINTS to the client address of a node, such as ws://127.0.0.1:7110',
+  );
+}
 
 function devState(env: Environment): DevState {
   return requireRunningDevState(resolve(dataDirOf(undefined, env)), otherClusterHint);
