@@ -73,10 +73,12 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     idempotencyKeepMs: 'How long the region remembers the `Idempotency-Key` of an HTTP write that this node received.',
     documentWorkMsMax:
       'CPU time limit for reading or patching a document over HTTP. It also limits the wait for a worker.',
-    documentMemoryBytesMax: 'Memory limit of each of the two document workers.',
+    documentMemoryBytesMax:
+      'Memory limit of each of the two document workers. A low memory limit of the node lowers the default.',
     validationWorkMsMax: 'CPU time limit for checking a parsed value against its schemas.',
     validationParseMsMax: 'CPU time limit for parsing a value or compiling a schema.',
-    validationMemoryBytesMax: 'Heap limit of each of the two validation workers.',
+    validationMemoryBytesMax:
+      'Heap limit of each of the two validation workers. A low memory limit of the node lowers the default.',
   },
   peerLimits: {
     frameBytesMax: 'Maximum frame size. Must be at least twice `limits.uncommittedBytesMax`.',

@@ -4,6 +4,7 @@ import { commandNamed } from './arguments/command-named.ts';
 import type * as Program from './index.ts';
 import { holdHangUp } from './server/hang-up.ts';
 import { CompiledCode } from './startup/compiled-code.ts';
+import { fitHeapToMemoryLimit } from './startup/heap-size.ts';
 import { setServerFlags } from './startup/server-flags.ts';
 
 /** The delay before a node saves its code cache. By then it has run all its common code paths. */
@@ -16,6 +17,7 @@ const serverSaveCacheAfterMs = 15_000;
 export function start(folder: string): Promise<void> {
   const name = commandNamed(process.argv.slice(2));
   const isServer = name === 'server';
+  if (isServer) fitHeapToMemoryLimit();
   if (isServer) holdHangUp();
   // Set the flags before anything is compiled, because cached code is only valid for the same flags.
   if (isServer) setServerFlags();

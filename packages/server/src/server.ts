@@ -31,6 +31,7 @@ import {
 import type { NodeServerParts } from './lifecycle/node-parts.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './runtime/log.ts';
+import { lowMemoryWarnings } from './runtime/low-memory.ts';
 import { OpenFiles } from './runtime/open-files.ts';
 import { NodeServer, type NodeStorage, type Urls } from './node/node-server.ts';
 import { listenForPeers } from './peers/listener.ts';
@@ -78,6 +79,8 @@ export interface ServerEvents {
   readonly onFatal: (fatal: Fatal) => void;
   /** The operator's recovery flag for this start. Default: none. */
   readonly order?: RecoveryMode | null;
+  /** The memory that the node and its workers may use, for the warning that it is too little. Default: no limit. */
+  readonly memoryLimitBytes?: number;
 }
 
 /**
@@ -92,11 +95,12 @@ export interface ServerEvents {
  */
 export async function startServer(
   config: ServerConfig,
-  { onFatal, order: recovery = null }: ServerEvents,
+  { onFatal, order: recovery = null, memoryLimitBytes = Infinity }: ServerEvents,
   parts: ServerParts = {},
 ): Promise<RunningServer> {
   const { log, logLinesDropped } =
     parts.log === undefined ? openLog(config) : { log: parts.log, logLinesDropped: () => 0 };
+  for (const { what, todo } of lowMemoryWarnings(config.node, memoryLimitBytes)) log.warn(`${what} ${todo}`);
   let hasEnded = false;
   let restarted = Promise.resolve();
   // A node that has lost its data runs no replica, so the node starts again, and finds that state in its directory.
@@ -112,7 +116,7 @@ export async function startServer(
     await restarted;
     await node[how]();
   };
-  const context = { log, logLinesDropped, onFatal, onOutdated };
+  const context = { log, logLinesDropped, memoryLimitBytes, onFatal, onOutdated };
   let node = await startNode(config, { ...context, recovery }, parts);
   return {
     ...node,
@@ -124,7 +128,10 @@ export async function startServer(
   };
 }
 
-interface NodeContext extends Pick<NodeServerParts, 'log' | 'logLinesDropped' | 'onFatal' | 'onOutdated'> {
+interface NodeContext extends Pick<
+  NodeServerParts,
+  'log' | 'logLinesDropped' | 'memoryLimitBytes' | 'onFatal' | 'onOutdated'
+> {
   readonly recovery: RecoveryMode | null;
 }
 

@@ -13,6 +13,8 @@ import { readCredentials } from '../cluster/credentials.ts';
 import { readRunningDevState } from '../cluster/dev-state.ts';
 import { accessTokenIn, readSecret, secretSettings } from '../cluster/secret-variables.ts';
 import { visible } from '../output/format.ts';
+import { nodeMemory } from '../server/memory-limit.ts';
+import { workerMemoryBytes } from '../server/memory-shares.ts';
 import { configTable, hidden, withoutCredentials } from '../server/print-config.ts';
 import type { RebuildPeers } from '../server/rebuild.ts';
 import { compact, downgrade, runServer } from '../server/run-server.ts';
@@ -231,8 +233,11 @@ async function readConfig(
   { terminal }: CliContext,
 ): Promise<ServerConfig> {
   const file = config === undefined ? {} : await readConfigFile(config);
-  return loadConfig({ file, environment: withSecrets(terminal.env), flags: withoutActions(flags) }, (warning) =>
-    terminal.err(`Warning: ${warning}\n`),
+  const bytesMax = workerMemoryBytes(nodeMemory());
+  const defaults = { clientLimits: { documentMemoryBytesMax: bytesMax, validationMemoryBytesMax: bytesMax } };
+  return loadConfig(
+    { defaults, file, environment: withSecrets(terminal.env), flags: withoutActions(flags) },
+    (warning) => terminal.err(`Warning: ${warning}\n`),
   );
 }
 

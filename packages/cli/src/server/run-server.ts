@@ -4,6 +4,7 @@ import { CliError } from '../base/exit-code.ts';
 import type { Terminal } from '../base/terminal.ts';
 import { visible } from '../output/format.ts';
 import { onHangUp } from './hang-up.ts';
+import { nodeMemory } from './memory-limit.ts';
 import { rebuildNode, setDataAside, type RebuildPeers } from './rebuild.ts';
 import { stopSignal } from './stop-signal.ts';
 
@@ -121,6 +122,7 @@ function runUntilStopped(
     const ends = AbortSignal.any([stop, gone.signal]);
     const starting = startServer(config, {
       order,
+      memoryLimitBytes: nodeMemory().limitBytes,
       onFatal: (fatal) => {
         terminal.err(`${config.node}: ${fatal.message}\n`);
         resolve(fatal.exitCode);

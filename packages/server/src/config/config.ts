@@ -39,6 +39,8 @@ export class ConfigError extends Error {
  * text.
  */
 export interface ConfigSources {
+  /** Defaults that depend on the machine. Every other source overrides them. */
+  readonly defaults?: Readonly<Record<string, unknown>>;
   readonly file?: Readonly<Record<string, unknown>>;
   readonly environment?: Readonly<Record<string, string | undefined>>;
   readonly flags?: Readonly<Record<string, unknown>>;
@@ -50,15 +52,15 @@ export interface ConfigSources {
  * fields.
  */
 export function loadConfig(
-  { file = {}, environment = {}, flags = {} }: ConfigSources,
+  { defaults = {}, file = {}, environment = {}, flags = {} }: ConfigSources,
   warn: (warning: string) => void = () => {},
 ): ServerConfig {
   const problems: string[] = [];
   const merged: Record<string, unknown> = {};
   const inherited = fromEnvironment(environment);
   const variables: Variables = new Map();
-  for (const field of new Set([file, inherited, flags].flatMap((source) => Object.keys(source)))) {
-    const given = [file, inherited, flags].filter((source) => source[field] !== undefined);
+  for (const field of new Set([defaults, file, inherited, flags].flatMap((source) => Object.keys(source)))) {
+    const given = [defaults, file, inherited, flags].filter((source) => source[field] !== undefined);
     // An overridden value is not parsed. Kubernetes sets SKERRY_CLIENT_PORT=tcp://… in every container if there is a
     // service named skerry-client, and --client-port must still start a node there.
     for (const source of kindOf(field) === 'overrides' ? given : given.slice(-1)) {

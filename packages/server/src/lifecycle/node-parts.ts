@@ -29,6 +29,7 @@ export interface NodeServerParts {
   readonly logLinesDropped: () => number;
   readonly makeLink: MakeLink;
   readonly openFiles: OpenFiles;
+  readonly memoryLimitBytes: number;
   /** Null if the node does not use TLS. */
   readonly certificates: LiveCertificates | null;
   readonly onFatal: (fatal: Fatal) => void;

@@ -566,7 +566,7 @@ export class NodeServer {
   }
 
   #describe(): object {
-    const { config, version, storage, openFiles } = this.#parts;
+    const { config, version, storage, openFiles, memoryLimitBytes } = this.#parts;
     const { replica, incarnation } = storage.identity;
     const upgrade = this.#replica?.upgradeStatus() ?? null;
     const started = { replica: this.#replica, links: this.#links, mesh: this.#mesh };
@@ -581,7 +581,7 @@ export class NodeServer {
       uptimeSeconds: Math.round(process.uptime()),
       stopping: this.#stopped !== null,
       exposed: this.#exposureWarning(),
-      warnings: nodeWarnings(config, { ...started, access: this.access, upgrade, openFiles }),
+      warnings: nodeWarnings(config, { ...started, access: this.access, upgrade, openFiles, memoryLimitBytes }),
       configuredRegions: configuredRegions(config),
       notReady: this.#notReadyReason?.detail ?? null,
       clients: this.#gateway.connectionCount,

@@ -6,6 +6,7 @@ import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
+import { lowMemoryWarnings } from '../runtime/low-memory.ts';
 import type { OpenFiles } from '../runtime/open-files.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { LinkedRegions } from '../links/region-link.ts';
@@ -16,6 +17,7 @@ import type { Warning } from '../runtime/warning.ts';
 interface WarningSources {
   readonly access: NodeAccess;
   readonly openFiles: OpenFiles;
+  readonly memoryLimitBytes: number;
   readonly replica: ReplicaLike | null;
   readonly links: LinkedRegions | null;
   readonly mesh: PeerMesh | null;
@@ -25,7 +27,7 @@ interface WarningSources {
 /** The warnings in a node's `/status`, which `skerry status` and the console show. */
 export function nodeWarnings(
   config: ServerConfig,
-  { access, replica, links, mesh, upgrade, openFiles }: WarningSources,
+  { access, replica, links, mesh, upgrade, openFiles, memoryLimitBytes }: WarningSources,
 ): Warning[] {
   return [
     ...(replica?.placementWarnings() ?? []),
@@ -37,6 +39,7 @@ export function nodeWarnings(
     ...votingWarnings(upgrade, config.voting),
     ...unconfiguredRegionWarnings(config, replica?.regions() ?? []),
     ...openFiles.warnings(),
+    ...lowMemoryWarnings(config.node, memoryLimitBytes),
     ...keyWarnings(access.table.issuers, access.nowMs()),
   ];
 }
