@@ -1,3 +1,5 @@
+import { readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Plugin } from 'rolldown';
 
 const load = "await import('@automerge/automerge')";
@@ -30,4 +32,24 @@ export function loadAutomerge(platform: 'node' | 'browser'): Plugin {
       return code.replace(load, platform === 'node' ? inNode : inBrowsers);
     },
   };
+}
+
+/** The files below `dist` that Node.js loads: with `require` for the commands, and with `import` for the workers and the libraries. */
+const nodeBuild = [
+  /^cjs\/(?:fullfat_node\.cjs|automerge_wasm_bg\.wasm)$/,
+  /^mjs\/(?:generated\/)?[^/]+\.js$/,
+  /^mjs\/entrypoints\/fullfat_node\.js$/,
+  /^mjs\/wasm_bindgen_output\/(?:nodejs\/automerge_wasm(?:\.cjs|_bg\.wasm)|web\/automerge_wasm\.js)$/,
+];
+
+/** Removes the builds for browsers and bundlers from a copy of Automerge, and keeps its WebAssembly once. */
+export function keepNodeBuild(automerge: string): void {
+  const dist = join(automerge, 'dist');
+  for (const path of readdirSync(dist, { recursive: true, encoding: 'utf8' }))
+    if (statSync(join(dist, path)).isFile() && !nodeBuild.some((kept) => kept.test(path))) rmSync(join(dist, path));
+  const [original, copy] = ['mjs/wasm_bindgen_output/nodejs/automerge_wasm_bg.wasm', 'cjs/automerge_wasm_bg.wasm'];
+  if (!readFileSync(join(dist, original)).equals(readFileSync(join(dist, copy))))
+    throw new Error(`${original} and ${copy} differ in ${dist}: adapt keepNodeBuild to this version of Automerge`);
+  rmSync(join(dist, copy));
+  symlinkSync(join('..', original), join(dist, copy));
 }

@@ -2,6 +2,7 @@
 import { cpSync, existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { keepNodeBuild } from './automerge.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
 const [target] = process.argv.slice(2);
@@ -12,6 +13,7 @@ for (const path of ['package.json', 'LICENSE', 'dist/skerry', 'dist/library'])
   cpSync(join(repository, path), join(target, path), { recursive: true, filter: (file) => file !== compiled });
 cpSync(join(repository, 'infra', 'containers', 'health-check.mjs'), join(target, 'health-check.mjs'));
 copyDependencies(repository, target);
+keepNodeBuild(join(target, 'node_modules', '@automerge', 'automerge'));
 
 /** Copies each dependency below its dependent, so that it resolves to the same version as in the checkout. */
 function copyDependencies(from: string, to: string): void {

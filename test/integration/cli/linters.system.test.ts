@@ -88,24 +88,36 @@ describe.skipIf(!has('helm'))('the chart (skipped without helm)', () => {
   });
 });
 
+interface ComposeService {
+  readonly environment: Record<string, string>;
+  readonly restart: string;
+  readonly ports: readonly { readonly published: string; readonly target: number }[];
+  readonly networks: { readonly default: { readonly aliases?: readonly string[] } | null };
+}
+
 describe.skipIf(!has('docker-compose'))('containers (skipped without docker-compose)', () => {
-  test.each([
-    ['compose.yaml', 3],
-    ['compose-regions.yaml', 3],
-  ])('%s gives every node a valid configuration and a restart policy', (file, count) => {
-    const { code, said } = run('docker-compose', '-f', `${infra}containers/${file}`, 'config', '--format', 'json');
-    expect(code, said).toBe(0);
-    const { services } = JSON.parse(said) as {
-      services: Record<string, { environment: Record<string, string>; restart: string }>;
-    };
-    const nodes = Object.values(services);
-    expect(nodes).toHaveLength(count);
-    // Docker does not apply `on-failure` after a reboot.
-    expect(new Set(nodes.map(({ restart }) => restart))).toEqual(new Set(['unless-stopped']));
-    // The image sets these variables itself.
-    const image = { SKERRY_HOST: '0.0.0.0', SKERRY_DATA_FOLDER: '/data' };
-    for (const { environment } of nodes) loadConfig({ environment: { ...image, ...environment } });
-  });
+  test.each(['compose.yaml', 'compose-regions.yaml'])(
+    '%s gives every node a valid configuration, a restart policy, and addresses for the host and for the project',
+    (file) => {
+      const { code, said } = run('docker-compose', '-f', `${infra}containers/${file}`, 'config', '--format', 'json');
+      expect(code, said).toBe(0);
+      const services = Object.entries((JSON.parse(said) as { services: Record<string, ComposeService> }).services);
+      expect(services).toHaveLength(3);
+      // The image sets these variables itself.
+      const image = { SKERRY_HOST: '0.0.0.0', SKERRY_DATA_FOLDER: '/data' };
+      for (const [name, { environment, restart, ports, networks }] of services) {
+        // Docker does not apply `on-failure` after a reboot.
+        expect(restart).toBe('unless-stopped');
+        const config = loadConfig({ environment: { ...image, ...environment } });
+        const { clientPort, adminPort } = config;
+        expect(ports).toMatchObject([clientPort, adminPort].map((target) => ({ published: String(target), target })));
+        expect(config.advertiseClientUrl).toBe(`ws://127.0.0.1:${clientPort}`);
+        expect(config.advertiseAdminUrl).toBe(`http://${name}.localhost:${adminPort}`);
+        expect(networks.default?.aliases).toEqual([`${name}.localhost`]);
+        expect(environment['SKERRY_ENDPOINTS']?.split(',')).toContain(`ws://${name}:${clientPort}`);
+      }
+    },
+  );
 });
 
 test.skipIf(!has('systemd-analyze'))('the systemd unit is valid (skipped without systemd-analyze)', () => {

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
@@ -10,7 +10,7 @@ import { containerfile, expectHealthCheckToFollowNode, layOutImage } from './ima
 test('with TLS set by variables, the health check passes only while the node runs', () =>
   expectHealthCheckToFollowNode('set by variables'));
 
-test('the image has only the versions that the lockfile names', async () => {
+test('the image has only the versions that the lockfile names, and only the build of Automerge that Node.js loads', async () => {
   const prefix = await layOutImage();
   const lockfile = readFileSync(join(repository, 'pnpm-lock.yaml'), 'utf8');
   const installed = readdirSync(prefix, { recursive: true, encoding: 'utf8' })
@@ -22,6 +22,25 @@ test('the image has only the versions that the lockfile names', async () => {
   );
   expect(installed.filter((id) => !lockfile.includes(`  ${id}:`) && !lockfile.includes(`  '${id}':`))).toEqual([]);
   expect(containerfile).not.toContain('npm install');
+
+  const automerge = join(prefix, 'node_modules/@automerge/automerge');
+  const large = readdirSync(automerge, { recursive: true, encoding: 'utf8' }).filter(
+    (path) => lstatSync(join(automerge, path)).size > 2 ** 20,
+  );
+  expect(large).toEqual([expect.stringMatching(/\.wasm$/)]);
+  const useBoth = `const name = '@automerge/automerge';
+    import(name).then((module) => console.log(require(name).load(module.save(module.from({ a: 'b' }))).a))`;
+  expect(spawnSync(process.execPath, ['-e', useBoth], { cwd: prefix, encoding: 'utf8' })).toMatchObject({
+    stdout: 'b\n',
+    stderr: '',
+  });
+});
+
+test('every podman command for the image asks for the format that keeps its health check', () => {
+  const commands = [containerfile, readFileSync(join(repository, 'docs/deploy.md'), 'utf8')].flatMap(
+    (text) => text.match(/podman build .*/g) ?? [],
+  );
+  expect(commands).toEqual([expect.stringContaining('--format docker'), expect.stringContaining('--format docker')]);
 });
 
 test.each(['amd64', 'arm64'])('on %s, the image accepts only the download of sops with its checksum', (arch) => {
