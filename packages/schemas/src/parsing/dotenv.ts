@@ -102,7 +102,7 @@ function variableIn(
   if (content.includes('\0')) throw invalid('it has a NUL byte, which no variable can hold; use Base64', line);
   // `sops` writes a CRLF inside a value as a carriage return and `\n`.
   if (/\r(?!\\n)/.test(content))
-    throw invalid('a line ends with a carriage return only; save it with LF or CRLF line endings', line);
+    throw invalid('its lines end with a carriage return only; save it with LF or CRLF line endings', line);
   if (/^[ \t]*(?:#|$)/.test(content)) return null;
   const [start, name] = assignment.exec(content) ?? [];
   if (start === undefined || name === undefined) throw invalid(causeOf(content, [...earlier.values()]), line);
