@@ -5,6 +5,7 @@ const harness = /^test\/harness\/|^packages\/server\/src\/testing\/region\.ts$/;
 
 /** The files that start a node, an agent or a dev cluster without the harness, and why. */
 const exceptions: Readonly<Record<string, string>> = {
+  'packages/cli/src/agent/restart-flags.test.ts': 'tests the starts that `skerry agent` refuses',
   'packages/cli/src/commands/commands.system.test.ts': 'tests the starts that `skerry server` refuses',
   'packages/cli/src/dev/dev.system.test.ts': 'tests the starts that `skerry dev` refuses',
   'packages/server/src/lifecycle/owner.system.test.ts': 'tests `startServer` itself',

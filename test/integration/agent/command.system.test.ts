@@ -1,8 +1,9 @@
 import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { rolloutKeys } from '@skerry/protocol';
 import { expect, test } from 'vitest';
-import { contentOrNull } from '../../../packages/cli/src/agent/disk.ts';
+import { contentOrNull, systemDisk } from '../../../packages/cli/src/agent/disk.ts';
+import { RecordFile } from '../../../packages/cli/src/agent/stored-record.ts';
 import { identityOf } from '../../../packages/cli/src/lock/processes.ts';
 import { cleanedUp } from '../../harness/cleanup.ts';
 import { checkoutRoot } from '../../harness/cli.ts';
@@ -53,6 +54,13 @@ function installLauncher(prefix: string): string {
   return join(prefix, 'bin/skerry');
 }
 
+/** Whether the version that `dir` shows is the last good one on disk. */
+function isRecorded(dir: string): boolean {
+  const file = new RecordFile(join(dir, '..skerry'), { disk: systemDisk, mirroredMode: null });
+  file.load();
+  return file.record?.version === basename(realpathSync(join(dir, '..data')));
+}
+
 /** The arguments of all processes. */
 function commandLines(): string {
   const read = (pid: string): string => contentOrNull(`/proc/${pid}/cmdline`)?.toString() ?? '';
@@ -69,7 +77,7 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
   async () => {
     const region = cleanedUp(await Region.start({ nodes: 1, launcher: inThisProcess }));
     const db = await region.client();
-    const [port = 0, deadPort = 0] = await freePorts(2);
+    const [port = 0, deadPort = 0, metricsPort = 0] = await freePorts(3);
     const server = new RestartingServer('web', port);
     const identity = createIdentity(server.root);
     const encrypted = (text: string): Buffer => sopsEncrypt('db.sops.env', text, { to: [identity] });
@@ -83,7 +91,7 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
     const start = (...flags: string[]): Program => server.startAgent([...usual, ...flags], { script, env });
     const started = async (agent: Program, count: number): Promise<ServerRecord> => {
       const record = await agent.until(`start ${count}`, () => server.records('up')[count - 1]);
-      await agent.until('a started version', () => isSettled(agent));
+      await agent.until('a started version', () => isSettled(agent) && isRecorded(join(server.root, 'files')));
       return record;
     };
 
@@ -92,7 +100,14 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
 
     await db.set('shop/app.env', plainWith('DESCENDANT=1'));
     await db.set('shop/db.sops.env', encrypted(secretText));
-    const agent = start('--check', 'env >> shell-environment', '--stop-timeout', '200ms');
+    const agent = start(
+      '--check',
+      'env >> shell-environment',
+      '--stop-timeout',
+      '200ms',
+      '--metrics-port',
+      `${metricsPort}`,
+    );
     const first = await started(agent, 1);
     expect(first.env).toEqual({
       ...inherited,
@@ -128,6 +143,10 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
     expect((await started(agent, 2)).env).toMatchObject({ PASSWORD: 'zq7 new', KEY: 'zq7 new' });
     expect(identityOf(descendant.pid)).toBeNull();
     expect(server.records('begin')).toHaveLength(2);
+    expect(agent.stderr).toContain('took a slot to restart');
+    const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+    expect(metrics).toContain('skerry_agent_command_restarts_total 1\n');
+    expect(metrics).toContain('skerry_agent_waiting{reason="slot"} 0\n');
 
     // The next agent ends the surviving command, and does not begin with the version on its disk.
     agent.signal('SIGKILL');

@@ -172,7 +172,8 @@ class Agent {
     } finally {
       stopMetrics();
       // The stop notice is stored first, and its health check needs the command.
-      await this.#follower?.close().finally(() => this.#supervision?.supervisor.stop());
+      await this.#follower?.close();
+      await this.#supervision?.supervisor.stop();
       await this.#installer.discardPlaintext();
     }
     const { signal: ended } = this.#commandEnded;
