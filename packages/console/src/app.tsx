@@ -7,6 +7,7 @@ import { answers, type Cluster, guideOf, isForTrying } from './model/cluster.ts'
 import { concernsOf, type Fleet } from './model/fleet.ts';
 import type { Incident } from './model/incidents/tracker.ts';
 import { countText, timeText } from './model/text.ts';
+import { BypassDialog } from './parts/bypass-dialog.tsx';
 import { FleetBanner } from './parts/fleet-banner.tsx';
 import { SignedInAs, TokenForm } from './parts/token.tsx';
 import { ChangesView } from './views/changes.tsx';
@@ -100,6 +101,7 @@ export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
           <view.component {...{ cluster, incidents, fleet, nodes, databases, rest }} />
         )}
       </main>
+      <BypassDialog />
     </>
   );
 }

@@ -11,6 +11,7 @@ import { checkEncryptedKeys } from './encrypted-keys.ts';
 import { settingsOf, startFleet } from './fleet.ts';
 import { nasty, setSchema } from './keys.ts';
 import { putReports } from './records.ts';
+import { checkRules } from './rules.ts';
 import { address, clientUrl, openView, order, startThreeRegions, stopThreeRegions } from './three-regions.ts';
 
 const bootstrapToken = 'a-token-that-is-long-enough-for-everybody';
@@ -247,6 +248,8 @@ describe.skipIf(chromiumPath === null)(
 
     test('an encrypted file is described, and is neither shown nor editable', () => checkEncryptedKeys(page, db));
     test('the editor warns about a value that may be misread, and saves it', () => checkEditorWarnings(page, address));
+    test('rules show where they apply, a refused change asks for a reason, and the hotfix is on the page of its prefix', () =>
+      checkRules(page, db, address));
 
     test('the traffic view shows request rates without an external monitoring system', async () => {
       await view('Traffic');

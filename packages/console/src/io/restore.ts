@@ -1,8 +1,8 @@
-import type { Client, Conflict } from '@skerry/client';
+import type { BypassOptions, Client, Conflict } from '@skerry/client';
 import { readKey } from './keys.ts';
 
 type Record = Conflict<Uint8Array>;
-const bounded = { blocking: false, timeoutMs: 5_000 } as const;
+const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
 /** Returns why a discarded write cannot be restored, or null if it can. */
 export function whyNotRestored({ loser, reason }: Record): string | null {
@@ -18,7 +18,8 @@ export function whyNotRestored({ loser, reason }: Record): string | null {
 }
 
 /** Repeats a discarded write. Resolves to the outcome of the last write, or of the first that failed. */
-export async function restore(db: Client, { key, loser }: Record): Promise<string> {
+export async function restore(db: Client, { key, loser }: Record, bypass: BypassOptions): Promise<string> {
+  const bounded = { ...patience, ...bypass };
   const current = await readKey(db, key, true);
   switch (loser?.type) {
     case undefined:

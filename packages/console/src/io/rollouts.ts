@@ -15,6 +15,7 @@ import {
   type UndoResult,
 } from '@skerry/delivery';
 import type { Caller } from '../model/fleet.ts';
+import { withBypass } from './bypass.ts';
 import type { Nodes } from './nodes.ts';
 
 /** The region whose records the page shows and changes. */
@@ -77,12 +78,15 @@ export async function sendUndo(
   message: string,
 ): Promise<UndoResult> {
   const [db, caller] = await Promise.all([database(), readCaller(nodes)]);
-  return undoRollout(db, prefix, {
-    ...patience,
-    id,
-    author: caller?.author ?? null,
-    ...(message !== '' && { message }),
-  });
+  return withBypass((bypass) =>
+    undoRollout(db, prefix, {
+      ...patience,
+      ...bypass,
+      id,
+      author: caller?.author ?? null,
+      ...(message !== '' && { message }),
+    }),
+  );
 }
 
 /** Promotes or aborts a rollout. Rejects if the rollout with this ID is no longer open. */
@@ -96,11 +100,14 @@ export async function sendCommand(
   if (command.kind === 'promote') {
     // A browser tab must not act as the controller for a whole bake time. It also must not promote untested keys that
     // appeared after the user confirmed.
-    return promoteRollout(db, prefix, {
-      ...options,
-      replace: false,
-      ...(!command.hasSeenGaps && { untested: 'refuse' }),
-    });
+    return withBypass((bypass) =>
+      promoteRollout(db, prefix, {
+        ...options,
+        ...bypass,
+        replace: false,
+        ...(!command.hasSeenGaps && { untested: 'refuse' }),
+      }),
+    );
   }
   return abortRollout(db, prefix, { ...options, ...(command.reason !== '' && { reason: command.reason }) });
 }

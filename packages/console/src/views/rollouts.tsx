@@ -3,8 +3,10 @@ import { linkTo } from '../io/route.ts';
 import { guideOf } from '../model/cluster.ts';
 import type { Fleet } from '../model/fleet.ts';
 import { AppliedBy, OnCommit } from '../parts/last-apply.tsx';
+import { RuleNotices } from '../parts/rules.tsx';
 import { Shown } from '../parts/shown.tsx';
 import type { ViewProps } from './props.ts';
+import { ChangeLog } from './rollouts/change-log.tsx';
 import { PrefixPage } from './rollouts/prefix.tsx';
 import { Prefixes } from './rollouts/prefixes.tsx';
 
@@ -20,7 +22,7 @@ export function RolloutsView({ cluster, fleet, nodes, databases, rest }: ViewPro
           A rollout gives a change to a few instances first, and stops it if they become unhealthy. This overview is as
           seen from {region}.
         </p>
-        <Prefixes fleet={fleet} />
+        <Prefixes fleet={fleet} database={source.database} />
       </div>
     );
   return (
@@ -32,6 +34,8 @@ export function RolloutsView({ cluster, fleet, nodes, databases, rest }: ViewPro
         As seen from {region}. <a href={linkTo('rollouts')}>All prefixes</a>
       </p>
       <LastApplyOf fleet={fleet} prefix={rest} />
+      <RuleNotices database={source.database} name={rest} isPrefix />
+      <ChangeLog key={`changes ${region} ${rest}`} source={source} prefix={rest} />
       <PrefixPage key={`${region} ${rest}`} source={source} prefix={rest} />
     </div>
   );

@@ -1,6 +1,7 @@
 import type { Conflict } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { withBypass } from '../../io/bypass.ts';
 import type { Databases } from '../../io/databases.ts';
 import { restore, whyNotRestored } from '../../io/restore.ts';
 import { linkTo } from '../../io/route.ts';
@@ -77,7 +78,8 @@ function Explained({ record, secrets, region, databases, withKeys = false }: Exp
   const hindrance = whyNotRestored(record);
   const again = async (): Promise<void> => {
     try {
-      const outcome = await restore(await databases.ofRegion(region), record);
+      const db = await databases.ofRegion(region);
+      const outcome = await withBypass((bypass) => restore(db, record, bypass));
       const texts: Readonly<{ [outcome: string]: string }> = {
         ...outcomeTexts,
         applied: 'The write was restored and will replicate to the other regions.',

@@ -1,6 +1,7 @@
 import type { Difference } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { withBypass } from '../../io/bypass.ts';
 import type { Databases } from '../../io/databases.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { Secret } from '../../parts/secret.tsx';
@@ -43,7 +44,9 @@ export function Rollback(props: RollbackProps): JSX.Element {
   const write = async (ifVersion: string | null): Promise<string> => {
     setPlan(null);
     const db = await databases.ofRegion(region);
-    const { outcome } = await db.rollback(name, { ...patience, revision, ifVersion, message });
+    const { outcome } = await withBypass((bypass) =>
+      db.rollback(name, { ...patience, ...bypass, revision, ifVersion, message }),
+    );
     onWritten();
     return texts[outcome];
   };

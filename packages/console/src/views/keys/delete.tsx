@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { withBypass } from '../../io/bypass.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { ManagedWarning } from './editor/managed.tsx';
 import type { OpenKey } from './open-key.ts';
@@ -20,11 +21,13 @@ export function Delete({
   const remove = async (): Promise<void> => {
     try {
       const db = await databases.ofRegion(region);
-      const result = await db
-        .txn()
-        .if({ key: name, version: asked })
-        .then({ delete: name })
-        .commit({ blocking: false, timeoutMs: 5_000 });
+      const result = await withBypass((bypass) =>
+        db
+          .txn()
+          .if({ key: name, version: asked })
+          .then({ delete: name })
+          .commit({ ...bypass, blocking: false, timeoutMs: 5_000 }),
+      );
       const { outcome, succeeded } = result;
       if (outcome === 'notApplied' || outcome === 'undecided') setProblem(outcomeTexts[outcome]);
       else setProblem(succeeded ? '' : 'The key was not deleted because it changed in the meantime.');

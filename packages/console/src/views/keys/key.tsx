@@ -7,6 +7,7 @@ import { isSecretKey } from '../../io/validation.ts';
 import type { Cluster } from '../../model/cluster.ts';
 import { typeNameOf, viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
+import { RuleNotices } from '../../parts/rules.tsx';
 import { Shown } from '../../parts/shown.tsx';
 import { ChangeList } from '../history/list.tsx';
 import { Delete } from './delete.tsx';
@@ -43,6 +44,7 @@ export function KeyView({ name, region, cluster, databases, onGone }: KeyProps):
         <h2 id="key-name" class="name">
           <Shown text={name} />
         </h2>
+        <RuleNotices database={() => databases.ofRegion(region)} name={name} isPrefix={false} />
         {asked.state === 'waiting' && <p class="hint">Reading…</p>}
         {asked.state === 'failed' && <p role="alert">The key cannot be read: {asked.why}.</p>}
         {asked.state === 'here' && (

@@ -1,6 +1,7 @@
-import type { Client } from '@skerry/client';
+import type { BypassOptions, Client } from '@skerry/client';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { withBypass } from '../../io/bypass.ts';
 import { contentOf } from '../../model/value.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { ContentOf } from '../../parts/content.tsx';
@@ -12,24 +13,21 @@ import { lineOf } from '../../model/views.ts';
 import type { OpenKey } from './open-key.ts';
 import { outcomeTexts } from './outcome.ts';
 
-const bounded = { blocking: false, timeoutMs: 5_000 } as const;
+const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
-/** The part of a write's response that the editors use. */
-type Written = Promise<{ readonly outcome?: string }>;
+/** The editors use only the outcome of a write's response. */
+type Write = (db: Client, options: typeof patience & BypassOptions) => Promise<{ readonly outcome?: string }>;
 
 /**
  * Returns the last error, and a function that performs a write. Changes to these types merge with concurrent changes,
  * so they need no version check.
  */
-function useChange({
-  databases,
-  region,
-  refresh,
-}: OpenKey): readonly [string, (write: (db: Client) => Written) => void] {
+function useChange({ databases, region, refresh }: OpenKey): readonly [string, (write: Write) => void] {
   const [problem, setProblem] = useState('');
-  const change = async (write: (db: Client) => Written): Promise<void> => {
+  const change = async (write: Write): Promise<void> => {
     try {
-      const { outcome } = await write(await databases.ofRegion(region));
+      const db = await databases.ofRegion(region);
+      const { outcome } = await withBypass((bypass) => write(db, { ...patience, ...bypass }));
       setProblem(outcome === 'notApplied' || outcome === 'undecided' ? outcomeTexts[outcome] : '');
     } catch (error) {
       setProblem(whyOf(error));
@@ -64,7 +62,7 @@ export function CounterEditor(props: OpenKey & { readonly total: bigint }): JSX.
   const [problem, change] = useChange(props);
   const add = (form: HTMLFormElement): void => {
     const amount = Number(fieldOf(form, 'amount'));
-    change((db) => db.counter(props.name).add(amount, bounded));
+    change((db, options) => db.counter(props.name).add(amount, options));
   };
   return (
     <>
@@ -97,8 +95,8 @@ export function BoundedCounterEditor(
   const submit = (form: HTMLFormElement): void => {
     const amount = Number(fieldOf(form, 'amount'));
     const action = fieldOf(form, 'action') === 'take' ? 'take' : 'add';
-    change(async (db) => {
-      const result = await db.boundedCounter(name)[action](amount, bounded);
+    change(async (db, options) => {
+      const result = await db.boundedCounter(name)[action](amount, options);
       if (result.outcome === 'refused')
         throw new Error(`Nothing was taken: the share of ${region} is less than ${numberText(amount)}.`);
       return result;
@@ -128,7 +126,9 @@ export function FlagEditor(props: OpenKey & { readonly enabled: boolean }): JSX.
       <p class="big">{enabled ? 'enabled' : 'disabled'}</p>
       <ChangeForm
         problem={problem}
-        onSubmit={() => change((db) => (enabled ? db.flag(name).disable(bounded) : db.flag(name).enable(bounded)))}
+        onSubmit={() =>
+          change((db, options) => (enabled ? db.flag(name).disable(options) : db.flag(name).enable(options)))
+        }
       >
         <button type="submit">{enabled ? 'Disable' : 'Enable'}</button>
       </ChangeForm>
@@ -144,7 +144,7 @@ export function SetEditor(props: OpenKey & { readonly elements: readonly Uint8Ar
   const { name, elements } = props;
   const add = (form: HTMLFormElement): void => {
     const element = fieldOf(form, 'element');
-    change((db) => db.setOf(name).add(element, bounded));
+    change((db, options) => db.setOf(name).add(element, options));
     form.reset();
   };
   return (
@@ -160,7 +160,7 @@ export function SetEditor(props: OpenKey & { readonly elements: readonly Uint8Ar
                 type="button"
                 class="plain"
                 aria-label={`Remove ${text.slice(0, 60)}`}
-                onClick={() => change((db) => db.setOf(name, { as: 'bytes' }).remove(element, bounded))}
+                onClick={() => change((db, options) => db.setOf(name, { as: 'bytes' }).remove(element, options))}
               >
                 remove
               </button>
@@ -190,7 +190,7 @@ export function MultiEditor(props: MultiProps): JSX.Element {
   const { name, values, context } = props;
   const set = (form: HTMLFormElement): void => {
     const value = fieldOf(form, 'value');
-    change((db) => db.multi(name).set(value, { ...bounded, context }));
+    change((db, options) => db.multi(name).set(value, { ...options, context }));
     form.reset();
   };
   return (
@@ -205,7 +205,9 @@ export function MultiEditor(props: MultiProps): JSX.Element {
             {values.length > 1 && (
               <button
                 type="button"
-                onClick={() => change((db) => db.multi(name, { as: 'bytes' }).set(value, { ...bounded, context }))}
+                onClick={() =>
+                  change((db, options) => db.multi(name, { as: 'bytes' }).set(value, { ...options, context }))
+                }
               >
                 Keep this value
               </button>

@@ -1,6 +1,7 @@
 import type { Client } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
+import { RuleNotices } from '../../parts/rules.tsx';
 import { Shown } from '../../parts/shown.tsx';
 import { type Draft, saveDraft } from './editor/draft.ts';
 import { Editor } from './editor/editor.tsx';
@@ -46,6 +47,7 @@ export function NewKey({ database, onMade }: NewKeyProps): JSX.Element {
       <summary ref={summary}>
         New key <Shown text={draft.key} />
       </summary>
+      {isOpen && <RuleNotices database={database} name={draft.key} isPrefix={false} />}
       {isOpen && <Editor {...{ draft, database, save, nameField }} onChange={setDraft} onCancel={close} />}
     </details>
   );

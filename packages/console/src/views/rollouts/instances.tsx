@@ -1,4 +1,4 @@
-import type { InstanceGroup, RegionInstances } from '@skerry/delivery';
+import { backlogText, type Backlog, type InstanceGroup, type RegionInstances } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { instanceCount, type InstanceKind, instanceKinds, kindOf } from '../../model/rollouts.ts';
@@ -18,11 +18,13 @@ interface Marked {
   readonly openId: string | null;
 }
 
-export function Instances({
-  regions,
-  expected,
-  ...marked
-}: Marked & { readonly regions: readonly RegionInstances[]; readonly expected: number }): JSX.Element {
+interface InstancesProps extends Marked {
+  readonly regions: readonly RegionInstances[];
+  readonly expected: number;
+  readonly backlog: Backlog;
+}
+
+export function Instances({ regions, expected, backlog, ...marked }: InstancesProps): JSX.Element {
   const all = regions.flatMap(({ groups }) => groups).flatMap(({ instances }) => instances);
   const total = all.length;
   const namesWith = (check: false | null): string[] =>
@@ -35,6 +37,11 @@ export function Instances({
         <p>
           <State tone="wrong">{numberText(expected - total)} missing</State> The prefix expects{' '}
           {countText(expected, 'instance')}, so <code>skerry apply</code> starts no rollout of it.
+        </p>
+      )}
+      {backlog.count > 0 && (
+        <p class="between" role="status">
+          <Shown text={backlogText(backlog)} />.
         </p>
       )}
       <div class="fleet">

@@ -1,30 +1,40 @@
 import type { OpenOverview } from '@skerry/delivery';
+import type { RuleMatcher } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { linkTo } from '../../io/route.ts';
 import type { PrefixRow } from '../../model/prefixes.ts';
 import { numberText, timeText } from '../../model/text.ts';
 import { CommitHash, modifiedText } from '../../parts/last-apply.tsx';
+import { RuleBadges } from '../../parts/rules.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 
 const columns: readonly Column<PrefixRow>[] = [
-  {
-    heading: 'Prefix',
-    cell: ({ prefix }) => (
-      <a href={linkTo('rollouts', prefix)}>
-        <Shown text={prefix} />
-      </a>
-    ),
-  },
   { heading: 'Rollout', cell: (row) => <span>{rolloutCell(row)}</span> },
   { heading: 'Instances', cell: (row) => <span>{instancesCell(row)}</span> },
   { heading: 'Commit', cell: (row) => <span>{commitCell(row)}</span> },
   { heading: 'Last change', cell: (row) => <span class="hint">{changeCell(row)}</span> },
 ];
 
-export function PrefixRows({ rows }: { readonly rows: readonly PrefixRow[] }): JSX.Element {
-  return <Table caption="Prefixes" columns={columns} rows={rows} keyOf={({ prefix }) => prefix} />;
+interface RowsProps {
+  readonly rows: readonly PrefixRow[];
+  readonly rules: RuleMatcher | null;
+}
+
+export function PrefixRows({ rows, rules }: RowsProps): JSX.Element {
+  const first: Column<PrefixRow> = {
+    heading: 'Prefix',
+    cell: ({ prefix }) => (
+      <>
+        <a href={linkTo('rollouts', prefix)}>
+          <Shown text={prefix} />
+        </a>
+        {rules !== null && <RuleBadges rules={rules} prefix={prefix} />}
+      </>
+    ),
+  };
+  return <Table caption="Prefixes" columns={[first, ...columns]} rows={rows} keyOf={({ prefix }) => prefix} />;
 }
 
 function quiet(text: string): JSX.Element {
@@ -69,7 +79,7 @@ function openBadge({ held, unattended, failure, stage, summary }: OpenOverview):
   return <State tone="soon">{held ? 'held' : `running${where}`}</State>;
 }
 
-function instancesCell({ instances, expected, baking, unhealthy, unknown }: PrefixRow): JSX.Element {
+function instancesCell({ instances, expected, baking, unhealthy, unknown, backlog }: PrefixRow): JSX.Element {
   if (instances === 0 && expected === 0) return quiet('none registered');
   const healthy = instances - baking - unhealthy - unknown;
   const others = [baking > 0 && `${numberText(baking)} baking`, healthy > 0 && `${numberText(healthy)} healthy`];
@@ -77,6 +87,7 @@ function instancesCell({ instances, expected, baking, unhealthy, unknown }: Pref
     <>
       {instances < expected && <State tone="wrong">{numberText(expected - instances)} missing</State>}{' '}
       {unhealthy > 0 && <State tone="wrong">{numberText(unhealthy)} unhealthy</State>}{' '}
+      {backlog.count > 0 && <State tone="soon">{numberText(backlog.count)} behind</State>}{' '}
       {unknown > 0 && <State tone="soon">{numberText(unknown)} unknown</State>} {others.filter(Boolean).join(', ')}
     </>
   );

@@ -25,7 +25,7 @@ export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
     </p>
   );
   if (status === null) return problem || <p class="hint">Reading the rollouts…</p>;
-  const { open, summaries, regions, headcount } = status;
+  const { open, summaries, regions, headcount, backlog } = status;
   const [latest, ...earlier] = summaries;
   const place = { source, prefix };
   return (
@@ -43,6 +43,7 @@ export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
       <Instances
         regions={regions}
         expected={headcount.expected}
+        backlog={backlog}
         failed={latest?.failure?.process ?? null}
         openId={open?.id ?? null}
       />

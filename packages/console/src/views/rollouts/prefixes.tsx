@@ -1,3 +1,4 @@
+import type { Client } from '@skerry/client';
 import type { Overview } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
@@ -15,6 +16,7 @@ import {
 } from '../../model/prefixes.ts';
 import { countText, numberText, shortHash } from '../../model/text.ts';
 import { CommitHash } from '../../parts/last-apply.tsx';
+import { useRules } from '../../parts/rules.tsx';
 import { Preview } from '../../parts/shown.tsx';
 import type { Tone } from '../../parts/state.tsx';
 import { HowToStart, NotFinalized } from './notices.tsx';
@@ -23,11 +25,13 @@ import { PrefixRows } from './prefix-table.tsx';
 /** The number of rows shown at first, and added by "Show more prefixes". The totals and the filter cover all rows. */
 const pageRows = 250;
 
-/**
- * Shows the overview of all prefixes. It makes no request, because the console already follows this data for every
- * view.
- */
-export function Prefixes({ fleet }: { readonly fleet: Fleet }): JSX.Element {
+interface PrefixesProps {
+  readonly fleet: Fleet;
+  readonly database: () => Promise<Client>;
+}
+
+/** Shows the overview of all prefixes. It requests only the rules, because the console follows the rest for every view. */
+export function Prefixes({ fleet, database }: PrefixesProps): JSX.Element {
   const blindness = blindnessOf(fleet);
   if (fleet.state === 'known' && !fleet.isSupported) return <NotFinalized />;
   if (blindness !== null)
@@ -40,23 +44,27 @@ export function Prefixes({ fleet }: { readonly fleet: Fleet }): JSX.Element {
     return <p class="hint">Reading the prefixes…</p>;
   if (fleet.prefixes.length === 0)
     return <HowToStart title="No prefix that you may read has an apply record, instances or an open rollout" />;
-  return <KnownPrefixes overview={fleet} isPartial={fleet.scope !== 'all'} />;
+  return <KnownPrefixes overview={fleet} isPartial={fleet.scope !== 'all'} database={database} />;
 }
 
-interface KnownProps {
+interface KnownProps extends Pick<PrefixesProps, 'database'> {
   readonly overview: Overview;
   /** The token may not read every prefix. */
   readonly isPartial: boolean;
 }
 
-function KnownPrefixes({ overview: { prefixes, isComplete }, isPartial }: KnownProps): JSX.Element {
+function KnownPrefixes({ overview: { prefixes, isComplete }, isPartial, database }: KnownProps): JSX.Element {
+  const rules = useRules(database);
   const { query } = useStore(route);
   const filter = filterIn(query);
   const [count, setCount] = useState(pageRows);
   const table = useMemo(() => tableOf(prefixes), [prefixes]);
   const rows = useMemo(() => filterRows(table.rows, filter), [table, query]);
   // Memoize the rows, because every poll of the nodes re-renders the page without changing them.
-  const shown = useMemo(() => <PrefixRows rows={rows.slice(0, count)} />, [rows, count]);
+  const shown = useMemo(
+    () => <PrefixRows rows={rows.slice(0, count)} rules={rules.state === 'here' ? rules.value : null} />,
+    [rows, count, rules],
+  );
   const { common } = table;
   return (
     <div class="overview">
@@ -77,7 +85,8 @@ function KnownPrefixes({ overview: { prefixes, isComplete }, isPartial }: KnownP
           <span class="hint" role="status">
             {rows.length < prefixes.length &&
               `${numberText(rows.length)} of ${countText(prefixes.length, 'prefix', 'prefixes')}. `}
-            {!isComplete && 'Still reading, so prefixes and problems may be missing.'}
+            {!isComplete && 'Still reading, so prefixes and problems may be missing. '}
+            {rules.state === 'failed' && 'The protections and freezes are unknown.'}
           </span>
           {common !== null && (
             <span class="common">

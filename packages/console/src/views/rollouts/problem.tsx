@@ -25,7 +25,7 @@ export function ProblemAlert({ prefix, done, error }: Problem & { readonly prefi
 function verdictText({ done, error }: Problem, why: string): string {
   if (done === 'planned') return `The rollout cannot be undone: ${why}`;
   if (error instanceof SkerryError && error.code === 'FORBIDDEN') {
-    const action = error.details.action === 'schema' ? 'schema' : 'write';
+    const action = ['schema', 'bypass'].find((each) => each === error.details.action) ?? 'write';
     return `The rollout was not ${done}, because your token needs "${action}" on the whole prefix (${error.detail})`;
   }
   if (error instanceof SkerryError && !error.definite)

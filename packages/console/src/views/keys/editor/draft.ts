@@ -1,4 +1,5 @@
 import type { Client, Entry } from '@skerry/client';
+import { withBypass } from '../../../io/bypass.ts';
 import { outcomeTexts } from '../outcome.ts';
 
 /** An edit that has not been saved. */
@@ -22,11 +23,13 @@ export function valueOf({ text, isWindows }: Draft): string {
 export async function saveDraft(db: Client, draft: Draft): Promise<boolean> {
   const { key, base } = draft;
   const message = draft.message.trim();
-  const { outcome, succeeded } = await db
-    .txn()
-    .if({ key, version: base?.version ?? null })
-    .then({ set: key, value: valueOf(draft), ...(base?.flags === undefined ? {} : { flags: base.flags }) })
-    .commit({ blocking: false, timeoutMs: 5_000, ...(message === '' ? {} : { message }) });
+  const { outcome, succeeded } = await withBypass((bypass) =>
+    db
+      .txn()
+      .if({ key, version: base?.version ?? null })
+      .then({ set: key, value: valueOf(draft), ...(base?.flags === undefined ? {} : { flags: base.flags }) })
+      .commit({ ...bypass, blocking: false, timeoutMs: 5_000, ...(message === '' ? {} : { message }) }),
+  );
   if (outcome === 'notApplied' || outcome === 'undecided') throw new Error(outcomeTexts[outcome]);
   return succeeded;
 }

@@ -1,0 +1,37 @@
+import { SkerryError, type BypassOptions } from '@skerry/client';
+import { isRuleRefusal } from '@skerry/protocol';
+import { Store } from './store.ts';
+
+export interface BypassRequest {
+  readonly refusal: SkerryError;
+  /** Takes the reason, or null if the user gives up the change. */
+  readonly settle: (reason: string | null) => void;
+}
+
+/** Set while a refused change waits for the user's reason. */
+export const bypassWanted: Store<BypassRequest | null> = new Store(null);
+
+/** Runs a write. If a protection or a freeze refuses it, this asks the user for a reason, and runs it again with that bypass. */
+export async function withBypass<T>(write: (options: BypassOptions) => Promise<T>): Promise<T> {
+  try {
+    return await write({});
+  } catch (error) {
+    // After a lost response, the write may have been applied before the rule began.
+    if (!(error instanceof SkerryError && isRuleRefusal(error.code) && error.definite)) throw error;
+    const bypass = await askReason(error);
+    if (bypass !== null) return write({ bypass });
+    const kind = error.code === 'FROZEN' ? 'freeze' : 'protection';
+    throw new Error(`nothing was changed, because of the ${kind} ${error.details.rule}`, { cause: error });
+  }
+}
+
+function askReason(refusal: SkerryError): Promise<string | null> {
+  bypassWanted.value?.settle(null);
+  return new Promise((resolve) => {
+    const settle = (reason: string | null): void => {
+      bypassWanted.set(null);
+      resolve(reason);
+    };
+    bypassWanted.set({ refusal, settle });
+  });
+}
