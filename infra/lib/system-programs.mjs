@@ -19,7 +19,7 @@ export const systemPrograms = [
   { name: 'cc', tests: 'stalled disks', source: 'Debian', package: 'gcc' },
   { name: 'curl', tests: 'HTTP clients', source: 'Debian', package: 'curl' },
   { name: 'git', tests: 'configuration repositories', source: 'Debian', package: 'git' },
-  { name: 'jq', tests: "the example's token script", source: 'Debian', package: 'jq', isReleaseOnly: true },
+  { name: 'jq', tests: "the example's token script and the chat webhook", source: 'Debian', package: 'jq' },
   { name: 'python3', tests: 'the Python example', source: 'Debian', package: 'python3-venv' },
   { name: 'go', tests: 'the Go example', source: 'Debian', package: 'golang-go', isReleaseOnly: true },
   { name: 'javac', tests: 'the Java example', source: 'Debian', package: 'default-jdk-headless', isReleaseOnly: true },

@@ -22,7 +22,7 @@ export function stepsOf(page: string): Step[] {
 
 /** A write warns of regions that count as down, which any region does for a moment if its process stalls. */
 export function withoutRegionWarnings(printed: string): string {
-  return printed.replaceAll(/^Warning: .* unreachable, and gets? this change only .*\n/gm, '');
+  return printed.replaceAll(/^Warning: .* unreachable from here, and gets? this change only .*\n/gm, '');
 }
 
 /** Matches sample output regardless of spacing. `…` matches any text. */

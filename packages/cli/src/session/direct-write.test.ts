@@ -46,7 +46,7 @@ const regions = [
   { region: 'region-3', state: 'up' },
   { region: 'region-4', state: 'evicted' },
 ] as unknown as RegionStatus[];
-const warning = /^Warning: region-2 is unreachable, and gets this change only when it is back\.[^\n]*\n$/;
+const warning = /^Warning: region-2 is down or unreachable from here, and gets this change only later\.[^\n]*\n$/;
 
 async function skerry(db: MemoryDatabase, line: string): Promise<{ code: number; out: string; err: string }> {
   const terminal = testTerminal({ input: '{"key":"k","value":"v"}\n' });

@@ -62,12 +62,11 @@ async function downRegions({ db }: Session, signal: AbortSignal): Promise<string
 
 export function warnOfLateRegions(terminal: Terminal, regions: readonly string[]): void {
   if (regions.length === 0) return;
-  const [verb, rest] =
-    regions.length === 1
-      ? ['is', 'gets this change only when it is back. Its']
-      : ['are', 'get this change only when they are back. Their'];
+  const [is, gets] = regions.length === 1 ? ['is', 'gets'] : ['are', 'get'];
+  // A node without a quorum exchanges nothing with other regions, although they are up.
+  const cause = `${visible(regions.toSorted().join(', '))} ${is} down or unreachable from here`;
   terminal.err(
-    `Warning: ${visible(regions.toSorted().join(', '))} ${verb} unreachable, and ${rest} clients may see the old state until then\n`,
+    `Warning: ${cause}, and ${gets} this change only later. Clients there may see the old state until then\n`,
   );
 }
 

@@ -1,0 +1,213 @@
+import { mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
+import type { Client, SkerryError } from '@skerry/client';
+import { followPrefix } from '@skerry/config';
+import { rolloutStatus } from '@skerry/delivery';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { writeSkerryScript, type CommandResult } from '../../harness/cli.ts';
+import { Cluster } from '../../harness/cluster.ts';
+import { skerry } from '../../harness/in-process.ts';
+import { inThisProcess } from '../../harness/in-this-process.ts';
+import { Program } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
+import { repository } from '../packages/project.ts';
+import { hasCommand } from '../storage/processes.ts';
+import { endsOf } from './git-repository.ts';
+import { patternOf, stepsOf, withoutRegionWarnings } from './tutorial-steps.ts';
+
+/* One journey that begins with the page "Protect production" (I31). The simulator's `protection.test.ts` has the cases that need time. */
+
+const bootstrapToken = 'bootstrap-token-of-this-test';
+const patience = { timeout: 60_000 };
+const app = 'prod/shop/app.yaml';
+const page = readFileSync(join(repository, 'docs', 'protect.md'), 'utf8')
+  .replaceAll(/(--min-rollout|at least) 2m/g, '$1 1s')
+  .replace('bake: 1m', 'bake: 10ms')
+  // On a slow machine, a rollout lasts a second by itself, and a region takes long to confirm a rule.
+  .replace(/^prod\/shop\/: waiting.*\n…\n/m, '')
+  .replaceAll(/^skerry (?:protect|freeze) set .*$/gm, '$& --wait-regions all');
+
+let cluster: Cluster;
+let db: Client;
+let root: string;
+
+beforeAll(async () => {
+  cluster = await Cluster.start({
+    sizes: [1, 1],
+    launcher: inThisProcess,
+    settings: { bootstrapToken, partitions: 2 },
+  });
+  db = await cluster.region(0).client(undefined, { accessToken: bootstrapToken });
+  for (const node of cluster.nodes)
+    await until(
+      'the cluster to be finalized',
+      async () => (await node.status())?.upgrade?.state === 'finalized',
+      60_000,
+    );
+  root = join(cluster.folder, 'repository');
+  mkdirSync(join(root, 'services', 'shop'), { recursive: true });
+  writeFileSync(join(root, 'services', 'shop', 'app.yaml'), 'timeoutMs: 500\n');
+  writeFileSync(join(root, 'skerry.yaml'), /```yaml\n(.*?)```/s.exec(page)?.[1] ?? '');
+  writeFileSync(join(root, 'variables'), '');
+  writeSkerryScript(root);
+});
+
+afterAll(async () => {
+  await cluster.stop();
+  cluster.remove();
+});
+
+/** Runs a block of the page with the tokens that earlier blocks have created. */
+function shell(script: string, env: Readonly<Record<string, string>> = {}): Program {
+  const prelude = `exec 2>&1; PATH="$PWD:$PATH"; . ./variables; trap 'declare -p PIPELINE ON_CALL NOTIFIER > variables' EXIT`;
+  const program = new Program(['bash', '-ec', `${prelude}\n${script}`], {
+    cwd: root,
+    input: '',
+    env: { SKERRY_ENDPOINTS: cluster.nodes[0]?.clientUrl ?? '', SKERRY_ACCESS_TOKEN: bootstrapToken, ...env },
+  });
+  onTestFinished(() => program.kill());
+  return program;
+}
+
+/** Runs a command in this process, as the operator or with a token of the page. */
+function cli(line: string, { as = '', region = 0, more = [] as string[] } = {}): Promise<CommandResult> {
+  const token = new RegExp(` ${as}="(.*)"`).exec(readFileSync(join(root, 'variables'), 'utf8'))?.[1] ?? bootstrapToken;
+  const file = /^(?:plan|apply)/.test(line) && !line.includes('--prefix') ? ['--file', join(root, 'skerry.yaml')] : [];
+  const env = { SKERRY_ACCESS_TOKEN: token, SKERRY_FAILOVER: 'false' };
+  return skerry(cluster.nodes[region]?.clientUrl ?? '', [...line.split(' '), ...file, ...more], { env });
+}
+
+function reasonOf({ code, out }: CommandResult): unknown[] {
+  return [code, (JSON.parse(out) as { reason: unknown }).reason];
+}
+
+test('every step of "Protect production" prints what the page shows', { timeout: 240_000 }, async () => {
+  const steps = stepsOf(page);
+  expect(steps.length).toBeGreaterThan(8);
+  for (const { script: shown, code, output } of steps) {
+    const script = shown
+      .replace(/(?<=--key-version )\w+/, (await db.get(app)).version ?? '')
+      .replace(/(?<=--at )\S+/, '0s');
+    const { code: ended, stdout } = await shell(script).ended;
+    const printed = withoutRegionWarnings(stdout);
+    const expected = output === undefined ? expect.any(String) : expect.stringMatching(patternOf(output));
+    expect({ script, code: ended, printed }).toEqual({ script, code, printed: expected });
+  }
+  expect((await db.history(app, { limit: 1 })).entries).toMatchObject([
+    { author: 'alice', message: 'bypass "incident 4711"' },
+  ]);
+  await expect.poll(() => cluster.nodes[0]?.log, patience).toMatch(/^(?=.*"audit":true)(?=.*alice).*incident 4711/m);
+});
+
+test('a freeze that begins during a rollout aborts it, and the next apply after the freeze rolls it out', async () => {
+  const instance = followPrefix(db, {
+    prefix: 'prod/shop/',
+    instance: 'web-1',
+    health: () => true,
+    activate: () => {},
+  });
+  onTestFinished(() => instance.close());
+  const states = async (): Promise<unknown[]> =>
+    (await rolloutStatus(db, 'prod/shop/')).regions.flatMap(({ groups }) =>
+      groups.map((one) => [one.state, one.rollout]),
+    );
+  const healthy = (): Promise<void> => expect.poll(states, patience).toEqual([['healthy', null]]);
+  const apply = 'apply --only prod/shop/ --drift overwrite -o json';
+  await healthy();
+  const operator = `--endpoint ${cluster.nodes[0]?.clientUrl} --access-token ${bootstrapToken}`;
+  const gate = `${join(root, 'skerry')} freeze set incident --keys 'prod/**' --until 1h ${operator} >/dev/null 2>&1`;
+  const aborted = await cli(apply, { as: 'PIPELINE', more: ['--gate', gate] });
+  expect([aborted.code, JSON.parse(aborted.out).results]).toMatchObject([
+    2,
+    [{ state: 'skipped', reason: 'frozen', rollout: { state: 'aborted', reason: 'frozen' } }],
+  ]);
+  expect((await cli('plan', { as: 'PIPELINE' })).out).toMatch(/\nfreeze incident on prod\/\*\*.*\nprotection prod on /);
+
+  await cli('freeze rm incident');
+  await healthy();
+  expect(endsOf(await cli(apply, { as: 'PIPELINE' }))).toEqual(['promoted']);
+  expect((await db.get(app)).value).toBe('timeoutMs: 900\n');
+});
+
+test('a forced promotion in another region is refused until the time is up', async () => {
+  const protect = (time: string) => cli(`protect set held --keys held/** --min-rollout ${time} --wait-regions all`);
+  await protect('1h');
+  const apply = `apply ${join(root, 'services', 'shop')} --prefix held/ --stages 1 --hold -o json`;
+  expect(reasonOf(await cli(apply))).toEqual([0, 'held']);
+  await db.replicated({ regions: 'all' });
+  const promote = async (): Promise<unknown[]> =>
+    reasonOf(await cli('rollout promote held/ --force -o json', { region: 1 }));
+  // The `else` branch of a transaction without conditions never runs, so this only tests whether the node has the rule.
+  const remote = await cluster.region(1).client(undefined, { accessToken: bootstrapToken });
+  const probe = (): Promise<unknown> =>
+    remote.txn({ else: [{ delete: 'held/a' }] }).catch(({ code }: SkerryError) => code);
+  await expect.poll(probe, patience).toBe('PROTECTED');
+  expect(await promote()).toEqual([2, 'protected']);
+  await protect('1ms');
+  await expect.poll(promote, patience).toEqual([0, 'forced']);
+  await cli('protect rm held');
+});
+
+test('the other commands that change protected keys need a bypass, which the pipeline does not have', async () => {
+  const backup = join(cluster.folder, 'backup.jsonl');
+  expect((await cli(`backup save ${backup}`)).out).toContain('1 protection');
+  const needsBypass = async (line: string, as = 'ON_CALL'): Promise<void> => {
+    const before = (await db.get(app)).version;
+    const refused = await cli(`${line} -o json`, { as });
+    expect([line, ...reasonOf(refused), (await db.get(app)).version]).toEqual([line, 2, 'protected', before]);
+    expect(refused.err).toContain('--bypass');
+    expect(await cli(`${line} --bypass drill`, { as }), line).toMatchObject({ code: 0 });
+    expect((await db.history(app, { limit: 1 })).entries[0]?.message, line).toMatch(/^bypass "drill"/);
+  };
+  await needsBypass('rollout undo prod/shop/');
+  const direct = 'apply --only prod/shop/ --drift overwrite --no-stages';
+  expect((await cli(`${direct} --bypass drill`, { as: 'PIPELINE' })).err).toMatch(/FORBIDDEN.*bypass/);
+  await needsBypass(direct);
+  await needsBypass(`kv rollback ${app}`);
+  await needsBypass(`backup restore ${backup} --mode rewind --prefix prod/ --yes`, '');
+  mkdirSync(join(root, 'services', 'other'));
+  writeFileSync(join(root, 'services', 'other', 'app.yaml'), '');
+  rmSync(join(root, 'services', 'shop', 'app.yaml'));
+  rmdirSync(join(root, 'services', 'shop'));
+  expect((await cli('plan')).out).toContain(
+    '--remove prod/shop/ --bypass REASON\nskerry apply --remove staging/shop/\n',
+  );
+  await needsBypass('apply --remove prod/shop/ --force');
+
+  // The restore writes the key before the rule that would refuse it.
+  await cli('protect rm prod');
+  expect(await cli(`backup restore ${backup} --mode merge`)).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^restored 1 key;.*restored 1 protection\n$/s),
+  });
+  expect(await db.changeRules()).toMatchObject([{ name: 'prod', minRolloutMs: 1_000 }]);
+});
+
+// The page's script calls curl and jq.
+test.skipIf(!hasCommand('curl') || !hasCommand('jq'))(
+  'the chat script posts a message as text, and saves its cursor (skipped without curl and jq)',
+  async () => {
+    const posts: unknown[] = [];
+    const chat = createServer(
+      (request, response) => void textOf(request).then((body) => (posts.push(JSON.parse(body)), response.end())),
+    );
+    await new Promise<void>((resolve) => chat.listen(0, '127.0.0.1', resolve));
+    onTestFinished(() => void chat.close());
+    const since = new Date().toISOString();
+    await db.set('prod/new/kill-switch.json', 'secret', { message: '<!channel> "$(touch hacked)" \\n & more' });
+    // Without these flags, the script would begin after that change, and never end.
+    const script = (/```bash\n(.*?)```/s.exec(page)?.[1] ?? '').replace(
+      'changes prod/',
+      `changes prod/new/ --since ${since} --count 1`,
+    );
+    const env = { WEBHOOK_URL: `http://127.0.0.1:${(chat.address() as AddressInfo).port}/`, no_proxy: '127.0.0.1' };
+    expect(await shell(script, env).ended).toMatchObject({ code: 0, stdout: '' });
+    expect(posts).toEqual([
+      { text: expect.stringMatching(/kill-switch\.json.*&lt;!channel&gt; "\$\(touch hacked\)" \\n &amp; more$/) },
+    ]);
+    expect(readFileSync(join(root, 'cursor'), 'utf8')).toMatch(/^\S{8,}\n$/);
+  },
+);

@@ -1,0 +1,45 @@
+import { describe, expect, test } from 'vitest';
+import { whyNoBuilds } from '../../faults/lib/builds.ts';
+import { outputOf } from '../../harness/program.ts';
+import { earlierVersions, expectLoads, jsonOf, patience, Service, startNode } from './service.ts';
+
+// Skipped where the releases cannot be built, as in a shallow clone.
+describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
+  'under protections and freezes (skipped without the git history)',
+  () => {
+    test('a rollout of 0.5 passes if it lasts long enough and otherwise stays open, and 0.5 reads an abort for a freeze', async () => {
+      const region = await startNode('0.6');
+      const service = await Service.in(region);
+      const instances = [await service.binding('0.5')];
+      const protect = (time: string): Promise<string> =>
+        outputOf(service.run('0.6', `protect set shop --keys shop/** --min-rollout ${time}`));
+      await expect.poll(async () => (await region.nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
+
+      // The bake time is a second.
+      await protect('500ms');
+      expect(await jsonOf(service.apply('0.5', '2', '100%'))).toMatchObject({ rollout: { state: 'promoted' } });
+      await service.settled();
+      expect(await service.apply('0.5', 'direct').ended).toMatchObject({
+        stderr: expect.stringContaining('PROTECTED'),
+      });
+
+      await protect('1h');
+      expect(await service.apply('0.5', '3', '100%').ended).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/PROTECTED.*the rollout stays in its stage/s),
+      });
+      expect((await service.status('0.5')).summaries[0]).toMatchObject({ state: 'running' });
+      await protect('500ms');
+      expect(await jsonOf(service.rollout('0.5', 'promote'))).toMatchObject({ state: 'promoted' });
+      await service.settled();
+
+      const controller = service.apply('0.6', '4', '100% --gate');
+      await service.atGate(controller);
+      await outputOf(service.run('0.6', 'freeze set launch --keys shop/** --until 1h'));
+      expect(await controller.ended).toMatchObject({ code: 2, stdout: expect.stringContaining('"reason":"frozen"') });
+      expect((await service.status('0.5')).summaries[0]).toMatchObject({ state: 'aborted', reason: 'frozen' });
+      expect(await outputOf(service.run('0.5', 'rollout status shop/'))).toContain('launch');
+      await expectLoads(instances, ['1', '2', '3', '4', '3']);
+    });
+  },
+);
