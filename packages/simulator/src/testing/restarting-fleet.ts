@@ -1,0 +1,131 @@
+import { utf8Decode, utf8Encode } from '@skerry/base';
+import type { Client } from '@skerry/client';
+import { followPrefix, type FollowPrefixOptions, type PrefixFollower, type PrefixVersion } from '@skerry/config';
+import { ScriptedCluster } from './scripted-cluster.ts';
+
+export const prefix = 'app/';
+export const startMs = 1_500;
+export const limits = { startTimeoutMs: 4_000, minHealthyMs: 1_000, patienceMs: 6_000 } as const;
+
+export type ServerOptions = Partial<FollowPrefixOptions> & { readonly saved?: string };
+
+const envOf = ({ values }: PrefixVersion): string => utf8Decode(values.get('env') ?? new Uint8Array()) ?? '';
+
+/**
+ * A supervised server that reads the key `env` when it starts, and responds after `startMs`. It exits during its start if the value
+ * begins with `crash`, and never responds while the fleet lists the value as broken.
+ */
+export class Server {
+  readonly client: Client;
+  readonly follower: PrefixFollower;
+  /** The values that it was started with, in order. */
+  readonly starts: string[] = [];
+  /** The values that were saved as the last good version, in order. */
+  readonly kept: string[] = [];
+  readonly problems: string[] = [];
+  ending: string | null = null;
+  /** A killed host is not counted, and its follower changes nothing. */
+  isKilled = false;
+  /** The value that is installed. Null if the process is not running. */
+  env: string | null = null;
+  readonly #fleet: RestartingFleet;
+  #readyMs = Infinity;
+  #cancelCrash: () => void = () => {};
+
+  constructor(fleet: RestartingFleet, client: Client, { saved, ...options }: ServerOptions) {
+    this.#fleet = fleet;
+    this.client = client;
+    this.follower = followPrefix(client, {
+      prefix,
+      ...limits,
+      initial: saved === undefined ? undefined : new Map([['env', utf8Encode(saved)]]),
+      healthIntervalMs: 500,
+      health: () => this.isServing,
+      command: { waitMs: 2_000, stopTimeoutMs: 500, onEnd: (reason) => (this.ending = reason) },
+      restarts: (version) => envOf(version) !== this.env,
+      activate: (version) => this.#start(envOf(version)),
+      keep: (version) => void this.kept.push(envOf(version)),
+      onProblem: ({ kind }) => this.problems.push(kind),
+      ...options,
+    });
+  }
+
+  get isServing(): boolean {
+    return this.env !== null && this.#fleet.cluster.nowMs >= this.#readyMs && !this.#fleet.broken.has(this.env);
+  }
+
+  exit(): void {
+    this.env = null;
+    this.follower.exited('the command exited with 1');
+  }
+
+  #start(env: string): void {
+    if (this.isKilled || env === this.env) return;
+    this.#cancelCrash();
+    this.starts.push(env);
+    this.env = env;
+    this.#readyMs = this.#fleet.cluster.nowMs + startMs;
+    if (env.startsWith('crash')) this.#cancelCrash = this.client.runtime.setTimer(startMs / 2, () => this.exit());
+    this.#fleet.onStart(this, env);
+  }
+}
+
+/** Supervised servers with a budget, on real replicas in virtual time. */
+export class RestartingFleet {
+  readonly cluster: ScriptedCluster;
+  readonly servers: Server[] = [];
+  readonly broken: Set<string> = new Set();
+  /** Every start since the last {@link reset}. */
+  starts: { readonly server: Server; readonly env: string; readonly atMs: number }[] = [];
+  /** The most servers that were down at a time since then. */
+  downMax = 0;
+
+  constructor(regionCount: number, { isNew = true }: { readonly isNew?: boolean } = {}) {
+    this.cluster = new ScriptedCluster(regionCount, {
+      timing: { tickMs: 100, electionTicksMin: 8, electionTicksMax: 12 },
+      isNew,
+    });
+  }
+
+  get living(): Server[] {
+    return this.servers.filter(({ isKilled }) => !isKilled);
+  }
+
+  add(client: Client, options: ServerOptions = {}): Server {
+    const server = new Server(this, client, { instance: `web-${this.servers.length + 1}`, ...options });
+    this.servers.push(server);
+    return server;
+  }
+
+  kill(server: Server): void {
+    server.isKilled = true;
+    this.cluster.disconnect(server.client);
+  }
+
+  onStart(server: Server, env: string): void {
+    this.starts.push({ server, env, atMs: this.cluster.nowMs });
+    this.downMax = Math.max(this.downMax, this.living.filter(({ isServing }) => !isServing).length);
+  }
+
+  reset(): void {
+    this.starts = [];
+    this.downMax = 0;
+  }
+
+  async until(condition: () => boolean, msMax = 120_000): Promise<void> {
+    for (const endMs = this.cluster.nowMs + msMax; !condition(); await this.cluster.run(100)) {
+      if (this.cluster.nowMs < endMs) continue;
+      const states = this.living.slice(0, 10).map(({ env, follower }) => `${env} ${JSON.stringify(follower.status)}`);
+      throw new Error(`the condition does not hold after ${msMax} ms:\n${states.join('\n')}`);
+    }
+  }
+
+  /** Waits until the servers are healthy on this stored value, and have nothing left to do. */
+  async settle(env: string, servers = this.living, msMax?: number): Promise<void> {
+    const isSettled = ({ env: running, follower }: Server): boolean => {
+      const { state, rollout, waiting, hasSlot } = follower.status;
+      return running === env && state === 'healthy' && rollout === null && !waiting && !hasSlot;
+    };
+    await this.until(() => servers.every(isSettled), msMax);
+  }
+}
