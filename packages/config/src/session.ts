@@ -3,7 +3,10 @@ import { reportLeaseMs } from '@skerry/protocol';
 import { plainFeed } from './feed.ts';
 import type { InstanceClient } from './instance-types.ts';
 
-export type SessionClient = Pick<InstanceClient, 'watch' | 'lease' | 'list' | 'set' | 'delete' | 'regions'>;
+export type SessionClient = Pick<
+  InstanceClient,
+  'watch' | 'lease' | 'list' | 'set' | 'delete' | 'regions' | 'connection' | 'inRegion'
+>;
 
 export interface SessionParts {
   readonly client: SessionClient;
@@ -98,7 +101,10 @@ export class Session {
 
   /** The regions that are up, as the serving region sees them. */
   async regionsUp(signal: AbortSignal): Promise<ReadonlySet<string>> {
-    const regions = (await this.#client.regions?.({ timeoutMs: callMs, signal })) ?? [];
+    // A client without failover still connects to another region during an outage, and stays there for a while afterwards.
+    const isAway = (this.#client.connection?.region ?? this.region) !== this.region;
+    const client = (isAway ? this.#client.inRegion?.(this.region) : null) ?? this.#client;
+    const regions = (await client.regions?.({ timeoutMs: callMs, signal })) ?? [];
     if (regions.find(({ state }) => state === 'self')?.region !== this.region) throw this.#noQuorum();
     return new Set(regions.flatMap(({ region, state }) => (state === 'self' || state === 'up' ? [region] : [])));
   }
