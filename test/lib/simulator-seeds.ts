@@ -48,6 +48,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
       flags: '--repositories',
       reaches: ['target skipped for missing instances', 'target skipped for a verdict'],
     },
+    { seed: 26, flags: '--restarts', reaches: ['bad write held back', 'bad write tried again after a backoff'] },
   ],
   store: [
     { seed: 3_344, flags: '' },
@@ -142,6 +143,7 @@ export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {
     { seed: 19, flags: '--instances', reaches: ['instance crashed on a candidate with a hotfix'] },
     { seed: 1, flags: '--instances' },
     { seed: 63, flags: '--instances' },
+    { seed: 12, flags: '--restarts', reaches: ['stage waited for a slot', 'instance reported as returning'] },
   ],
 };
 

@@ -12,6 +12,7 @@ import { raftBugs } from './bugs-raft.ts';
 import { regionBugs } from './bugs-regions.ts';
 import { replicaBugs } from './bugs-replica.ts';
 import { repositoryBugs } from './bugs-repositories.ts';
+import { restartBugs } from './bugs-restarts.ts';
 import { rolloutBugs } from './bugs-rollouts.ts';
 import { ruleBugs } from './bugs-rules.ts';
 import { slowLinkBugs } from './bugs-slow-links.ts';
@@ -34,6 +35,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...rolloutBugs,
   ...repositoryBugs,
   ...instanceBugs,
+  ...restartBugs,
   ...ageBugs,
   ...topologyBugs,
   ...identityBugs,

@@ -19,6 +19,7 @@ const simulatorModes = [
   '--rollouts',
   '--repositories',
   '--instances',
+  '--restarts',
   '--sessions',
   '--age',
   '--topologies',

@@ -146,6 +146,11 @@ export class Links {
     return !isBlocked(this.#direction(one, other)) && !isBlocked(this.#direction(other, one));
   }
 
+  /** True if frames pass in both directions, and none is held back. */
+  isPrompt(one: RegionId, other: RegionId): boolean {
+    return this.works(one, other) && !this.#direction(one, other).stalled && !this.#direction(other, one).stalled;
+  }
+
   stall(from: RegionId, to: RegionId): void {
     this.#direction(from, to).stalled = true;
   }

@@ -64,6 +64,7 @@ interface Settings {
   readonly rollouts: boolean;
   readonly repositories: boolean;
   readonly instances: boolean;
+  readonly restarts: boolean;
   readonly sessions: boolean;
   readonly age: boolean;
   readonly topologies: boolean;
@@ -76,7 +77,7 @@ interface Settings {
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--repositories] [--instances] [--sessions] [--age] [--topologies] [--identity] [--load] [--slow-links] [--older-disks] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--repositories] [--instances] [--restarts] [--sessions] [--age] [--topologies] [--identity] [--load] [--slow-links] [--older-disks] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
 
@@ -108,6 +109,7 @@ Modes:
   --rollouts    controllers and instances run staged rollouts, with layers, deployments, crashes, failovers, concurrent starts and hotfixes
   --repositories pipelines apply the commits of a repository, while all instances restart, regions are partitioned and operators abort
   --instances   instances must run complete versions and never revert to an older one, through failovers, restarts and cluster restores
+  --restarts    changes restart applications within a budget, and a bad write stops at its first failure, through kills, lost leases and partitions
   --sessions    sessions write cross-partition transactions, and continue in another region while that still holds them back
   --age         bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
   --topologies  up to eight regions run with permanently broken links, non-voters, evictions, rebuilds, removals and reused names
@@ -287,6 +289,7 @@ function parse(argv: readonly string[]): Settings | null {
     rollouts: false,
     repositories: false,
     instances: false,
+    restarts: false,
     sessions: false,
     age: false,
     topologies: false,

@@ -11,6 +11,7 @@ import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
 import type { Plan } from './plan.ts';
 import { withRepositories } from './repositories/plan.ts';
+import { withRestarts } from './restarts/plan.ts';
 import { withReturns, withSoleSurvivor } from './returns/plan.ts';
 import { withRollouts } from './rollouts/plan.ts';
 import { withSessions } from './sessions/plan.ts';
@@ -36,6 +37,7 @@ export const modeNames = [
   'rollouts',
   'repositories',
   'instances',
+  'restarts',
   'sessions',
   'age',
   'topologies',
@@ -78,6 +80,7 @@ function shapeOf({
   rollouts,
   repositories,
   instances,
+  restarts,
   sessions,
   age,
   topologies,
@@ -94,6 +97,7 @@ function shapeOf({
   if (rollouts) return withRollouts;
   if (repositories) return withRepositories;
   if (instances) return withInstances;
+  if (restarts) return withRestarts;
   if (sessions) return withSessions;
   const adjust = (drawn: Plan): Plan => {
     if (voters) return withVoters(drawn);

@@ -2,6 +2,7 @@ import { randomChance, randomFloat, randomInt, randomPick, SeededRandom } from '
 import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/replica';
 import type { AgePlan } from './plan-age.ts';
 import type { LoadPlan } from './plan-load.ts';
+import type { RestartsPlan } from './plan-restarts.ts';
 import type { SlowLinksPlan } from './plan-slow-links.ts';
 import { drawRegions, type RegionsPlan } from './plan-regions.ts';
 import type { UsersPlan } from './plan-users.ts';
@@ -137,6 +138,8 @@ export interface Plan extends RegionsPlan {
   readonly load?: LoadPlan;
   /** Present in the `--slow-links` mode, which has its own workload and checkers. */
   readonly slowLinks?: SlowLinksPlan;
+  /** Present in the `--restarts` mode, which has its own workload and checker. */
+  readonly restarts?: RestartsPlan;
   /** The plan for real clients, or null if the run uses simulated clients. */
   readonly users: UsersPlan | null;
 }

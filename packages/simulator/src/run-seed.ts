@@ -136,6 +136,8 @@ async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnW
   if (repositories !== undefined)
     return new (await import('./repositories/run.ts')).RepositoriesRun(system, repositories, random);
   if (instances !== undefined) return new (await import('./instances/run.ts')).InstancesRun(system, instances, random);
+  if (system.plan.restarts !== undefined)
+    return new (await import('./restarts/run.ts')).RestartsRun(system, system.plan.restarts, random);
   if (system.plan.sessions !== undefined)
     return new (await import('./sessions/run.ts')).SessionsRun(system, system.plan.sessions, random);
   return frontEnds === undefined ? null : new FrontEndsRun(system, frontEnds, random);

@@ -19,6 +19,13 @@ testSeeds([
     '--history --splits': [250_372_311],
   }),
   { seed: 13, flags: '--slow-links', reaches: ['region restarted during a transfer'] },
+  { seed: 1_016, flags: '--restarts', reaches: ['agent lost its leases', 'budget exceeded across a fault'] },
+  { seed: 1_021, flags: '--restarts', reaches: ['agent killed during a restart'] },
+  // A partitioned region keeps a candidate that another region has aborted.
+  { seed: 1_070, flags: '--restarts' },
+  { seed: 1_115, flags: '--restarts' },
+  { seed: 1_127, flags: '--restarts' },
+  { seed: 1_138, flags: '--restarts', reaches: ['restart without a slot'] },
   { seed: 11, flags: '--topologies', reaches: [...topologies, 'region removed'] },
   { seed: 58, flags: '--topologies', reaches: [...topologies, 'region name reused'] },
   { seed: 127, flags: '--topologies', reaches: [...topologies, 'region name reused', 'finalized under faults'] },

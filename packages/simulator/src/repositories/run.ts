@@ -1,13 +1,12 @@
 import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { TargetResult } from '@skerry/delivery';
 import { reportLeaseMs } from '@skerry/protocol';
-import { Faults } from '../faults.ts';
-import { LinkFaults } from '../link-faults.ts';
 import type { Links } from '../links.ts';
 import type { FleetDisturbance, RepositoriesPlan } from '../plan-regions.ts';
 import { stateOf } from '../rollouts/command.ts';
 import { Fleet } from '../rollouts/fleet.ts';
 import { valuesText, type Values } from '../rollouts/values.ts';
+import { startUnderFaults } from '../start-under-faults.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
@@ -19,8 +18,6 @@ import { Service } from './service.ts';
 const production = 'prod/shop/';
 /** Every partition has a leader, and contact with the other regions, after this time. */
 const startUpMs = 1_600;
-const runMsMax = 600_000;
-const lookEveryMs = 100;
 /** A pipeline that finds the rollout of a killed one waits for its heartbeat to expire, and then resumes it. */
 const jobMsMax = reportLeaseMs + 10_000;
 /** The first attempts after the faults can still select a killed instance. */
@@ -79,14 +76,8 @@ export class RepositoriesRun {
 
   async run(): Promise<void> {
     const [fleet, random] = [this.#fleet, this.#random];
-    const { system } = fleet;
-    const faults = system.worlds.map((world) => {
-      for (const machine of world.machines.values()) world.start(machine);
-      return new Faults(world, random.fork());
-    });
-    const crash = (world: World): void => faults[world.index]?.crashAll();
-    const linkFaults = new LinkFaults(system, this.#links, { random: random.fork(), crash });
-    await this.#complete('the pushes', async () => {
+    const heal = startUnderFaults(fleet.system, random);
+    await fleet.complete('the pushes', async () => {
       await this.#begin();
       for (let push = 1, isStopped = false; push <= this.#plan.pushes; push++) {
         isStopped = await this.#push(
@@ -95,18 +86,8 @@ export class RepositoriesRun {
         await this.#startServices(this.#services);
       }
     });
-    linkFaults.heal();
-    for (const one of faults) one.heal();
-    await this.#complete('the last pipelines', () => this.#converge());
-  }
-
-  /** Runs the simulation until the task has ended. */
-  async #complete(what: string, task: () => Promise<void>): Promise<void> {
-    const { system, checker } = this.#fleet;
-    const state = { isOver: false };
-    this.#fleet.spawn(task().finally(() => (state.isOver = true)));
-    while (!state.isOver && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + lookEveryMs);
-    if (!state.isOver) checker.violate('liveness', `${what} do not end`);
+    heal();
+    await fleet.complete('the last pipelines', () => this.#converge());
   }
 
   /** The first apply, and the start of the instances. */
@@ -152,14 +133,14 @@ export class RepositoriesRun {
     let ended: TargetResult[] | undefined;
     void results.then((all) => (ended = all));
     if (revision.kind === 'disliked') {
-      await this.#until(() => ended !== undefined || openRollout(stateOf(world), production) !== null);
+      await this.#fleet.until(() => ended !== undefined || openRollout(stateOf(world), production) !== null);
       await this.#pipelines.endOpen(world, 'abort');
     } else if (randomChance(random, 0.06)) {
       await fleet.sleep(randomInt(random, 50, 1_000));
       job.crash();
       return ended ?? [];
     }
-    await this.#until(() => ended !== undefined, jobMsMax);
+    await this.#fleet.until(() => ended !== undefined, jobMsMax);
     return ended ?? [];
   }
 
@@ -203,7 +184,7 @@ export class RepositoriesRun {
 
   async #startServices(services: readonly Service[]): Promise<void> {
     for (const service of services) this.#fleet.spawn(service.start());
-    await this.#until(() => services.every(({ reportKey }) => reportKey !== undefined));
+    await this.#fleet.until(() => services.every(({ reportKey }) => reportKey !== undefined));
   }
 
   /** Applies the last commit without a flag, and promotes it if it is held. */
@@ -219,7 +200,7 @@ export class RepositoriesRun {
   async #requireSuccess(world: World): Promise<void> {
     const problem = problemOf(await this.#applyHead(world));
     if (problem !== null) this.#fleet.checker.violate('liveness', `an undisturbed pipeline failed: ${problem}`);
-    await this.#until(() => this.#difference() === null);
+    await this.#fleet.until(() => this.#difference() === null);
   }
 
   /** After the faults, a good commit must reach every region and instance. Only drift, from concurrent applies, may need a flag. */
@@ -235,7 +216,7 @@ export class RepositoriesRun {
         world,
         attempt > 1 && results.some(({ reason }) => reason === 'drift') ? 'drift' : null,
       );
-      if (problemOf(results) === null) await this.#until(() => this.#difference() === null);
+      if (problemOf(results) === null) await this.#fleet.until(() => this.#difference() === null);
       problem = problemOf(results) ?? this.#difference();
       if (problem === null) return;
     }
@@ -254,12 +235,6 @@ export class RepositoriesRun {
       this.#targets.some(({ prefix }) => differs(below(prefix, stateOf(world))));
     const world = this.#fleet.system.worlds.find(hasOtherValues);
     return world === undefined ? null : `${world.region} does not store the last commit`;
-  }
-
-  /** Resolves when the condition holds, or after `limitMs`. */
-  async #until(condition: () => boolean, limitMs = 5_000): Promise<void> {
-    for (let waitedMs = 0; waitedMs < limitMs && !condition(); waitedMs += lookEveryMs)
-      await this.#fleet.sleep(lookEveryMs);
   }
 }
 

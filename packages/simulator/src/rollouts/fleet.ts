@@ -26,6 +26,9 @@ export interface ControllerRun {
 /** Longer than any run, so that stalling a process for this long simulates a crash. */
 export const foreverMs = 1e9;
 
+const runMsMax = 600_000;
+const lookEveryMs = 100;
+
 /** The state that the instances and the operators of one run share. */
 export class Fleet {
   readonly system: System;
@@ -78,6 +81,20 @@ export class Fleet {
         this.system.owePromises();
       });
     });
+  }
+
+  /** Resolves when the condition holds, or after `limitMs`. */
+  async until(condition: () => boolean, limitMs = 5_000): Promise<void> {
+    for (let waitedMs = 0; waitedMs < limitMs && !condition(); waitedMs += lookEveryMs) await this.sleep(lookEveryMs);
+  }
+
+  /** Runs the simulation until the task has ended. */
+  async complete(what: string, task: () => Promise<void>): Promise<void> {
+    const { system, checker } = this;
+    const state = { isOver: false };
+    this.spawn(task().finally(() => (state.isOver = true)));
+    while (!state.isOver && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + lookEveryMs);
+    if (!state.isOver) checker.violate('liveness', `${what} do not end`);
   }
 
   /** Runs a task concurrently. A refusal or a failed call ends it without a violation. */

@@ -2,10 +2,9 @@ import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom }
 import type { Client } from '@skerry/client';
 import { rolloutStatus } from '@skerry/delivery';
 import { parseRecordKey, reportLeaseMs } from '@skerry/protocol';
-import { Faults } from '../faults.ts';
-import { LinkFaults } from '../link-faults.ts';
 import { newestEntries } from '../placement.ts';
 import type { RolloutsPlan } from '../plan-regions.ts';
+import { startUnderFaults } from '../start-under-faults.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
@@ -55,22 +54,13 @@ export class RolloutsRun {
   }
 
   async run(): Promise<void> {
-    const [fleet, random] = [this.#fleet, this.#random];
+    const fleet = this.#fleet;
     const { system } = fleet;
-    const faults = system.worlds.map((world) => {
-      for (const machine of world.machines.values()) world.start(machine);
-      return new Faults(world, random.fork());
-    });
-    const crash = (world: World): void => faults[world.index]?.crashAll();
-    const linkFaults = new LinkFaults(system, assertPresent(system.links, 'several regions'), {
-      random: random.fork(),
-      crash,
-    });
+    const heal = startUnderFaults(system, this.#random);
     fleet.spawn(this.#begin());
     await system.run(system.plan.safetyMs);
     fleet.isStopped = true;
-    linkFaults.heal();
-    for (const one of faults) one.heal();
+    heal();
     const endMs = system.queue.nowMs + convergeMsMax;
     fleet.spawn(this.#converge());
     while (this.#problem !== null && system.queue.nowMs < endMs) await system.run(system.queue.nowMs + lookEveryMs);

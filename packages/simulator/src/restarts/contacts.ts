@@ -1,0 +1,97 @@
+import type { System } from '../system.ts';
+import type { World } from '../world.ts';
+import type { Agent } from './agent.ts';
+
+/** How long a link can fail before a region may count the other one as unreachable. */
+const brokenMsMax = 8_000;
+/** How long after a decision an agent may act on it, because it was paused. */
+export const graceMs = 4_000;
+
+/** A condition that is sampled, and that matters once it has lasted. */
+class Streak {
+  #sinceMs: number | null = null;
+  /** When the condition last held, and when it had last held for long enough to matter. */
+  heldMs: number = Number.NEGATIVE_INFINITY;
+  matteredMs: number = Number.NEGATIVE_INFINITY;
+
+  sample(holds: boolean, nowMs: number, msMin: number): void {
+    this.#sinceMs = holds ? (this.#sinceMs ?? nowMs) : null;
+    if (holds) this.heldMs = nowMs;
+    if (nowMs - (this.#sinceMs ?? Number.POSITIVE_INFINITY) >= msMin) this.matteredMs = nowMs;
+  }
+}
+
+/**
+ * Records which agents could reach a quorum and each other's regions, which is the premise of I32. It reads the simulated faults and
+ * the nodes, and never an instance's own view. Short faults excuse nothing.
+ */
+export class Contacts {
+  readonly #system: System;
+  /** How long an agent can be without a quorum before it may lose its patience, or a lease. */
+  readonly #offlineMsMax: number;
+  readonly #offline = new Map<Agent, Streak>();
+  /** By the names of both agents. */
+  readonly #apart = new Map<string, Streak>();
+
+  constructor(system: System, patienceMs: number) {
+    this.#system = system;
+    this.#offlineMsMax = patienceMs - 500;
+  }
+
+  sample(agents: readonly Agent[]): void {
+    const { worlds, queue, links } = this.#system;
+    const unsteady = new Set<string>(worlds.filter((world) => !isSteady(world)).map(({ region }) => region));
+    const down = new Set(worlds.flatMap(unreachableFrom));
+    const worldOf = (agent: Agent): World => worlds.find(({ region }) => region === agent.region) as World;
+    for (const agent of agents) {
+      streakOf(this.#offline, agent).sample(
+        !agent.isConnected || unsteady.has(agent.region),
+        queue.nowMs,
+        this.#offlineMsMax,
+      );
+      for (const other of agents) {
+        const [from, to] = [worldOf(agent).region, worldOf(other).region];
+        const isDown = down.has(`${from}|${to}`) || down.has(`${to}|${from}`);
+        const isBroken = from !== to && (links?.isPrompt(from, to) !== true || unsteady.has(from) || unsteady.has(to));
+        streakOf(this.#apart, pairOf(agent, other)).sample(isDown || isBroken, queue.nowMs, isDown ? 0 : brokenMsMax);
+      }
+    }
+  }
+
+  /** True if the agent was without a quorum for long, at some time since `sinceMs`. */
+  wasLost(agent: Agent, sinceMs: number): boolean {
+    return streakOf(this.#offline, agent).matteredMs >= sinceMs;
+  }
+
+  /** True if the agent was without a quorum, however briefly, at some time since `sinceMs`. */
+  wasOffline(agent: Agent, sinceMs: number): boolean {
+    return streakOf(this.#offline, agent).heldMs >= sinceMs;
+  }
+
+  /** True if the regions of the agents could not reach each other at some time since `sinceMs`. */
+  wereApart(one: Agent, other: Agent, sinceMs: number): boolean {
+    return streakOf(this.#apart, pairOf(one, other)).matteredMs >= sinceMs;
+  }
+}
+
+function pairOf(one: Agent, other: Agent): string {
+  return `${one.host.name}|${other.host.name}`;
+}
+
+function streakOf<K>(streaks: Map<K, Streak>, key: K): Streak {
+  const streak = streaks.get(key) ?? new Streak();
+  streaks.set(key, streak);
+  return streak;
+}
+
+/** True if all nodes run. */
+function isSteady({ machines }: World): boolean {
+  return [...machines.values()].every(({ isUp, paused }) => isUp && !paused);
+}
+
+/** The regions that a node of this region considers down, as `FROM|TO`. */
+function unreachableFrom({ region: from, machines }: World): string[] {
+  return [...machines.values()].flatMap(({ replica }) =>
+    (replica?.regions() ?? []).flatMap(({ region, state }) => (state === 'down' ? [`${from}|${region}`] : [])),
+  );
+}

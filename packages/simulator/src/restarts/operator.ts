@@ -1,0 +1,170 @@
+import { randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
+import type { Client } from '@skerry/client';
+import {
+  abortRollout,
+  apply,
+  plan,
+  runRollout,
+  startRollout,
+  undoRollout,
+  type Plan,
+  type RolloutOptions,
+  type RolloutOutcome,
+  type Stage,
+} from '@skerry/delivery';
+import { commit } from '../instances/stage.ts';
+import type { RestartChange } from '../plan-restarts.ts';
+import { tapped, validateNothing, type Fleet } from '../rollouts/fleet.ts';
+import { prefix, storedValues, valuesText, type Values } from '../rollouts/values.ts';
+import { startWallMs } from '../wall-clock.ts';
+import type { Quality } from './application.ts';
+import type { RestartChecker } from './checker.ts';
+import type { Supervisor } from './supervisor.ts';
+
+const badQualities = ['hang', 'crash', 'flaky'] as const;
+/** The deadline is shorter than the restarts of a fleet, so a stage passes only if its waiting instances do not use it up. */
+const stageTiming = { bakeMs: 400, deadlineMs: 2_000 };
+/** An application that is down fails its health checks within this time, and a fix reaches it within this time again. */
+const fixMsMax = 1_500;
+
+interface Parts {
+  readonly fleet: Fleet;
+  readonly checker: RestartChecker;
+  readonly supervisor: Supervisor;
+  readonly isCalm: boolean;
+}
+
+/** Changes the keys `app`, `pool` and `secret`, each time through a random region. */
+export class Operator {
+  readonly clients: Client[] = [];
+  readonly #parts: Parts;
+  readonly #random: SeededRandom;
+  readonly #options: RolloutOptions;
+  #count = 0;
+
+  constructor(parts: Parts, random: SeededRandom) {
+    const { queue } = parts.fleet.system;
+    this.#parts = parts;
+    this.#random = random;
+    this.#options = { wallClock: () => startWallMs + Math.round(queue.nowMs), confirmMs: 2_000 };
+  }
+
+  /** Applies the first values, and waits until every region has them. */
+  async fill(): Promise<void> {
+    const { fleet } = this.#parts;
+    for (const world of fleet.system.worlds) {
+      const { db } = await fleet.connect(world, this.#random.fork(), { failover: false });
+      this.clients.push(tapped(db, { validate: validateNothing }));
+    }
+    const db = randomPick(this.#random, this.clients);
+    const values = new Map(Object.entries({ app: this.#app('good'), pool: '0', secret: '0' }));
+    await apply(db, await planOf(db, values), { ...this.#options, regions: 'all' });
+  }
+
+  /**
+   * - `write`, `badWrite`, `pickyWrite`: a direct write, which starts on all instances, on none, or on every second one.
+   * - `rollout`, `badRollout`: a rollout of a change that starts on all instances, or on none.
+   * - `gatedRollout`: the gate fails a rollout that has reached all instances, which must then return.
+   * - `hotfixedRollout`: another key changes during a rollout. `undoneRollout`: an undo follows the promotion.
+   * - `revocation`: the secret stops working, so that the whole fleet is down until a write replaces it.
+   */
+  async make(change: RestartChange): Promise<void> {
+    const [{ fleet, checker }, random] = [this.#parts, this.#random];
+    const db = randomPick(random, this.clients);
+    fleet.system.trace.line(`operator in ${db.home}: ${change}`);
+    checker.changing();
+    if (change === 'write' || change === 'pickyWrite') return this.#write(db, change === 'write' ? 'good' : 'picky');
+    if (change === 'badWrite') return this.#write(db, randomPick(random, badQualities));
+    if (change === 'revocation') return this.#revoke(db);
+    try {
+      await this.#roll(db, change);
+    } catch (error) {
+      if (this.#parts.isCalm) fleet.checker.violate('liveness', `the change ${change} fails: ${String(error)}`);
+      throw error;
+    } finally {
+      await fleet.attempt(abortRollout(db, prefix, this.#options));
+      checker.candidate = null;
+    }
+  }
+
+  #app(quality: Quality): string {
+    return `${++this.#count}.${quality}`;
+  }
+
+  /** Every write carries the current secret, because an earlier write of it may have been lost. */
+  async #write(db: Client, quality: Quality): Promise<void> {
+    const { fleet, checker, supervisor } = this.#parts;
+    const app = this.#app(quality);
+    const values = new Map(Object.entries({ app, secret: String(supervisor.secretMin) }));
+    if (badQualities.some((bad) => bad === quality)) checker.changing(app);
+    fleet.system.trace.line(`operator writes ${valuesText(values)}`);
+    await commit(db, values);
+  }
+
+  async #revoke(db: Client): Promise<void> {
+    const { fleet, supervisor, isCalm } = this.#parts;
+    const secret = String(++supervisor.secretMin);
+    await fleet.sleep(fixMsMax);
+    await this.#write(db, 'good');
+    await fleet.sleep(fixMsMax);
+    const late = supervisor.agents.find(({ application }) => application?.values.get('secret') !== secret);
+    if (late === undefined) fleet.system.sometimes.saw('fix reached a fleet that was down');
+    else if (isCalm) fleet.checker.violate('liveness', `${late.host.name} is down, and waits with the fix`);
+  }
+
+  async #roll(db: Client, change: RestartChange): Promise<void> {
+    const [{ fleet, checker }, random] = [this.#parts, this.#random];
+    const { sometimes, trace } = fleet.system;
+    const app = this.#app(change === 'badRollout' ? randomPick(random, ['hang', 'crash']) : 'good');
+    const [one, all] = [{ count: 1 }, { percent: 100 }];
+    const hasGate = change === 'gatedRollout';
+    const stages = hasGate ? [all] : randomPick<Stage[]>(random, [[one], [all], [one, all]]);
+    const settings = { ...stageTiming, stages, tolerate: { count: 0 }, hasGate, hold: false };
+    const planned = await planOf(db, new Map([...(await storedValues(db)), ['app', app]]));
+    checker.candidate = app;
+    const id = await startRollout(db, planned, { ...this.#options, settings, drift: 'overwrite', abortOpen: true });
+    trace.line(`operator rolls out ${app} as ${id} in ${JSON.stringify(stages)}`);
+    if (change === 'hotfixedRollout')
+      fleet.spawn(fleet.sleep(randomInt(random, 0, 3_000)).then(() => this.#hotfix(db, app)));
+    const outcome = await runRollout(db, prefix, {
+      ...this.#options,
+      id,
+      ...(hasGate && { gate: () => Promise.resolve('as planned') }),
+      onProgress: ({ event }) => event === 'queue' && sometimes.saw('stage waited for a slot'),
+    });
+    this.#check(change, outcome, app);
+    if (change !== 'undoneRollout' || outcome.state !== 'promoted') return;
+    if (randomChance(random, 0.5)) await fleet.sleep(randomInt(random, 0, 3_000));
+    await undoRollout(db, prefix, this.#options);
+  }
+
+  async #hotfix(db: Client, app: string): Promise<void> {
+    if (this.#parts.checker.candidate === app) await db.set(`${prefix}pool`, String(++this.#count));
+  }
+
+  #check(change: RestartChange, outcome: RolloutOutcome, app: string): void {
+    const { fleet, supervisor, isCalm } = this.#parts;
+    const { state, reason, abort, returned, returning, stuck, unknown } = outcome;
+    const ending = `the rollout of ${app} is ${state} (${reason}: ${abort?.reason})`;
+    fleet.system.trace.line(`operator: ${ending} ${JSON.stringify({ returned, returning, stuck, unknown })}`);
+    if (state === 'promoted') fleet.system.sometimes.saw('restarting instances promoted');
+    if (returning.length > 0) fleet.system.sometimes.saw('instance reported as returning');
+    if (change === 'badRollout' && state === 'promoted') fleet.checker.violate('I23', ending);
+    const runsCandidate = (name: string): boolean =>
+      supervisor.agents.some(({ host, application }) => host.name === name && application?.values.get('app') === app);
+    if (state === 'aborted' && returned.some(runsCandidate))
+      fleet.checker.violate('outcome', `${returned.find(runsCandidate)} is reported as back, but runs ${app}`);
+    if (!isCalm) return;
+    const expected = change === 'badRollout' ? 'instance-failed' : change === 'gatedRollout' ? 'gate-failed' : 'passed';
+    if (reason !== expected) fleet.checker.violate('liveness', ending);
+    // An instance without a budget has no good version to return to if the stored one is bad.
+    const hasBudget = (name: string): boolean =>
+      supervisor.agents.some(({ host }) => host.name === name && host.maxUnavailable !== null);
+    const lost = [...stuck.map(({ name }) => name), ...unknown].find(hasBudget);
+    if (lost !== undefined) fleet.checker.violate('outcome', `${lost} is reported as neither back nor returning`);
+  }
+}
+
+function planOf(db: Client, values: Values): Promise<Plan> {
+  return plan(db, new Map([...values].map(([name, text]) => [name, utf8Encode(text)])), { prefix });
+}

@@ -1,0 +1,150 @@
+import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import { backlogText, rolloutStatus } from '@skerry/delivery';
+import type { RestartChange, RestartsPlan } from '../plan-restarts.ts';
+import { Fleet } from '../rollouts/fleet.ts';
+import { prefix, valuesText } from '../rollouts/values.ts';
+import { startUnderFaults } from '../start-under-faults.ts';
+import type { System } from '../system.ts';
+import { isFinalized } from '../upgrade.ts';
+import { ClientListeners } from '../users/client-listeners.ts';
+import type { RunViolation } from '../violation.ts';
+import { RestartChecker, storedText } from './checker.ts';
+import { Operator } from './operator.ts';
+import { Supervisor } from './supervisor.ts';
+
+const sampleEveryMs = 200;
+const reasonsEveryMs = 1_000;
+/** One restart without a fault, including the return from a failed start and the handover of the slot. */
+const restartMsMax = 5_000;
+/** After the last fault, claims must expire and agents must register again. */
+const recoveryMsMax = 45_000;
+
+/** Runs the `--restarts` mode: a few changes to applications that restart, after which all of them must run the stored values. */
+export class RestartsRun {
+  readonly #fleet: Fleet;
+  readonly #plan: RestartsPlan;
+  readonly #random: SeededRandom;
+  readonly #checker: RestartChecker;
+  readonly #supervisor: Supervisor;
+  readonly #operator: Operator;
+
+  constructor(system: System, plan: RestartsPlan, random: SeededRandom) {
+    const listeners = new ClientListeners(system);
+    const fleet = (this.#fleet = new Fleet(system, listeners));
+    const checker = (this.#checker = new RestartChecker(fleet, plan.patienceMs));
+    const supervisor = (this.#supervisor = new Supervisor({ fleet, listeners, checker, plan }, random.fork()));
+    this.#operator = new Operator({ fleet, checker, supervisor, isCalm: plan.isCalm }, random.fork());
+    this.#plan = plan;
+    this.#random = random;
+  }
+
+  get violations(): RunViolation[] {
+    return this.#fleet.checker.violations;
+  }
+
+  get callCount(): number {
+    return this.#plan.changes.length;
+  }
+
+  async run(): Promise<void> {
+    const [fleet, supervisor] = [this.#fleet, this.#supervisor];
+    const heal = startUnderFaults(fleet.system, this.#random);
+    this.#repeat(sampleEveryMs, () => this.#checker.contacts.sample(supervisor.agents));
+    this.#repeat(reasonsEveryMs, () => this.#checker.requireReasons(supervisor.agents));
+    await fleet.complete('the changes', async () => {
+      await fleet.until(() => fleet.system.machines.every(isFinalized), Infinity);
+      await this.#operator.fill();
+      supervisor.start();
+      await this.#converge();
+      for (const change of this.#plan.changes) await this.#make(change);
+      supervisor.arm(null);
+      // An agent can keep exiting if it has no good version, so the wait is limited.
+      await fleet.until(() => supervisor.pending === 0, recoveryMsMax);
+    });
+    fleet.system.trace.line('fault none from now on');
+    heal();
+    await fleet.complete('the last restarts', () => this.#finish());
+  }
+
+  #repeat(everyMs: number, run: () => void): void {
+    this.#fleet.system.queue.after(everyMs, () => {
+      run();
+      this.#repeat(everyMs, run);
+    });
+  }
+
+  /** The next change often begins while instances still wait for this one. */
+  async #make(change: RestartChange): Promise<void> {
+    const [fleet, random, { isCalm, disturbances }] = [this.#fleet, this.#random, this.#plan];
+    if (!isCalm && randomChance(random, 0.7)) this.#supervisor.arm(randomPick(random, disturbances));
+    // A start that fails leads to a return, which delays a fix.
+    if (change === 'revocation') await fleet.until(() => this.#difference() === null, this.#fleetMsMax);
+    if (change === 'revocation' && this.#difference() !== null) return;
+    await fleet.attempt(this.#operator.make(change));
+    if (randomChance(random, 0.3)) await fleet.sleep(randomInt(random, 0, 3_000));
+    else await fleet.until(() => this.#difference() === null, randomInt(random, 5_000, 10_000));
+  }
+
+  async #finish(): Promise<void> {
+    const fleet = this.#fleet;
+    const { worlds } = fleet.system;
+    const stored = (): string[] => [...new Set(worlds.map(storedText))];
+    await fleet.until(() => stored().length === 1, recoveryMsMax);
+    if (/\.(hang|crash|flaky)/.test(stored().join())) await this.#requireHeldBack();
+    // The last change stays if it is good, so that a lost wake-up is not hidden by a further one.
+    const isGood = stored().every(
+      (text) => text.includes('.good') && text.endsWith(`secret=${this.#supervisor.secretMin}`),
+    );
+    if (!isGood) await this.#operator.make('write');
+    await this.#converge();
+  }
+
+  /** While the stored version is bad, the status must name each instance that serves an older one, with the reason. */
+  async #requireHeldBack(): Promise<void> {
+    const fleet = this.#fleet;
+    const db = randomPick(this.#random, this.#operator.clients);
+    const endMs = fleet.system.queue.nowMs + this.#fleetMsMax;
+    for (; ; await fleet.sleep(500)) {
+      const { backlog } = await rolloutStatus(db, prefix);
+      const named = backlog.groups.find(({ reason }) => reason === 'failure')?.names ?? [];
+      const serving = this.#supervisor.agents.filter(({ application }) =>
+        application?.hasStarted(fleet.system.queue.nowMs),
+      );
+      const unnamed = serving.find(({ host }) => !named.includes(host.name));
+      if (unnamed === undefined) return fleet.system.sometimes.saw('bad write held back');
+      if (fleet.system.queue.nowMs > endMs)
+        return fleet.checker.violate('I32', `${unnamed.host.name} is not shown as held back: ${backlogText(backlog)}`);
+    }
+  }
+
+  async #converge(): Promise<void> {
+    await this.#fleet.until(() => this.#difference() === null, this.#fleetMsMax);
+    const difference = this.#difference();
+    if (difference !== null) this.#fleet.checker.violate('convergence', difference);
+  }
+
+  /** How long a good change may take to reach all instances once the faults have ended. */
+  get #fleetMsMax(): number {
+    const { instances, isCalm } = this.#plan;
+    return instances.length * restartMsMax + (isCalm ? 0 : recoveryMsMax);
+  }
+
+  /** Null if every application has started on the values that all regions store, and no agent waits or holds a slot. */
+  #difference(): string | null {
+    const { agents } = this.#supervisor;
+    const { worlds, queue } = this.#fleet.system;
+    if (agents.length < this.#plan.instances.length) return 'an agent keeps exiting';
+    const describe = ({ host, application, status }: (typeof agents)[number]): string =>
+      `${host.name} runs ${valuesText(application?.values ?? new Map())}, and reports ${JSON.stringify(status)}`;
+    const busy = agents.find(
+      (agent) =>
+        !agent.application?.hasStarted(queue.nowMs) || agent.status.state !== 'healthy' || agent.status.hasSlot,
+    );
+    if (busy !== undefined) return describe(busy);
+    for (const stored of worlds.map(storedText)) {
+      const late = agents.find(({ application }) => valuesText(application?.values ?? new Map()) !== stored);
+      if (late !== undefined) return `${describe(late)}, but the store has ${stored}`;
+    }
+    return null;
+  }
+}
