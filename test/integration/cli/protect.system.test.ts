@@ -13,10 +13,12 @@ import { skerry } from '../../harness/in-process.ts';
 import { inThisProcess } from '../../harness/in-this-process.ts';
 import { Program } from '../../harness/program.ts';
 import { until } from '../../harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { wordsOf } from '../../tidy/documents.ts';
 import { repository } from '../packages/project.ts';
 import { hasCommand } from '../storage/processes.ts';
 import { endsOf } from './git-repository.ts';
-import { patternOf, stepsOf, withoutRegionWarnings } from './tutorial-steps.ts';
+import { patternOf, stepsOf } from './tutorial-steps.ts';
 
 /* One journey that begins with the page "Protect production" (I31). The simulator's `protection.test.ts` has the cases that need time. */
 
@@ -26,58 +28,60 @@ const app = 'prod/shop/app.yaml';
 const page = readFileSync(join(repository, 'docs', 'protect.md'), 'utf8')
   .replaceAll(/(--min-rollout|at least) 2m/g, '$1 1s')
   .replace('bake: 1m', 'bake: 10ms')
-  // On a slow machine, a rollout lasts a second by itself, and a region takes long to confirm a rule.
-  .replace(/^prod\/shop\/: waiting.*\n…\n/m, '')
-  .replaceAll(/^skerry (?:protect|freeze) set .*$/gm, '$& --wait-regions all');
+  .replaceAll('region-1, region-2', 'region-1')
+  // On a slow machine, a rollout lasts a second by itself.
+  .replace(/^prod\/shop\/: waiting.*\n…\n/m, '');
 
+const root = createTestDirectory('protect');
+/** The tokens that the page has created, by the name of their variable. */
+const tokens = new Map<string, string>();
 let cluster: Cluster;
 let db: Client;
-let root: string;
 
-beforeAll(async () => {
-  cluster = await Cluster.start({
-    sizes: [1, 1],
-    launcher: inThisProcess,
-    settings: { bootstrapToken, partitions: 2 },
-  });
+async function start(sizes: readonly number[]): Promise<void> {
+  cluster = await Cluster.start({ sizes, launcher: inThisProcess, settings: { bootstrapToken, partitions: 2 } });
   db = await cluster.region(0).client(undefined, { accessToken: bootstrapToken });
   for (const node of cluster.nodes)
-    await until(
-      'the cluster to be finalized',
-      async () => (await node.status())?.upgrade?.state === 'finalized',
-      60_000,
-    );
-  root = join(cluster.folder, 'repository');
+    await until('the finalization', async () => (await node.status())?.upgrade?.state === 'finalized', 60_000);
+}
+
+async function stop(): Promise<void> {
+  await cluster.stop();
+  cluster.remove();
+}
+
+beforeAll(async () => {
   mkdirSync(join(root, 'services', 'shop'), { recursive: true });
   writeFileSync(join(root, 'services', 'shop', 'app.yaml'), 'timeoutMs: 500\n');
   writeFileSync(join(root, 'skerry.yaml'), /```yaml\n(.*?)```/s.exec(page)?.[1] ?? '');
-  writeFileSync(join(root, 'variables'), '');
   writeSkerryScript(root);
+  await start([1]);
 });
 
 afterAll(async () => {
-  await cluster.stop();
-  cluster.remove();
+  await stop();
+  removeTestDirectory(root);
 });
 
-/** Runs a block of the page with the tokens that earlier blocks have created. */
-function shell(script: string, env: Readonly<Record<string, string>> = {}): Program {
-  const prelude = `exec 2>&1; PATH="$PWD:$PATH"; . ./variables; trap 'declare -p PIPELINE ON_CALL NOTIFIER > variables' EXIT`;
-  const program = new Program(['bash', '-ec', `${prelude}\n${script}`], {
-    cwd: root,
-    input: '',
-    env: { SKERRY_ENDPOINTS: cluster.nodes[0]?.clientUrl ?? '', SKERRY_ACCESS_TOKEN: bootstrapToken, ...env },
-  });
-  onTestFinished(() => program.kill());
-  return program;
+/** Runs a command in this process, as the operator or with a token of the page. Quotes work as in a shell. */
+function cli(line: string, { as = '', region = 0 } = {}): Promise<CommandResult> {
+  const words = wordsOf(line).map((word) => tokens.get(word.slice(2, -1)) ?? word.replace(/^(['"])(.*)\1$/, '$2'));
+  const file = /^(?:plan|apply)/.test(line) && !line.includes('--prefix') ? ['--file', join(root, 'skerry.yaml')] : [];
+  const env = { SKERRY_ACCESS_TOKEN: tokens.get(as) ?? bootstrapToken, SKERRY_FAILOVER: 'false' };
+  return skerry(cluster.nodes[region]?.clientUrl ?? '', [...words, ...file], { env });
 }
 
-/** Runs a command in this process, as the operator or with a token of the page. */
-function cli(line: string, { as = '', region = 0, more = [] as string[] } = {}): Promise<CommandResult> {
-  const token = new RegExp(` ${as}="(.*)"`).exec(readFileSync(join(root, 'variables'), 'utf8'))?.[1] ?? bootstrapToken;
-  const file = /^(?:plan|apply)/.test(line) && !line.includes('--prefix') ? ['--file', join(root, 'skerry.yaml')] : [];
-  const env = { SKERRY_ACCESS_TOKEN: token, SKERRY_FAILOVER: 'false' };
-  return skerry(cluster.nodes[region]?.clientUrl ?? '', [...line.split(' '), ...file, ...more], { env });
+/** Runs one line of the page: a command, the assignment of its output, or an `echo` into a file. */
+async function enter(line: string): Promise<CommandResult> {
+  const [, text, file] = /^echo '(.*)' > (\S+)$/.exec(line) ?? [];
+  if (file !== undefined) {
+    writeFileSync(join(root, file), `${text}\n`);
+    return { code: 0, out: '', err: '' };
+  }
+  const [, variable, command = line] = /^(\w+)=\$\((.*)\)$/.exec(line) ?? [];
+  const result = await cli(command.replace(/^skerry /, ''));
+  if (variable !== undefined) tokens.set(variable, result.out.trim());
+  return result;
 }
 
 function reasonOf({ code, out }: CommandResult): unknown[] {
@@ -91,10 +95,13 @@ test('every step of "Protect production" prints what the page shows', { timeout:
     const script = shown
       .replace(/(?<=--key-version )\w+/, (await db.get(app)).version ?? '')
       .replace(/(?<=--at )\S+/, '0s');
-    const { code: ended, stdout } = await shell(script).ended;
-    const printed = withoutRegionWarnings(stdout);
-    const expected = output === undefined ? expect.any(String) : expect.stringMatching(patternOf(output));
-    expect({ script, code: ended, printed }).toEqual({ script, code, printed: expected });
+    let printed = '';
+    for (const line of script.trim().split('\n')) {
+      const result = await enter(line);
+      expect({ line, ...result }).toMatchObject({ line, code: line.startsWith('echo') ? 0 : code });
+      printed += result.out + result.err;
+    }
+    if (output !== undefined) expect(printed).toMatch(patternOf(output));
   }
   expect((await db.history(app, { limit: 1 })).entries).toMatchObject([
     { author: 'alice', message: 'bypass "incident 4711"' },
@@ -119,7 +126,7 @@ test('a freeze that begins during a rollout aborts it, and the next apply after 
   await healthy();
   const operator = `--endpoint ${cluster.nodes[0]?.clientUrl} --access-token ${bootstrapToken}`;
   const gate = `${join(root, 'skerry')} freeze set incident --keys 'prod/**' --until 1h ${operator} >/dev/null 2>&1`;
-  const aborted = await cli(apply, { as: 'PIPELINE', more: ['--gate', gate] });
+  const aborted = await cli(`${apply} --gate "${gate}"`, { as: 'PIPELINE' });
   expect([aborted.code, JSON.parse(aborted.out).results]).toMatchObject([
     2,
     [{ state: 'skipped', reason: 'frozen', rollout: { state: 'aborted', reason: 'frozen' } }],
@@ -132,27 +139,8 @@ test('a freeze that begins during a rollout aborts it, and the next apply after 
   expect((await db.get(app)).value).toBe('timeoutMs: 900\n');
 });
 
-test('a forced promotion in another region is refused until the time is up', async () => {
-  const protect = (time: string) => cli(`protect set held --keys held/** --min-rollout ${time} --wait-regions all`);
-  await protect('1h');
-  const apply = `apply ${join(root, 'services', 'shop')} --prefix held/ --stages 1 --hold -o json`;
-  expect(reasonOf(await cli(apply))).toEqual([0, 'held']);
-  await db.replicated({ regions: 'all' });
-  const promote = async (): Promise<unknown[]> =>
-    reasonOf(await cli('rollout promote held/ --force -o json', { region: 1 }));
-  // The `else` branch of a transaction without conditions never runs, so this only tests whether the node has the rule.
-  const remote = await cluster.region(1).client(undefined, { accessToken: bootstrapToken });
-  const probe = (): Promise<unknown> =>
-    remote.txn({ else: [{ delete: 'held/a' }] }).catch(({ code }: SkerryError) => code);
-  await expect.poll(probe, patience).toBe('PROTECTED');
-  expect(await promote()).toEqual([2, 'protected']);
-  await protect('1ms');
-  await expect.poll(promote, patience).toEqual([0, 'forced']);
-  await cli('protect rm held');
-});
-
 test('the other commands that change protected keys need a bypass, which the pipeline does not have', async () => {
-  const backup = join(cluster.folder, 'backup.jsonl');
+  const backup = join(root, 'backup.jsonl');
   expect((await cli(`backup save ${backup}`)).out).toContain('1 protection');
   const needsBypass = async (line: string, as = 'ON_CALL'): Promise<void> => {
     const before = (await db.get(app)).version;
@@ -203,11 +191,38 @@ test.skipIf(!hasCommand('curl') || !hasCommand('jq'))(
       'changes prod/',
       `changes prod/new/ --since ${since} --count 1`,
     );
-    const env = { WEBHOOK_URL: `http://127.0.0.1:${(chat.address() as AddressInfo).port}/`, no_proxy: '127.0.0.1' };
-    expect(await shell(script, env).ended).toMatchObject({ code: 0, stdout: '' });
+    const env = {
+      PATH: `${root}:${process.env['PATH']}`,
+      SKERRY_ENDPOINTS: cluster.nodes[0]?.clientUrl,
+      NOTIFIER: tokens.get('NOTIFIER'),
+      WEBHOOK_URL: `http://127.0.0.1:${(chat.address() as AddressInfo).port}/`,
+    };
+    const shell = new Program(['bash', '-c', script], { cwd: root, input: '', env });
+    onTestFinished(() => shell.kill());
+    expect(await shell.ended).toEqual({ code: 0, stdout: '', stderr: '' });
     expect(posts).toEqual([
       { text: expect.stringMatching(/kill-switch\.json.*&lt;!channel&gt; "\$\(touch hacked\)" \\n &amp; more$/) },
     ]);
     expect(readFileSync(join(root, 'cursor'), 'utf8')).toMatch(/^\S{8,}\n$/);
   },
 );
+
+test('a forced promotion in another region is refused until the time is up', async () => {
+  await stop();
+  await start([1, 1]);
+  const protect = (time: string) => cli(`protect set held --keys held/** --min-rollout ${time} --wait-regions all`);
+  expect((await protect('1h')).out).toContain('confirmed by region-1, region-2\n');
+  const apply = `apply ${join(root, 'services', 'other')} --prefix held/ --stages 1 --hold -o json`;
+  expect(reasonOf(await cli(apply))).toEqual([0, 'held']);
+  await db.replicated({ regions: 'all' });
+  const promote = async (): Promise<unknown[]> =>
+    reasonOf(await cli('rollout promote held/ --force -o json', { region: 1 }));
+  // The `else` branch of a transaction without conditions never runs, so this only tests whether the node has the rule.
+  const remote = await cluster.region(1).client(undefined, { accessToken: bootstrapToken });
+  const probe = (): Promise<unknown> =>
+    remote.txn({ else: [{ delete: 'held/a' }] }).catch(({ code }: SkerryError) => code);
+  await expect.poll(probe, patience).toBe('PROTECTED');
+  expect(await promote()).toEqual([2, 'protected']);
+  await protect('1ms');
+  await expect.poll(promote, patience).toEqual([0, 'forced']);
+});
