@@ -83,7 +83,7 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
     const encrypted = (text: string): Buffer => sopsEncrypt('db.sops.env', text, { to: [identity] });
     const script = installLauncher(join(server.root, 'archive'));
     const inherited = { 'app.mode': 'a b\nç', LC_ALL: 'C.UTF-8', SKERRY_ENDPOINTS: region.nodes[0]?.clientUrl ?? '' };
-    const env = { ...inherited, NODE_OPTIONS: '--no-deprecation', SOPS_AGE_KEY_FILE: identity.file };
+    const env = { ...inherited, SOPS_AGE_KEY_FILE: identity.file };
     const usual = [
       ...'--prefix shop/ --sops --env-from app.env --env-from db.env --min-healthy 100ms'.split(' '),
       ...'--health-interval 100ms --health-timeout 5m --timeout 5m --start-timeout 5m --command-timeout 5m'.split(' '),

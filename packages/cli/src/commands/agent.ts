@@ -86,7 +86,7 @@ In a pattern of --executable, * matches within one segment of a file's path, and
 token needs the actions read, watch and report on the whole prefix.
 
 A command after -- runs without a shell, with the agent's standard streams and environment, but without Skerry's
-credentials, the SOPS_AGE_ variables and NODE_OPTIONS. --env-from names files after layers and decryption, and a later
+credentials and the SOPS_AGE_ variables. --env-from names files after layers and decryption, and a later
 file wins. A changed environment restarts the command. A change of other files runs --reload, with the command's process
 ID in SKERRY_COMMAND_PID, or restarts the command if there is no --reload. The agent forwards HUP, USR1 and USR2, and logs
 to standard error.

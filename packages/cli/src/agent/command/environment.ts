@@ -26,9 +26,9 @@ const credentials: ReadonlySet<string> = new Set([
   'SKERRY_CONFIG',
 ]);
 
-/** The variables of the agent that its command inherits, and a warning for each one that a user would miss. */
+/** The variables of the agent that its command inherits, and a warning for each one that cannot be passed on unchanged. */
 export function inheritedEnvironment(own: Environment): { readonly env: Environment; readonly warnings: string[] } {
-  const { [launcherVariable]: saved = '', NODE_OPTIONS: nodeOptions = '', ...others } = own;
+  const { [launcherVariable]: saved = '', ...others } = own;
   const restored = Buffer.from(saved, 'base64')
     .toString()
     .split('\0')
@@ -41,8 +41,6 @@ export function inheritedEnvironment(own: Environment): { readonly env: Environm
   const warnings = entries
     .filter((entry) => entry.join('').includes('\uFFFD'))
     .map(([name]) => `the command gets U+FFFD in place of any bytes of ${name} that are not UTF-8; convert its value`);
-  if (nodeOptions !== '')
-    warnings.push('NODE_OPTIONS applies only to the agent; to set it for the command, put it in an --env-from file');
   return { env: Object.fromEntries(entries), warnings };
 }
 

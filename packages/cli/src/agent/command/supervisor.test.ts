@@ -182,12 +182,17 @@ test('a signal reaches only a command that is running', async () => {
   expect(await bench.events()).toEqual(['SIGHUP 1', 'stop 1']);
 });
 
-test("the command inherits neither credentials, keys nor the agent's Node.js flags, but the variables that sh dropped", () => {
-  const kept = { PATH: '/bin', NODE_ENV: 'production', SKERRY_ENDPOINTS: 'wss://a', SKERRY_TLS_CA: 'ca', EMPTY: '' };
+test('the command inherits neither credentials nor keys, but the variables that sh dropped', () => {
+  const kept = {
+    PATH: '/bin',
+    NODE_OPTIONS: '--no-warnings',
+    SKERRY_ENDPOINTS: 'wss://a',
+    SKERRY_TLS_CA: 'ca',
+    EMPTY: '',
+  };
   const withheld = [
     ...['ACCESS_TOKEN', 'ACCESS_TOKEN_FILE', 'BOOTSTRAP_TOKEN', 'TLS_KEY', 'CONFIG'].map((name) => `SKERRY_${name}`),
     ...['KEY', 'KEY_FILE', 'KEY_CMD', 'SSH_PRIVATE_KEY_FILE'].map((name) => `SOPS_AGE_${name}`),
-    'NODE_OPTIONS',
   ];
   const { env, warnings } = inheritedEnvironment({
     ...kept,
@@ -196,5 +201,5 @@ test("the command inherits neither credentials, keys nor the agent's Node.js fla
     SKERRY_LAUNCHER_VARIABLES: Buffer.from('app.mode=a=b\nç\0my-flag=\0').toString('base64'),
   });
   expect(env).toEqual({ ...kept, LATIN: 'caf\uFFFD', 'app.mode': 'a=b\nç', 'my-flag': '' });
-  expect(warnings).toEqual([expect.stringContaining('of LATIN'), expect.stringContaining('NODE_OPTIONS')]);
+  expect(warnings).toEqual([expect.stringContaining('of LATIN')]);
 });
