@@ -131,7 +131,7 @@ function timesProblem(rule: ChangeRule): string | null {
   const problemOf = (field: string, ms: number): string | null =>
     Number.isInteger(ms) && ms >= 0 && ms <= timeMsMax
       ? null
-      : `${field}: must be a whole number of milliseconds from 0 to ${timeMsMax}`;
+      : `${field}: must be an integer number of milliseconds from 0 to ${timeMsMax}`;
   if (rule.kind === 'protection') return problemOf('minRolloutMs', rule.minRolloutMs);
   const fromMs = rule.fromMs ?? 0;
   return (

@@ -24,6 +24,7 @@ async function refusalOf(work: () => unknown): Promise<string> {
   }
 }
 
+// Only root can give a directory to another user.
 test.skipIf(process.geteuid?.() !== 0)(
   'a data directory of another owner is refused with its owner and the remedy (skipped without root)',
   async () => {

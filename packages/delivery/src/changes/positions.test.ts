@@ -1,3 +1,4 @@
+import { regionId } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeCursor, encodeCursor, requireOrigin, type Cursor } from './cursor.ts';
@@ -6,7 +7,7 @@ import { eventsAfter, positionBefore, type RolloutEvent } from './rollout-positi
 import { inherit, writeLines, type Write } from './writes.ts';
 
 function write(fields: Partial<Write>): Write {
-  const attribution = { region: 'north', author: 'alice', message: null };
+  const attribution = { region: regionId('north'), author: 'alice', message: null };
   return { key: 'a', partition: 0, revision: 1, timeMs: 0, version: '', deleted: false, ...attribution, ...fields };
 }
 
@@ -39,7 +40,7 @@ test('a line joins adjacent writes with one attribution, unless minutes lie betw
     write({ key: 'b', message }),
     write({ key: 'a', message, partition: 1, timeMs: 3, deleted: true }),
     write({ key: 'c', message, revision: 2, timeMs: 600_000 }),
-    write({ key: 'd', message, revision: 3, timeMs: 600_000, region: 'south' }),
+    write({ key: 'd', message, revision: 3, timeMs: 600_000, region: regionId('south') }),
   ]);
   expect(lines.map(({ line }) => line.keys)).toEqual([['a', 'b'], ['c'], ['d']]);
   expect(lines[0]?.line).toMatchObject({
