@@ -118,6 +118,26 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
       }
     });
 
+    test.each(['0.5', '0.6'] as const)(
+      'on nodes of %s is promoted or aborted by 0.5, while agents with a budget restart their commands one at a time',
+      async (nodes) => {
+        const service = await Service.in(await startNode(nodes));
+        const fleet = await Promise.all(['web-1', 'web-2', 'web-3'].map((name) => service.supervisor(name)));
+        expect(await jsonOf(service.apply('0.5', '2', '1,100%'))).toMatchObject({
+          rollout: { state: 'promoted', selected: 3, healthy: 3 },
+        });
+        await service.settled();
+        await expectLoads(fleet, ['1', '2']);
+
+        await outputOf(service.apply('0.5', '3', '100% --hold'));
+        // The cleanup of 0.5 runs while instances still queue for their return.
+        expect(await jsonOf(service.rollout('0.5', 'abort'))).toMatchObject({ state: 'aborted', selected: 3 });
+        await service.settled();
+        await expectLoads(fleet, ['1', '2', '3', '2']);
+        expect(service.lines('outages').join(' ')).toBe(`up up up${' down up'.repeat(9)}`);
+      },
+    );
+
     test('has a status that marks the instances of 0.4', async () => {
       const service = await Service.in(await startNode('0.6'));
       await service.mixedFleet();

@@ -155,13 +155,27 @@ export class Service {
     const flags = `--prefix ${this.prefix} --dir ${name} --instance ${name}`.split(' ');
     const agent = killedAtEnd(startAgent([...flags, ...commands], this.#optionsOf(version)));
     await this.#awaitReport(name);
-    return {
-      loads: () =>
-        readFileSync(join(this.#directory, `${name}.loads`), 'utf8')
-          .trim()
-          .split('\n'),
-      stop: () => agent.kill(),
-    };
+    return { loads: () => this.lines(`${name}.loads`), stop: () => agent.kill() };
+  }
+
+  /** Starts an agent of this version that supervises a command, and so has a budget of one. The command needs half a second to start. */
+  async supervisor(name: string): Promise<Instance> {
+    const script = [
+      `trap 'rm ${name}.ready; echo down >> outages; exit' TERM`,
+      `(cat ${name}/default/app; echo) >> ${name}.loads`,
+      `sleep 0.5; echo up >> outages; touch ${name}.ready`,
+      'while kill -0 $PPID; do sleep 0.2; done',
+    ].join('\n');
+    const flags = `--prefix ${this.prefix} --dir ${name} --instance ${name} --min-healthy 1s`.split(' ');
+    const command = ['--health', `test -e ${name}.ready`, '--', 'sh', '-c', script];
+    const agent = killedAtEnd(startAgent([...flags, ...command], this.#optionsOf(thisVersion)));
+    await this.#awaitReport(name);
+    return { loads: () => this.lines(`${name}.loads`), stop: () => agent.kill() };
+  }
+
+  /** The lines of a file that the instances append to. In `outages`, each supervised command notes when it is `up` and `down`. */
+  lines(file: string): string[] {
+    return readFileSync(join(this.#directory, file), 'utf8').trim().split('\n');
   }
 
   /** Starts a binding with a health check and a client of its own release, and waits for its report. */
