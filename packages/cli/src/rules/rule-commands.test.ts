@@ -17,6 +17,7 @@ test('a rule is set, listed and deleted, and each change names the regions that 
   const states = ['self', 'down', 'evicted'];
   const regions = states.map((state, at) => ({ region: `region-${at + 1}`, state })) as unknown as RegionStatus[];
   const db = new MemoryDatabase({ regions });
+  db.values.set('prod/shop/kill', new Uint8Array());
   expect(
     await skerry(db, 'protect set prod --keys prod/** --except prod/*/kill --min-rollout 90s -m a\u001bb'),
   ).toEqual({
@@ -39,6 +40,7 @@ test('a rule is set, listed and deleted, and each change names the regions that 
 
 test('the times of a freeze are shown in UTC, and a time without a zone is explained', async () => {
   const db = new MemoryDatabase();
+  db.values.set('a/b', new Uint8Array());
   const set = (name: string, times: string) => skerry(db, `freeze set ${name} --keys a/** ${times}`);
   expect((await set('zoned', '--from 2026-12-20T17:00+01:00 --until 2027-01-04T08:00-05')).err).toBe('');
   await set('short', '--until 1h30m');
@@ -72,4 +74,25 @@ test.each([
 test('a pattern that covers only one segment gets a warning', async () => {
   const { code, err } = await skerry(new MemoryDatabase(), 'protect set p --keys prod/*');
   expect([code, err]).toEqual([0, expect.stringContaining("use 'prod/**'")]);
+});
+
+test('a pattern that matches no stored key gets a warning, unless there are too many keys to tell', async () => {
+  const db = new MemoryDatabase();
+  db.pageMax = 1;
+  for (const key of ['prod/shop/app.yaml', 'prod/shop/kill-switch.json']) db.values.set(key, new Uint8Array());
+  const warned = async (patterns: string): Promise<string[]> => {
+    const { code, err } = await skerry(db, `freeze set f ${patterns} --until 1h`);
+    expect(code).toBe(0);
+    return err.match(/(?<=^Warning: ).*(?= matches no stored key)/gm) ?? [];
+  };
+  expect(await warned('--keys prod/** --except prod/*/kill-switch.json')).toEqual([]);
+  expect(await warned('--keys prdo/** --keys prod --keys prod/{shop,cart}/** --keys prod/**')).toEqual([
+    "--keys 'prdo/**'",
+    "--keys 'prod'",
+    "--keys 'prod/{shop,cart}/**'",
+  ]);
+  const mistyped = '--keys prod/** --except prod/*/killswitch.json';
+  expect(await warned(mistyped)).toEqual(["--except 'prod/*/killswitch.json'"]);
+  for (let at = 0; at < 100; at++) db.values.set(`prod/a/${at}`, new Uint8Array());
+  expect(await warned(mistyped)).toEqual([]);
 });

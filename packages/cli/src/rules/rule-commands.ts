@@ -17,6 +17,7 @@ import {
   type Session,
 } from '../session/command.ts';
 import { changeRule } from './confirmation.ts';
+import { warnOfUnmatchedPatterns } from './unmatched-patterns.ts';
 
 /* The subcommands that `skerry protect` and `skerry freeze` share. */
 
@@ -76,13 +77,15 @@ export function onSet<Flags extends ScopeFlags>(
       context.terminal.err(
         `Warning: ${visible(`'${pattern}' matches only one segment. To cover deeper keys too, use '${pattern}*'`)}\n`,
       );
-    return runSession(context, flags, (session) =>
-      changeRule(session, flags, {
+    return runSession(context, flags, async (session) => {
+      const code = await changeRule(session, flags, {
         write: (options) => session.db.setChangeRule(rule, options),
         text: `set ${ruleText(rule)}`,
         json: ruleJson(rule),
-      }),
-    );
+      });
+      if (code === exitCode.valid) await warnOfUnmatchedPatterns(session, rule);
+      return code;
+    });
   });
 }
 
