@@ -25,8 +25,11 @@ import { patternOf, stepsOf } from './tutorial-steps.ts';
 const bootstrapToken = 'bootstrap-token-of-this-test';
 const patience = { timeout: 60_000 };
 const app = 'prod/shop/app.yaml';
+/** The command omits this warning if a listing is slow. */
+const unmatchedWarning = /^Warning: .* matches no stored key.*\n/gm;
 const page = readFileSync(join(repository, 'docs', 'protect.md'), 'utf8')
   .replaceAll(/(--min-rollout|at least) 2m/g, '$1 1s')
+  .replaceAll(unmatchedWarning, '')
   .replace('bake: 1m', 'bake: 10ms')
   .replaceAll('region-1, region-2', 'region-1')
   // On a slow machine, a rollout lasts a second by itself.
@@ -101,7 +104,7 @@ test('every step of "Protect production" prints what the page shows', { timeout:
       expect({ line, ...result }).toMatchObject({ line, code: line.startsWith('echo') ? 0 : code });
       printed += result.out + result.err;
     }
-    if (output !== undefined) expect(printed).toMatch(patternOf(output));
+    if (output !== undefined) expect(printed.replaceAll(unmatchedWarning, '')).toMatch(patternOf(output));
   }
   expect((await db.history(app, { limit: 1 })).entries).toMatchObject([
     { author: 'alice', message: 'bypass "incident 4711"' },
@@ -176,33 +179,41 @@ test('the other commands that change protected keys need a bypass, which the pip
 
 // The page's script calls curl and jq.
 test.skipIf(!hasCommand('curl') || !hasCommand('jq'))(
-  'the chat script posts a message as text, and saves its cursor (skipped without curl and jq)',
+  'the chat script exits when its first post fails, and posts that message as text after a restart (skipped without curl and jq)',
   async () => {
     const posts: unknown[] = [];
+    let status = 500;
     const chat = createServer(
-      (request, response) => void textOf(request).then((body) => (posts.push(JSON.parse(body)), response.end())),
+      (request, response) =>
+        void textOf(request).then((body) => (posts.push(JSON.parse(body)), response.writeHead(status).end('ok'))),
     );
     await new Promise<void>((resolve) => chat.listen(0, '127.0.0.1', resolve));
     onTestFinished(() => void chat.close());
-    const since = new Date().toISOString();
-    await db.set('prod/new/kill-switch.json', 'secret', { message: '<!channel> "$(touch hacked)" \\n & more' });
-    // Without these flags, the script would begin after that change, and never end.
-    const script = (/```bash\n(.*?)```/s.exec(page)?.[1] ?? '').replace(
-      'changes prod/',
-      `changes prod/new/ --since ${since} --count 1`,
-    );
     const env = {
       PATH: `${root}:${process.env['PATH']}`,
       SKERRY_ENDPOINTS: cluster.nodes[0]?.clientUrl,
       NOTIFIER: tokens.get('NOTIFIER'),
       WEBHOOK_URL: `http://127.0.0.1:${(chat.address() as AddressInfo).port}/`,
     };
-    const shell = new Program(['bash', '-c', script], { cwd: root, input: '', env });
-    onTestFinished(() => shell.kill());
-    expect(await shell.ended).toEqual({ code: 0, stdout: '', stderr: '' });
-    expect(posts).toEqual([
-      { text: expect.stringMatching(/kill-switch\.json.*&lt;!channel&gt; "\$\(touch hacked\)" \\n &amp; more$/) },
-    ]);
+    const run = (flags: string): Program => {
+      const script = (/```bash\n(.*?)```/s.exec(page)?.[1] ?? '').replace(
+        'changes prod/',
+        `changes prod/new/ ${flags}`,
+      );
+      const shell = new Program(['bash', '-c', script], { cwd: root, input: '', env });
+      onTestFinished(() => shell.kill());
+      return shell;
+    };
+
+    const first = run('');
+    await first.prints('waiting for changes');
+    await db.set('prod/new/kill-switch.json', 'secret', { message: '<!channel> "$(touch hacked)" \\n & more' });
+    expect(await first.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('500') });
+
+    status = 200;
+    expect(await run('--count 1').ended).toEqual({ code: 0, stdout: '', stderr: '' });
+    const text = expect.stringMatching(/kill-switch\.json.*&lt;!channel&gt; "\$\(touch hacked\)" \\n &amp; more$/);
+    expect(posts).toEqual([{ text }, { text }]);
     expect(readFileSync(join(root, 'cursor'), 'utf8')).toMatch(/^\S{8,}\n$/);
   },
 );
