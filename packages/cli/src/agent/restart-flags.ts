@@ -40,7 +40,7 @@ export function withRestartFlags(command: Command): Command {
       parseFiles,
     )
     .option('--stop-signal <signal>', 'signal that stops the command (default: TERM)', parseSignal)
-    .option('--stop-timeout <ms>', 'kill the command and its descendants after this time (default: 30s)', parseDelay)
+    .option('--stop-timeout <ms>', 'kill the command and its descendants after this time (default: 30s)', parseTimeout)
     .option(
       '--max-unavailable <count>',
       'how many instances may restart at a time (default: 1 with a command, otherwise no limit)',
@@ -126,5 +126,12 @@ function parseBudget(text: string): number {
 }
 
 function parseDelayOrZero(text: string): number {
-  return /^0(?:ms|s|m|h)?$/.test(text) ? 0 : parseDelay(text);
+  return /^0(?:ms|s|m|h)?$/.test(text) ? 0 : parseTimeout(text);
+}
+
+/** Docker, systemd and Kubernetes take such times in seconds. Read as milliseconds, `30` would kill or fail every restart. */
+function parseTimeout(text: string): number {
+  const ms = parseDelay(text);
+  if (ms >= 1_000 || !/^[\d.]+$/.test(text)) return ms;
+  throw new InvalidArgumentError(`It needs a unit: write ${text}s, or ${text}ms.`);
 }
