@@ -1,4 +1,5 @@
-import { readEnvironment } from '@skerry/delivery';
+import { posix } from 'node:path';
+import { readEnvironment, recognize } from '@skerry/delivery';
 import { secretSettings } from '../../cluster/secret-variables.ts';
 import { digestOf, isDirectoryPath, type FileSet } from '../file-set.ts';
 
@@ -26,6 +27,11 @@ const credentials: ReadonlySet<string> = new Set([
   'SKERRY_CONFIG',
 ]);
 
+const decryptionRemedies = {
+  sops: 'store it as NAME.sops.env, add --sops, and write --env-from NAME.env',
+  age: 'store it as NAME.age, add --age-identity, and write --env-from NAME',
+} as const;
+
 /** The variables of the agent that its command inherits, and a warning for each one that cannot be passed on unchanged. */
 export function inheritedEnvironment(own: Environment): { readonly env: Environment; readonly warnings: string[] } {
   const { [launcherVariable]: saved = '', ...others } = own;
@@ -50,8 +56,12 @@ export function commandInputOf(files: FileSet, envFrom: readonly string[]): Comm
     throw new Error('the version has no files, and the command never starts without any; check --prefix and --layers');
   const dotenvFiles = envFrom.map((path) => {
     const content = files.get(path);
-    if (content !== undefined) return [path, content] as const;
-    throw new Error(`the version has no file ${JSON.stringify(path)} for --env-from; ${remedyFor(path, files)}`);
+    const file = `file ${JSON.stringify(path)} for --env-from`;
+    if (content === undefined) throw new Error(`the version has no ${file}; ${remedyFor(path, files)}`);
+    // A dotenv file of SOPS is valid as it is, so the command would get the ciphertext as its password.
+    const format = recognize(path, content)?.format;
+    if (format !== undefined) throw new Error(`the ${file} is still encrypted; ${decryptionRemedies[format]}`);
+    return [path, content] as const;
   });
   const others = new Map([...files].filter(([path]) => !envFrom.includes(path)));
   return { variables: readEnvironment(dotenvFiles), filesDigest: digestOf(others) };
@@ -61,6 +71,8 @@ function remedyFor(path: string, files: FileSet): string {
   if (files.has(`${path}.age`)) return 'add --age-identity to decrypt it';
   if (files.has(path.replace(/\.[^./]+$/, '.sops$&'))) return 'add --sops to decrypt it';
   if (files.has(path.replace(/\.age$|\.sops(?=\.[^./]+$)/, ''))) return 'use the name that it has after decryption';
+  const namesake = [...files.keys()].find((other) => posix.basename(other) === posix.basename(path));
+  if (namesake !== undefined) return `the version has ${JSON.stringify(namesake)}, so correct the flag or --layers`;
   return 'store that key, or correct the flag';
 }
 

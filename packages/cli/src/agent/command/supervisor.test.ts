@@ -129,6 +129,9 @@ test.each<[Texts, string]>([
   [{ 'app.env': '' }, 'the version has no file "db.env" for --env-from; store that key'],
   [{ 'app.env': '', 'db.sops.env': '' }, 'add --sops'],
   [{ 'app.env': '', 'db.env.age': '' }, 'add --age-identity'],
+  [{ 'default/app.env': '' }, 'the version has "default/app.env", so correct the flag or --layers'],
+  [{ 'app.env': '', 'db.env': 'B=ENC[AES256_GCM,data:x]\nsops_mac=x' }, '"db.env" for --env-from is still encrypted'],
+  [{ 'app.env': '', 'db.env': 'age-encryption.org/v1\n' }, 'NAME.age, add --age-identity'],
   [{ 'app.env': '', 'db.env': 'hunter2' }, 'db.env, line 1'],
 ])('the files %j neither start nor stop the command, and are not installed', async (texts, message) => {
   for (const bench of [new Bench(), await started()]) {
