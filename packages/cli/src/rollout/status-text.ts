@@ -13,6 +13,9 @@ import { formatTable, shorten, visible } from '../output/format.ts';
 import { changesJson, changesText } from './changes-text.ts';
 import { failureText, gapLines, listLine, namesText, shellWord, tallyText } from './outcome-text.ts';
 
+const reasonLengthMax = 80;
+const fullReasonsMax = 5;
+
 export function statusText(status: RolloutStatus, options: OutputOptions): string {
   const { prefix, open, summaries } = status;
   const [latest] = summaries;
@@ -108,7 +111,25 @@ function stagesText({ settings, stages, tally, leftOut, untested, gaps, changesS
   return table + times + notes.map((line) => `${line}\n`).join('');
 }
 
-function instancesText({ regions, backlog }: RolloutStatus): string {
+/** A reason ends with its cause or its remedy, which is the part that the table cuts off. */
+function fullReasonLines(instances: InstanceGroup['instances']): string[] {
+  const namesByReason = new Map<string, string[]>();
+  for (const { name, reason } of instances) {
+    if (reason === null || reason.length <= reasonLengthMax) continue;
+    const names = namesByReason.get(reason) ?? [];
+    names.push(name);
+    namesByReason.set(reason, names);
+  }
+  const shown = [...namesByReason].slice(0, fullReasonsMax);
+  const lines = shown.map(([reason, names]) => `${namesText(names)}: ${visible(reason)}`);
+  return namesByReason.size > shown.length ? [...lines, 'Use -o json to see the other reasons in full'] : lines;
+}
+
+function startFailureAdvice(prefix: string): string {
+  return `The instances keep trying the stored version, one at a time, until you correct it or roll it back. Find the change with: skerry changes ${shellWord(prefix)}`;
+}
+
+function instancesText({ prefix, regions, backlog }: RolloutStatus): string {
   const rows = regions.flatMap(({ region, reachable, groups }) =>
     groups.map((group) => {
       const remark = group.via === null ? (reachable === false ? 'unreachable' : null) : `via ${group.via}`;
@@ -117,11 +138,13 @@ function instancesText({ regions, backlog }: RolloutStatus): string {
   );
   if (rows.length === 0) return 'No instance is registered.\n';
   const nameOf = ({ name, reason }: InstanceGroup['instances'][number]): string =>
-    reason === null ? name : `${name} (${shorten(reason, 80)})`;
+    reason === null ? name : `${name} (${shorten(reason, reasonLengthMax)})`;
   const namesWith = (check: false | null): string[] =>
     rows.flatMap(({ instances }) => instances.filter(({ hasCheck }) => hasCheck === check).map(({ name }) => name));
   const notes = [
     ...(backlog.count === 0 ? [] : [visible(backlogText(backlog))]),
+    ...fullReasonLines(rows.flatMap(({ instances }) => instances)),
+    ...(backlog.groups.some(({ reason }) => reason === 'failure') ? [startFailureAdvice(prefix)] : []),
     ...listLine('Without a health check', namesWith(false)),
     ...listLine('Running 0.4, so they cannot confirm their health on request', namesWith(null)),
   ];
