@@ -96,7 +96,7 @@ version that does not start, and the other instances then try that version one a
 
 If the command exits after it has started on stored values, or no version is left to return to, the agent exits with the
 command's status. If the command could never be run, the exit code is 2 for an empty prefix, a missing file or a failed
-check, and 3 if Skerry does not respond and the disk has no version.
+check, 3 if Skerry does not respond and the disk has no version, and 126 or 127 if the program cannot be run or found.
 
 With --once, the exit code is 2 if the version fails its check or reload, or if neither the prefix nor the disk has any
 files. It is 3 if Skerry does not respond and the disk has no version.
