@@ -151,7 +151,9 @@ describe('a direct link to a region with several nodes', () => {
     await until('the other one has it', () => second!.up());
     expectTimeBelow(performance.now() - frozenMs, 2_000);
     await until('the side behind the cable has noticed', () => !first.up());
-    expect(a.notes.join('\n')).toMatch(/a connection to a region is silent.*nothing was received for 1\d\d\d ms/);
+    const note = /a connection to a region is silent.*nothing was received for (\d+) ms/.exec(a.notes.join('\n'));
+    expect(Number(note?.[1])).toBeGreaterThanOrEqual(1_000);
+    expectTimeBelow(Number(note?.[1]), 2_000);
   });
 
   test('keeps an idle connection open', async () => {

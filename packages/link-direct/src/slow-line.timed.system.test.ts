@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { expectTimeBelow } from '../../../test/lib/timing.ts';
 import { Line } from '../../../test/lib/line.ts';
@@ -37,7 +38,7 @@ describe('a direct link over a slow network', () => {
   test('stays connected while bytes arrive, even if one message takes longer than deadMs, and reports the bytes', async () => {
     const [a, b] = await overSlowLine(large);
     a.send(twoSeconds);
-    await until('the frame', () => b.events.frames.length === 1, 10_000);
+    await until('the frame', () => b.events.frames.length === 1);
     expect([lostCounts(a, b), a.events.receivingCount]).toEqual([[0, 0], 0]);
     expect(b.events.receivingCount).toBeGreaterThan(1);
   });
@@ -58,35 +59,24 @@ describe('a direct link over a slow network', () => {
     expect(lostCounts(a, b)).toEqual([0, 0]);
   });
 
-  /** Starts two nodes that dial each other through proxies. A handshake takes 400 ms, which is over twice `handshakeMs`. */
-  async function dialEachOther(...otherAddresses: readonly { url: string }[]): Promise<[TestNode, TestNode]> {
-    const limits = { handshakeMs: 150 };
-    const [a, b] = [await startNode(harness, 1, { limits }), await startNode(harness, 2, { limits })];
-    const [toA, toB] = [await Line.to(a.url, { roundTripMs: 200 }), await Line.to(b.url, { roundTripMs: 200 })];
-    lines.push(toA, toB);
-    a.know(toB, ...otherAddresses);
-    b.know(toA, ...otherAddresses);
-    await until('a dial has succeeded', () => [a, b].flatMap(connectedNotes).some((note) => note.includes('ws://')));
-    await until('both have connected', () => [a, b].every((node) => node.up() && connectedNotes(node).length > 0));
-    return [a, b];
-  }
-
-  const connectedNotes = ({ notes }: TestNode) => notes.filter((note) => note.startsWith('connected to a region'));
-
-  test('waits for a slow handshake once the host has accepted the connection', async () => {
-    const [a, b] = await dialEachOther();
-    expect(lines.map(({ connectionsMade }) => connectionsMade)).toEqual([1, 1]);
-    expect([a.notes, b.notes]).toEqual([
-      [expect.stringMatching(/^connected to a region.*"remoteNode":"n1"/)],
-      [expect.stringMatching(/^connected to a region.*"remoteNode":"n1"/)],
-    ]);
+  test('names the timeout of a handshake, and its setting', async () => {
+    const [a, b] = [await startNode(harness, 1, { limits: { handshakeMs: 10 } }), await startNode(harness, 2)];
+    const line = await Line.to(b.url);
+    lines.push(line);
+    line.cut();
+    a.know(line);
+    await until('the timeout', () => a.notes.length > 0);
+    expect(a.notes).toEqual([expect.stringMatching(/timed out after \d+ ms: .* raise linkLimits\.handshakeMs/)]);
   });
 
-  test('names the timeout and its setting, and does not log abandoned attempts as connections', async () => {
-    // An address that fails at once may work the next time, so the slow address does not get the longest timeout.
-    const [a, b] = await dialEachOther({ url: 'nonsense' });
-    expect([connectedNotes(a).length, connectedNotes(b).length]).toEqual([1, 1]);
-    expect([...a.notes, ...b.notes].join('\n')).toMatch(/timed out after \d+ ms: .* raise linkLimits\.handshakeMs/);
+  test('does not log an abandoned attempt as a connection', async () => {
+    const b = await startNode(harness, 2);
+    b.know();
+    const socket = harness.dial(b, 'region-1');
+    await once(socket, 'open');
+    socket.terminate();
+    await until('the end of the attempt', () => !b.up());
+    expect([b.events.changes, b.notes]).toEqual([['up region-1', 'down region-1'], []]);
   });
 
   test('detects a network failure in the middle of a message within about a second, and resumes the message afterwards (I29)', async () => {

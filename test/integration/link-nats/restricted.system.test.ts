@@ -79,7 +79,9 @@ describe.skipIf(!hasNatsServer)('a NATS user (skipped without nats-server)', () 
     await until('the frame arrives', () => two.frames[0]?.bytes.length === large.length);
     await until('it was denied repeatedly', () => one.metric('permission_errors_total') > 3);
     expect(one.link.error()).toMatch(/Permissions Violation for Publish to "\$JS\.API\.(STREAM\.)?INFO/);
-    expect(warnings.filter((line) => line.includes('$JS.API.INFO'))).toHaveLength([one, two].length);
+    const denials = (): string[] => warnings.filter((line) => line.includes('$JS.API.INFO'));
+    await until('both have logged the denial', () => denials().length >= 2);
+    expect(denials()).toHaveLength(2);
     server.write('user.inc', minimal);
     server.reload();
     await until('the error ends', () => one.link.error() === null);

@@ -1,6 +1,7 @@
 import { partitionId } from '@skerry/base';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
 import { Line } from '../../lib/line.ts';
+import { freePorts } from '../../lib/ports.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, range, until } from './party.ts';
 
@@ -17,12 +18,12 @@ describe.skipIf(!hasNatsServer)('I29: over a line that breaks', () => {
   test('large entries of several logs are published and read once, although they are offered again', async () => {
     const server = await NatsServer.start({ config: 'single.conf' });
     const quality = { mbitPerSecond: 40, roundTripMs: 10 };
-    let line = await Line.to(server.url, quality);
+    const [port] = await freePorts(1);
+    let line = await Line.to(server.url, quality, port);
     onTestFinished(() => line.close());
     const passed = { there: 0, back: 0 };
     const breakAfter = async (direction: 'there' | 'back'): Promise<void> => {
       await until('half has passed', () => line.passed[direction] > (logCount * bytes.length) / 2);
-      const { port } = line;
       await line.close();
       passed.there += line.passed.there;
       passed.back += line.passed.back;

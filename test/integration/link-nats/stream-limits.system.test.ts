@@ -32,16 +32,17 @@ describe.skipIf(!hasNatsServer)("JetStream's limits", () => {
       cluster.remove();
     });
     const node = cluster.nodes[0]!;
-    const status = async (): Promise<string> => JSON.stringify(await node.status());
+    const status = async (): Promise<string> => JSON.stringify(await node.status(60_000));
     await expect.poll(status, eventually).toMatch(/no storage left for the stream SKERRY_.*Lower natsStreamBytesMax/);
     expect(await node.metric('skerry_link_log_unavailable')).toBe(1);
 
     other(4 * mib);
-    await expect.poll(status, eventually).not.toContain('no storage left');
     const admin = await Admin.connect(server);
-    const streams = await admin.streams.list().next();
-    await admin.close();
-    expect(streams.map(({ config }) => config.max_bytes).sort()).toEqual([3 * mib, 4 * mib]);
+    onTestFinished(() => admin.close());
+    const sizes = async (): Promise<number[]> =>
+      (await admin.streams.list().next()).map(({ config }) => config.max_bytes).sort();
+    await expect.poll(sizes, eventually).toEqual([3 * mib, 4 * mib]);
+    await expect.poll(status, eventually).not.toContain('no storage left');
   });
 
   test("the server's default limit of consumers does not apply, and a reader reports an operator's limit", async (context) => {

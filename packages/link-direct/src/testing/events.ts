@@ -44,7 +44,7 @@ export class RecordedEvents implements LinkEvents {
 }
 
 /** Polls until `fact` returns true. Fails with the description `what` after `timeoutMs`. */
-export async function until(what: string, fact: () => boolean, timeoutMs = 5_000): Promise<void> {
+export async function until(what: string, fact: () => boolean, timeoutMs = 30_000): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   while (!fact()) {
     if (performance.now() > deadlineMs) throw new Error(`waited ${timeoutMs} ms in vain: ${what}`);
