@@ -6,6 +6,14 @@ import type { CommandResult } from '../../harness/cli.ts';
 /** The content of each file by path. Null deletes the file. */
 export type Texts = Readonly<Record<string, string | null>>;
 
+const settings = [
+  'user.name=Test',
+  'user.email=test@example.com',
+  'commit.gpgsign=false',
+  // Maintenance runs in the background after each commit, and writes to a directory that the test may be deleting.
+  'maintenance.auto=false',
+].flatMap((setting) => ['-c', setting]);
+
 /** A git repository whose services have the prefixes NAME/staging/SERVICE/ and NAME/prod/SERVICE/. */
 export class GitRepository {
   readonly directory: string;
@@ -30,14 +38,13 @@ export class GitRepository {
   }
 
   git(words: readonly string[], env: Texts = {}): string {
-    const identity = ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
     const options = {
       cwd: this.directory,
       encoding: 'utf8',
       stdio: 'pipe',
       env: { ...process.env, ...(env as object) },
     } as const;
-    return execFileSync('git', [...identity, ...words], options).trim();
+    return execFileSync('git', [...settings, ...words], options).trim();
   }
 
   commit(texts: Texts, year = 2026): string {

@@ -177,7 +177,9 @@ test('a pruned key that returns is drift, unless the manifest lists it as unmana
   const repository = new Repository('pruned', 'prune: true');
   repository.commit({ 's/web/a': '1', 's/web/b': '1' });
   await repository.apply();
-  const time = new Date((await shop.db.history('pruned/prod/web/b')).entries[0]?.timeMs ?? 0).toISOString();
+  const writtenMs = async (name: string): Promise<number> =>
+    (await shop.db.history(`pruned/prod/web/${name}`)).entries[0]?.timeMs ?? 0;
+  const time = new Date(Math.max(await writtenMs('a'), await writtenMs('b'))).toISOString();
   repository.commit({ 's/web/b': null });
   await repository.apply();
   repository.commit({ 's/web/a': '2' });

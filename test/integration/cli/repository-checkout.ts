@@ -69,6 +69,7 @@ export class Checkout {
     const env: NodeJS.ProcessEnv = { PATH: process.env['PATH'], GIT_CONFIG_NOSYSTEM: '1' };
     for (const [name, value] of Object.entries(identity))
       env[`GIT_AUTHOR_${name}`] = env[`GIT_COMMITTER_${name}`] = value;
-    return (await promisify(execFile)('git', args, { cwd: this.directory, env })).stdout.trim();
+    const words = ['-c', 'maintenance.auto=false', ...args];
+    return (await promisify(execFile)('git', words, { cwd: this.directory, env })).stdout.trim();
   }
 }

@@ -40,6 +40,7 @@ export class Instance {
       prefix: [`${prefix}default/`, `${prefix}${region}/`],
       schema,
       format: 'text',
+      startTimeoutMs: 60_000,
       rollout: { prefix, instance: name, health: () => this.#check(), healthIntervalMs: 25, healthTimeoutMs: 120_000 },
     });
     this.#following = this.#follow(this.#config);

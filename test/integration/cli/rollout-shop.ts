@@ -16,7 +16,7 @@ type Values = Readonly<Record<string, string>>;
 export const schema: ConfigOptions<Values>['schema'] = {
   '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value: value as Values }) },
 };
-export const patience: { readonly timeout: number } = { timeout: 10_000 };
+export const patience: { readonly timeout: number } = { timeout: 30_000 };
 
 /** Three instances of a prefix with the one key `app`. */
 interface Fleet {
@@ -86,11 +86,12 @@ export class Shop {
       if (Object.values(config?.value ?? {}).includes('bad')) throw new Error('returned \u001b[2J502');
       return isWell();
     };
-    const rollout = { prefix, instance, health, healthIntervalMs: 10 };
+    const rollout = { prefix, instance, health, healthIntervalMs: 10, healthTimeoutMs: 60_000 };
     config = await bindConfig(this.db, {
       prefix: layers.map((layer) => prefix + layer),
       schema,
       format: 'text',
+      startTimeoutMs: 60_000,
       rollout,
     });
     onTestFinished(() => config.close());

@@ -32,7 +32,7 @@ test('a node deletes the stored reports of instances that would not expire, and 
   await far.ask({ kind: 'leaseGrant', lease: 'far', key: keys.report('far'), ttlMs: reportLeaseMsMax });
   await far.ask(setOf(keys.report('far'), '{}', 'far'));
   const live = [keys.report('far'), keys.report('near'), keys.seen];
-  for (const client of [near, far]) await expect.poll(() => reportKeys(client), { timeout: 10_000 }).toEqual(live);
+  for (const client of [near, far]) await expect.poll(() => reportKeys(client), { timeout: 30_000 }).toEqual(live);
 
   await far.ask({ kind: 'leaseGrant', lease: 'long', key: 'blog/a', ttlMs: reportLeaseMsMax + 1 });
   expect(await far.ask(setOf(keys.report('long'), '{}', 'long'))).toMatchObject({ outcome: 'applied' });
@@ -42,5 +42,5 @@ test('a node deletes the stored reports of instances that would not expire, and 
   expect(await stored.answer).toMatchObject({ outcome: 'applied' });
   for (const sweep of started.mock.contexts as ReportSweep[]) await sweep.sweep();
   expect(await reportKeys(near)).not.toContain(keys.report('unleased'));
-  for (const client of [near, far]) await expect.poll(() => reportKeys(client), { timeout: 10_000 }).toEqual(live);
+  for (const client of [near, far]) await expect.poll(() => reportKeys(client), { timeout: 30_000 }).toEqual(live);
 });

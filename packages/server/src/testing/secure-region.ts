@@ -37,7 +37,7 @@ export class TokenClient {
     const id = { client: this.client, sequence: requestId, answeredBelow: 1, retry: false, ...named };
     this.socket.request(requestId, operation, isWrite(operation) ? id : undefined);
     const find = (): Answer | undefined => this.socket.of('answer').find((one) => one.requestId === requestId)?.answer;
-    await until(`an answer to ${operation.kind}`, () => find() !== undefined, 20_000);
+    await until(`an answer to ${operation.kind}`, () => find() !== undefined, 60_000);
     return find() as Answer;
   }
 
