@@ -25,7 +25,7 @@ import { vitestReport } from './vitest.mjs';
  * These files fill two cores, or have calls that must not time out, so nothing runs beside them. The processes of the
  * aging scenario read a file whenever they read a clock.
  */
-const needsWholeMachine = /^test\/integration\/(?:fleet\/|versions\/|faults\/age\.)/;
+const needsWholeMachine = /^test\/integration\/(?:containers\/|fleet\/|versions\/|faults\/age\.)/;
 
 /** The seed of CI is 1. */
 const propertySeeds = ['2', '3'];
@@ -74,6 +74,10 @@ export function releaseParts() {
     ),
     http: ofFiles(/^test\/integration\/http\//, 'schemathesis, and the Go and Java examples'),
     monitoring: ofFiles(/^test\/integration\/monitoring\//, 'the metrics gate and the alerts, with a real Prometheus'),
+    containers: ofFiles(
+      /^test\/integration\/containers\//,
+      "the image, Compose, systemd, and the chart and the manual's pods on a kubelet",
+    ),
     system: ofFiles(/^/, 'all other tests of scale, of real faults and of third-party programs'),
     kubernetes: ofCommand('every row of the Kubernetes scenario on 1.34, with its time limits', onKubernetes),
   };

@@ -89,6 +89,7 @@ zoneFromNode: false
 # How long a terminating pod keeps serving while the quorum needs it, for example during an upgrade with another pod Pending.
 stopWaitSeconds: 3600
 
+# A node divides the memory limit among its heap and its workers, and warns below 512Mi. See docs/limits.md.
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }

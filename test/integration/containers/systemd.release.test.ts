@@ -1,0 +1,109 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { firstStartMsMax, startMachine } from './images.ts';
+import { hasNoMachine, skipReason, type Machine } from './machine.ts';
+import { blocksOf } from './manual.ts';
+import { agentToken, createConfig, secrets } from './shop.ts';
+
+const container = 'server';
+const token = crypto.randomUUID();
+const operator = `export SKERRY_ENDPOINTS=wss://10.0.0.1:7110 SKERRY_TLS_CA=/files/certs/ca.pem SKERRY_ACCESS_TOKEN=${token}`;
+/** `LoadCredential` needs shared mounts, which systemd sets up by itself only outside a container. */
+const boot = 'mount --make-rshared / && exec /usr/lib/systemd/systemd SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1';
+const nginxConf = (status: number, greeting: string): string => `pid /run/nginx.pid;
+events {}
+http { server { listen 8080; location / { return ${status} ${greeting}; } } }
+`;
+
+// The name of the suite has the reason.
+describe.skipIf(hasNoMachine)(`systemd${skipReason}`, () => {
+  let machine: Machine;
+  const onServer = (script: string): string => `podman exec -i ${container} bash -e << 'END'\n${script}\nEND`;
+  const propertyOf = async (unit: string, name: string): Promise<string> =>
+    (await machine.run(onServer(`systemctl show --value --property ${name} ${unit}`))).trim();
+  const rollOut = 'skerry apply config --prefix shop/ --stages 100% --bake 3s --deadline 3m';
+
+  beforeAll(async () => {
+    machine = await startMachine();
+    // The manual's region has three nodes, and this one has only the first.
+    const settings = JSON.parse(blocksOf('deploy.md', 'Run under systemd', 'json')[0]) as object;
+    machine.write('node.json', JSON.stringify({ ...settings, bootstrap: ['n1'], peers: [], bootstrapToken: token }));
+    // systemd needs CAP_SYS_ADMIN for the unit's sandbox. The container is not privileged, so the kernel's settings stay read-only.
+    await machine.run(`skerry certs create certs --cluster shop --node north/n1=10.0.0.1,north.example.com,south.example.com
+      podman network create --subnet 10.0.0.0/24 --gateway 10.0.0.254 --disable-dns servers
+      podman run -d --name ${container} --systemd always --cap-add SYS_ADMIN --network servers --ip 10.0.0.1 \\
+        --add-host north.example.com:10.0.0.1 --add-host south.example.com:10.0.0.1 \\
+        -v /files:/files:ro -v /src:/src:ro -v /cache:/cache:ro --entrypoint sh server -c '${boot}'`);
+    await machine.until(onServer('systemctl is-active multi-user.target'));
+    await machine.run(
+      onServer(`tar -xzf /cache/skerry-*.tar.gz -C /usr/local --strip-components=1
+        install /cache/programs/conda/bin/sops /usr/local/bin
+        useradd --system skerry
+        cp /src/infra/systemd/skerry.service /etc/systemd/system
+        install -D -o skerry -m 600 -t /etc/skerry /files/node.json /files/certs/{ca,n1,n1-key}.pem
+        systemctl enable --now skerry`),
+    );
+    await machine.until(`${operator}; skerry kv set greeting hello`);
+  }, firstStartMsMax);
+  afterAll(() => machine?.stop());
+
+  test("the node's unit reloads without a restart, restarts after a crash, and stops cleanly", async () => {
+    const pid = await propertyOf('skerry', 'MainPID');
+    await machine.run(onServer(`sed -i 's/^{/{"logLevel":"debug",/' /etc/skerry/node.json; systemctl reload skerry`));
+    await machine.until(onServer('journalctl --unit skerry'), 'logLevel');
+    expect(await propertyOf('skerry', 'MainPID')).toBe(pid);
+
+    await machine.run(onServer('systemctl kill --signal KILL skerry'));
+    await machine.until(onServer('systemctl show --property NRestarts skerry'), 'NRestarts=1');
+    await machine.until(`${operator}; skerry kv get greeting`, 'hello');
+
+    await machine.run(onServer('systemctl stop skerry'));
+    expect(await propertyOf('skerry', 'Result')).toBe('success');
+    expect(await propertyOf('skerry', 'ExecMainStatus')).toBe('0');
+    await machine.run(onServer('systemctl start skerry'));
+    await machine.until(`${operator}; skerry kv set greeting again`);
+  });
+
+  test("the manual's agent units start nginx with decrypted secrets, roll out a change, return from a bad one, and boot without Skerry", async () => {
+    const [agentUnit, fetchUnit = ''] = blocksOf('agent.md', 'Run under systemd', 'ini');
+    machine.write('skerry-agent.service', agentUnit);
+    machine.write('skerry-fetch.service', fetchUnit);
+    machine.write(
+      'shop.env',
+      `${blocksOf('agent.md', 'Run under systemd', 'text')[0]}SKERRY_TLS_CA=/etc/skerry/ca.pem\n`,
+    );
+    await createConfig(machine, { 'nginx.conf': nginxConf(200, 'first') });
+    await machine.run(`${operator}; skerry apply config --prefix shop/; { ${agentToken('shop/')}; } > shop.token`);
+    await machine.run(
+      onServer(`cp /files/skerry-{agent,fetch}.service /etc/systemd/system
+        cp /files/shop.{env,token} /etc/skerry
+        cp /files/age.key /etc/skerry/shop.key
+        ln -sf /run/shop/nginx.conf /etc/nginx/nginx.conf
+        systemctl enable skerry-agent
+        systemctl start nginx || { journalctl --lines 30 --unit 'skerry-*' --unit nginx; exit 1; }`),
+    );
+    const greeting = 'curl --silent http://10.0.0.1:8080/';
+    expect(await machine.run(greeting)).toBe('first');
+    expect(await machine.run(onServer('cat /run/shop/{db.yaml,tls.key}'))).toBe(Object.values(secrets).join(''));
+    await machine.until(onServer('journalctl --unit skerry-agent'), ': healthy');
+
+    machine.write('config/nginx.conf', nginxConf(200, 'second'));
+    expect(JSON.parse(await machine.run(`${operator}; ${rollOut} -o json`))).toMatchObject({ reason: 'passed' });
+    expect(await machine.run(greeting)).toBe('second');
+
+    machine.write('config/nginx.conf', nginxConf(500, 'broken'));
+    const { stdout } = await machine.attempt(`${operator}; ${rollOut} -o json`);
+    expect(JSON.parse(stdout)).toMatchObject({ reason: 'instance-failed' });
+    await machine.until(greeting, 'second');
+
+    await machine.run(onServer('systemctl stop skerry-agent nginx'));
+    expect(await propertyOf('skerry-agent', 'Result')).toBe('success');
+    expect(await propertyOf('skerry-agent', 'NRestarts')).toBe('0');
+
+    // The reboot empties /run, and Skerry stays down.
+    await machine.run(onServer('systemctl disable skerry; systemctl enable nginx'));
+    await machine.run(`podman restart --time 120 ${container}`);
+    await machine.until(greeting, 'second');
+    expect(await propertyOf('skerry', 'ActiveState')).toBe('inactive');
+    expect(await machine.run(onServer('cat /run/shop/db.yaml'))).toBe(secrets['db.yaml']);
+  });
+});
