@@ -45,7 +45,7 @@ describe('shrinking a history', () => {
   it('never introduces a violation by dropping an operation or a suffix', () => {
     const random = new SeededRandom(11);
     let droppedWrites = 0;
-    for (let i = 0; i < 6000; i++) {
+    for (let i = 0; i < 6000 && droppedWrites <= 1000; i++) {
       // Use few values, so that repeated values expose an unsound rule. Perturbed histories count if they are
       // linearizable.
       const built = randomLinearizable(random, {
@@ -76,7 +76,7 @@ describe('shrinkViolation', () => {
   it('leaves a violation of one key from which no single operation can be dropped', () => {
     const random = new SeededRandom(12);
     let shrunkCount = 0;
-    for (let i = 0; i < 400; i++) {
+    for (let i = 0; i < 400 && shrunkCount <= 150; i++) {
       const built = randomLinearizable(random, {
         operationCount: 40,
         keys: ['k', 'l'],

@@ -3,10 +3,11 @@ import { FakeCluster } from './testing/fake-cluster.ts';
 
 /** By the limits that nodes of {@link FakeCluster} tell: 1 KiB a key, 512 KiB a value, 4 MiB a frame. */
 describe('a request that is too large to ever be sent gets a size error, not OVERLOADED', () => {
-  const large = new Uint8Array(100 * 1_024 * 1_024);
+  const inFlightBytesMax = 6_000_000;
+  const large = new Uint8Array(7_000_000);
   const long = 'k'.repeat(5_000_000);
   const ofValue =
-    'the value has 104857600 bytes, the limit is 524288; to allow more, raise limits.valueBytesMax on the nodes';
+    'the value has 7000000 bytes, the limit is 524288; to allow more, raise limits.valueBytesMax on the nodes';
   const ofKey = 'the key has 5000000 bytes, the limit is 1024; to allow more, raise limits.keyBytesMax on the nodes';
 
   it.each([
@@ -20,7 +21,7 @@ describe('a request that is too large to ever be sent gets a size error, not OVE
   ] satisfies [string, string, string, (db: Awaited<ReturnType<FakeCluster['connect']>>) => Promise<unknown>][])(
     '%s',
     async (_, code, detail, call) => {
-      const db = await new FakeCluster().connect();
+      const db = await new FakeCluster().connect({ inFlightBytesMax });
       await expect(call(db)).rejects.toMatchObject({ code, detail, definite: true });
     },
   );

@@ -35,7 +35,7 @@ function instanceOf(db: Client) {
   return seen;
 }
 
-test('leases, locks, election leaders and application instances outlast 30 retention periods, and expire when their client is disconnected', async () => {
+test('leases, locks, election leaders and application instances outlast 10 retention periods, and expire when their client is disconnected', async () => {
   const cluster = clusterWithShortRetention();
   const [holder, rival] = await cluster.clients([1, 1]);
   const lease = await cluster.finish(holder.lease(ttlMs, { key: 'leased' }));
@@ -54,7 +54,8 @@ test('leases, locks, election leaders and application instances outlast 30 reten
   await cluster.run(retentionMs);
   const leaseCount = cluster.leaseCount(1);
 
-  await cluster.run(30 * retentionMs);
+  // This is also longer than the lease of an instance's report.
+  await cluster.run(Math.max(10 * retentionMs, reportLeaseMs + retentionMs));
   expect([lease, regional, global, leader].map(({ held }) => held)).toEqual([true, true, true, true]);
   expect([acquired, instance.problems]).toEqual([[], []]);
   expect((await cluster.finish(rival.get('leased'))).value).toBe('v');

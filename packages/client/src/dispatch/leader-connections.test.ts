@@ -159,11 +159,14 @@ describe('a direct connection to a failing leader', () => {
     const region = ledRegion(leaders);
     region.unreachable.add('b');
     const db = await region.connect({ endpoints: ['ws://a'] });
-    for (let second = 0; second < 600; second++) {
-      await sets(region, db, 40);
-      await region.host.advance(1_000);
+    // Each burst is long enough to cause a dial.
+    for (let second = 0; second < 600; second += 10) {
+      await sets(region, db, 70);
+      await region.host.advance(10_000);
     }
-    expect(region.dials.filter((node) => node === 'b').length).toBeLessThan(8);
+    const dialCount = region.dials.filter((node) => node === 'b').length;
+    expect(dialCount).toBeGreaterThan(4);
+    expect(dialCount).toBeLessThan(8);
   });
 
   it('is not used if a different node responds at the address of the leader', async () => {

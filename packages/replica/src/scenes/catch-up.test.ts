@@ -48,8 +48,9 @@ describe('a follower that needs a snapshot from a busy leader', () => {
     const { world, leader, follower, write, transfers, partitionOf } = lagging();
     while (transfers.size === 0) write(1);
     world.pause(follower);
-    const sizes = Array.from({ length: 200 }, () => {
-      write(20, 'v'.repeat(1_000));
+    // One write at a time, until their values alone exceed the upper bound.
+    const sizes = Array.from({ length: 420 }, () => {
+      write(1, 'v'.repeat(1_000));
       return partitionOf(leader).log.bytes;
     });
     expect(Math.max(...sizes)).toBeGreaterThan(15 * logKeepBytes);

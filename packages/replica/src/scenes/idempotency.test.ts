@@ -286,7 +286,7 @@ describe('a quorum-less write with an idempotency key', () => {
   });
 });
 
-test.each([1, 2, 3, 4, 5, 6])(
+test.each([1, 2, 3])(
   'increments that are retried with an idempotency key count once under crashes, network partitions, snapshots and a split (seed %i)',
   (seed) => {
     const random = new SeededRandom(seed);

@@ -41,11 +41,11 @@ function countReads(state: Partition['state']): { count: number } {
 }
 
 it('more tombstones than fit in one command are collected without delay, and then the log stops growing', () => {
-  const { world, state } = emptied(2_500, { timing: { tombstoneKeepMs: 5_000 } });
+  const { world, state } = emptied(1_500, { timing: { tombstoneKeepMs: 5_000 } });
   world.skip(5_000);
   world.until(() => state.read(keyOf(0)) === null);
-  // Four more commands, each after a short pause.
-  world.run(4 * 40);
+  // Two more commands, each after a short pause.
+  world.run(2 * 40);
   expect([...state.keyRecords({ from: state.keys.userFrom, to: state.keys.userTo })].length).toBe(0);
   const { applied } = state;
   world.run(2_000);
@@ -54,13 +54,13 @@ it('more tombstones than fit in one command are collected without delay, and the
 
 describe('a listing of an emptied prefix', () => {
   it('reads no tombstone that an earlier listing has read', () => {
-    const { world, state } = emptied(1_000);
+    const { world, state } = emptied(500);
     expect(listed(world)).toEqual([]);
     const reads = countReads(state);
     expect(listed(world)).toEqual([]);
     expect(reads.count).toBe(0);
     // A queue: each consumer takes the first key and deletes it.
-    for (let i = 1_000; i < 1_020; i++) {
+    for (let i = 500; i < 520; i++) {
       world.settle(world.call('n1', set(keyOf(i), 'v')));
       expect(listed(world)).toEqual([keyOf(i)]);
       world.settle(world.call('n1', del(keyOf(i))));

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Answer, Operation, ValueType } from '@skerry/api';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
-const keys = ['a', 'b', 'c'];
+const keysOf = (seed: number): string[] => ['a', 'b', 'c'].map((key) => `${seed}/${key}`);
 const types: readonly ValueType[] = ['register', 'multiRegister', 'counter', 'set', 'flag'];
 const remove = (key: string, consistent = false): Operation => ({ kind: 'delete', key, consistent });
 const read = (key: string, type: ValueType, consistent: boolean): Operation =>
@@ -16,7 +16,7 @@ function readResult(answer: Answer): unknown {
   return view === undefined || !('context' in view) ? { value, view } : { value, view: { ...view, context: '' } };
 }
 
-function drawWrite(random: SeededRandom, number: number): Operation {
+function drawWrite(random: SeededRandom, keys: readonly string[], number: number): Operation {
   const draw = (count: number): number => random.uint32() % count;
   const key = keys[draw(keys.length)] as string;
   if (draw(3) === 0) return remove(key);
@@ -73,27 +73,38 @@ describe("an isolated node's uncontended writes read the same everywhere after t
     { title: 'when a later tombstone has been collected', clockMs: 0, tombstoneKeepMs: 0 },
   ]) {
     it(title, () => {
-      for (let seed = 1; seed <= 15; seed++) {
-        const random = new SeededRandom(seed);
-        const world = new World({ seed, timing: { tombstoneKeepMs } });
+      // Five sequences of writes share a cluster, each on its own keys.
+      for (const first of [1, 6, 11]) {
+        const seeds = Array.from({ length: 5 }, (_, at) => first + at);
+        const world = new World({ seed: first, timing: { tombstoneKeepMs } });
         const leader = world.awaitLeader();
         const alone = world.names.find((name) => name !== leader) as string;
         world.isolate(alone);
         world.crash(alone);
         world.setClock(alone, clockMs);
         world.start(alone);
-        for (let number = 1; number <= 12; number++) world.settle(world.call(alone, drawWrite(random, number)));
+        for (const seed of seeds) {
+          const random = new SeededRandom(seed);
+          for (let number = 1; number <= 12; number++)
+            world.settle(world.call(alone, drawWrite(random, keysOf(seed), number)));
+        }
         if (tombstoneKeepMs === 0) collectLater(world, leader);
-        const all = (name: string, consistent: boolean): unknown =>
-          keys.map((key) =>
-            types.map((type) =>
-              readResult(world.settle(world.call(name, read(key, type, consistent), { client: 'reader' }))),
-            ),
+        const all = (name: string, consistent: boolean): unknown => {
+          const calls = seeds.flatMap(keysOf).flatMap((key) =>
+            types.map((type) => ({
+              key,
+              type,
+              call: world.call(name, read(key, type, consistent), { client: 'reader' }),
+            })),
           );
+          return Object.fromEntries(
+            calls.map(({ key, type, call }) => [`${key} as ${type}`, readResult(world.settle(call))]),
+          );
+        };
         const before = all(alone, false);
         world.heal();
         world.until(() => world.replica(alone).status().partitions[0]?.pending === 0);
-        expect(all(leader, true), `seed ${seed}`).toEqual(before);
+        expect(all(leader, true)).toEqual(before);
       }
     });
   }

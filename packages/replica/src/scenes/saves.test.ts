@@ -6,51 +6,58 @@ const savedIndex = (world: World, name: string): number =>
   storedPartitions(world.replica(name).stored)[0]?.applied ?? 0;
 
 /**
- * Increments `k` for `ms`. Returns the local reads of node `name` over time, and the log indices at which it saved its
- * state.
+ * Increments `k` for `ms`. Returns the local reads of all nodes over time, and the log indices at which each node saved
+ * its state.
  */
-function countUp(world: World, name: string, ms: number) {
+function countUp(world: World, ms: number) {
   const leader = world.awaitLeader();
-  const reads: { atMs: number; count: number }[] = [];
-  const saves = new Set<number>();
+  const reads: { atMs: number; counts: number[] }[] = [];
+  const saves = new Map(world.names.map((name) => [name, new Set<number>()]));
   for (const endMs = world.nowMs + ms; world.nowMs < endMs;) {
     world.settle(world.call(leader, set('k', String(reads.length))));
-    reads.push({ atMs: world.nowMs, count: localCount(world, name) });
-    saves.add(savedIndex(world, name));
+    reads.push({ atMs: world.nowMs, counts: localCounts(world, world.names) });
+    for (const [name, indices] of saves) indices.add(savedIndex(world, name));
   }
   return { reads, saves };
 }
 
-function localCount(world: World, name: string): number {
-  return Number(valueOf(world.settle(world.call(name, get('k', false)))) ?? -1);
+function localCounts(world: World, names: readonly string[]): number[] {
+  const calls = names.map((name) => world.call(name, get('k', false)));
+  return calls.map((call) => Number(valueOf(world.settle(call)) ?? -1));
 }
 
-function restartAlone(world: World, name: string): void {
-  for (const each of world.names) world.crash(each);
+/** Crashes all nodes at once. Returns the first local read of each node after it has restarted alone. */
+function countsAfterCrash(world: World): number[] {
+  for (const name of world.names) world.crash(name);
   world.piecesPerTurn = 1;
-  world.start(name);
+  return world.names.flatMap((name) => {
+    world.start(name);
+    const counts = localCounts(world, [name]);
+    world.crash(name);
+    return counts;
+  });
 }
 
-describe.each(['n1', 'n2', 'n3'])('the applied state of %s', (name) => {
+describe('the applied state of the leader and of each follower', () => {
   it('is saved every two seconds under load', () => {
-    const { saves } = countUp(new World(), name, 4_500);
-    expect(saves.size).toBeGreaterThanOrEqual(3);
-    expect(saves.size).toBeLessThanOrEqual(5);
+    for (const [name, indices] of countUp(new World(), 4_500).saves) {
+      expect(indices.size, name).toBeGreaterThanOrEqual(3);
+      expect(indices.size, name).toBeLessThanOrEqual(5);
+    }
   });
 
   it('is at most 200 ms old in the first local read after a crash under load', () => {
     const world = new World();
-    const { reads } = countUp(world, name, 1_500);
+    const { reads } = countUp(world, 1_500);
     const earlier = reads.findLast(({ atMs }) => atMs <= world.nowMs - 200)!;
-    restartAlone(world, name);
-    expect(localCount(world, name)).toBeGreaterThanOrEqual(earlier.count);
+    for (const [at, count] of countsAfterCrash(world).entries())
+      expect(count, world.names[at]).toBeGreaterThanOrEqual(earlier.counts[at]!);
   });
 
   it.each([1_000, 1_030, 1_060, 1_090])('is completely saved 200 ms after a load of %i ms ends', (ms) => {
     const world = new World();
-    const { reads } = countUp(world, name, ms);
+    const { reads } = countUp(world, ms);
     world.run(200);
-    restartAlone(world, name);
-    expect(localCount(world, name)).toBe(reads.length - 1);
+    expect(countsAfterCrash(world)).toEqual(world.names.map(() => reads.length - 1));
   });
 });

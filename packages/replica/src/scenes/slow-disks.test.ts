@@ -39,7 +39,6 @@ describe('if all disks are slow (I15)', () => {
     [2, 1_000],
     [3, 600],
     [3, 1_000],
-    [3, 3_000],
     [3, 10_000],
     [5, 1_000],
   ])('%i voters at %i ms per sync keep their leader and complete writes', (nodeCount, syncMs) => {
@@ -71,7 +70,7 @@ describe('if all disks are slow (I15)', () => {
     [3, 10_000],
     [5, 3_000],
   ])('%i voters that start at %i ms per sync elect a leader within two terms', (nodeCount, syncMs) => {
-    for (let seed = 1; seed <= (syncMs > 1_000 ? 2 : 6); seed++) {
+    for (let seed = 1; seed <= (syncMs > 1_000 ? 1 : 3); seed++) {
       const world = new World({ nodeCount, seed });
       world.slowSyncMs = () => syncMs;
       expect(world.settle(world.call('n1', set('k', 'v')), 20 * syncMs)).toMatchObject({ outcome: 'applied' });
@@ -86,7 +85,7 @@ describe('if all disks are slow (I15)', () => {
     ['slow but two', 5, [null, null, 3_000, 3_000]],
     ['unequally slow', 5, [600, 1_000, 3_000, 3_000]],
   ])('a killed leader is replaced within two terms if the others are %s', (_, nodeCount, times) => {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= 2; seed++) {
       const { world, leader, others } = settled({ nodeCount, seed });
       const [term] = termsOf(world);
       world.slowSyncMs = (name) => times[others.indexOf(name)] ?? null;

@@ -3,6 +3,7 @@ import { randomChance, randomInt, randomPick, type Random } from '@skerry/base';
 import type { JournalDisk } from '../journal/disk.ts';
 import { fileNameOf, sectorBytes } from '../journal/format.ts';
 
+/** A buffer is never changed once it is in a map, so that the many states of a test share their unchanged files. */
 type Files = Map<number, Buffer>;
 /** A disk operation in progress. It applies only those of its parts for which `arrives` returns true. */
 type Doing = (files: Files, arrives: () => boolean) => void;
@@ -22,7 +23,7 @@ export class MemoryDisk implements JournalDisk {
   readonly #random: Random;
   onStep: () => void = () => {};
 
-  constructor(random: Random, kept: Files = new Map(), shown: Files = copyOf(kept)) {
+  constructor(random: Random, kept: Files = new Map(), shown: Files = new Map(kept)) {
     this.#random = random;
     this.#kept = kept;
     this.#shown = shown;
@@ -34,19 +35,19 @@ export class MemoryDisk implements JournalDisk {
 
   /** Simulates killing the process. All its writes are visible, but some may be only in the page cache. */
   afterKill(): MemoryDisk {
-    const shown = copyOf(this.#shown);
+    const shown = new Map(this.#shown);
     for (const doing of this.#doing) doing(shown, () => true);
     return new MemoryDisk(this.#random, this.#left(), shown);
   }
 
   copy(): MemoryDisk {
-    return new MemoryDisk(this.#random, copyOf(this.#kept), copyOf(this.#shown));
+    return new MemoryDisk(this.#random, new Map(this.#kept), new Map(this.#shown));
   }
 
   async list(): Promise<readonly number[]> {
     // Simulate the directory sync. A file's contents are always synced before it is renamed into place.
     for (const [file, content] of this.#shown)
-      if (this.#kept.get(file)?.length !== content.length) this.#kept.set(file, Buffer.from(content));
+      if (this.#kept.get(file)?.length !== content.length) this.#kept.set(file, content);
     for (const file of this.#kept.keys()) if (!this.#shown.has(file)) this.#kept.delete(file);
     return [...this.#shown.keys()];
   }
@@ -59,7 +60,7 @@ export class MemoryDisk implements JournalDisk {
     const content = Buffer.alloc(bytes);
     content.set(page);
     return this.#do((files, arrives) => {
-      if (arrives()) files.set(file, Buffer.from(content));
+      if (arrives()) files.set(file, content);
     });
   }
 
@@ -69,8 +70,10 @@ export class MemoryDisk implements JournalDisk {
       const content = files.get(file);
       if (content === undefined || at + bytes.length > content.length)
         throw new Error(`${fileNameOf(file)} is too short`);
+      const changed = Buffer.from(content);
       for (let i = 0; i < bytes.length; i += sectorBytes)
-        if (arrives()) content.set(bytes.subarray(i, i + sectorBytes), at + i);
+        if (arrives()) changed.set(bytes.subarray(i, i + sectorBytes), at + i);
+      files.set(file, changed);
     });
   }
 
@@ -92,7 +95,7 @@ export class MemoryDisk implements JournalDisk {
   }
 
   #left(): Files {
-    const left = copyOf(this.#kept);
+    const left = new Map(this.#kept);
     const share = randomPick(this.#random, [0, 0.1, 0.5, 0.9, 1]);
     for (const doing of this.#doing) doing(left, () => randomChance(this.#random, share));
     return left;
@@ -102,8 +105,4 @@ export class MemoryDisk implements JournalDisk {
 /** Waits for a random number of microtasks, so that concurrent operations finish in any order. */
 export async function someTurns(random: Random): Promise<void> {
   for (let turns = randomInt(random, 1, 12); turns > 0; turns--) await Promise.resolve();
-}
-
-function copyOf(files: Files): Files {
-  return new Map(Array.from(files, ([file, content]) => [file, Buffer.from(content)]));
 }

@@ -170,17 +170,17 @@ describe('a Consul-style session', () => {
     it.each(endings)('releases or deletes at most 128 keys per revision when it %s', (_, end) => {
       const { world, ask } = withHistory();
       ask(session('s', { behavior, lockDelayMs: 60_000 }, 1_000));
-      lockAll(ask, 's', 700);
+      lockAll(ask, 's', 300);
       end(world);
       world.run(3_000);
       const counts = new Map<number, number>();
       for (const { revision } of changesOf(ask, 'k/', { prefix: true }))
         counts.set(revision, (counts.get(revision) ?? 0) + 1);
-      expect([...counts.values()]).toEqual([60, 128, 128, 128, 128, 128, 700]);
+      expect([...counts.values()]).toEqual([44, 128, 128, 300]);
       for (const node of world.names) {
         const { leases, header } = stateAt(world, node);
         expect([leases.find('s'), leases.keysOf('s')]).toEqual([null, []]);
-        expect(keyNames(700).filter((key) => !leases.lockDelays.isDelayed(key, header.clusterMs))).toEqual([]);
+        expect(keyNames(300).filter((key) => !leases.lockDelays.isDelayed(key, header.clusterMs))).toEqual([]);
       }
     });
   });

@@ -94,32 +94,34 @@ describe('a region in which all replicas of a partition are down', () => {
 
   // Depending on the delay, the other nodes are about to leave the group, have not yet learned that they must, or have
   // just deleted their replicas.
-  it.each([10, 60, 150, 250, 400])(
-    'accepts and later promotes quorum-less writes if the replicas fail %i ms after the partition moved to them',
-    (ms) => {
-      for (const seed of [3, 5, 7]) {
-        const world = region({ nodeCount: 7, replication: 3, seed });
-        const voters = (): readonly string[] =>
-          world.replica(world.leader(partition) ?? nodeId('n1')).status().partitions[partition]?.voters ?? [];
-        world.until(() => voters().length === 3, 60_000);
-        world.run(ms);
-        const holders = voters();
-        const rest = world.names.filter((name) => !holders.includes(name));
-        crashAll(world, holders);
-        for (const name of rest)
-          expect(world.settle(world.call(name, set(k1, `of ${name}`, false), { timeoutMs: 1_000 }))).toMatchObject({
-            valid: true,
-          });
-        world.run(5_000);
-        for (const name of rest)
-          expect(valueOf(world.settle(world.call(name, get(k1, false), { timeoutMs: 1_000 })))).toBe(
-            `of ${rest.at(-1)}`,
-          );
-        expect(Math.min(...kept(world, rest))).toBeGreaterThan(0);
-        startAll(world, holders);
-        expect(valueOf(world.settle(world.call(rest[0]!, get(k1))))).toBe(`of ${rest.at(-1)}`);
-        world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
-      }
+  it.each([
+    [10, 3],
+    [60, 5],
+    [150, 7],
+    [250, 3],
+    [400, 5],
+  ])(
+    'accepts and later promotes quorum-less writes if the replicas fail %i ms after the partition moved to them (seed %i)',
+    (ms, seed) => {
+      const world = region({ nodeCount: 7, replication: 3, seed });
+      const voters = (): readonly string[] =>
+        world.replica(world.leader(partition) ?? nodeId('n1')).status().partitions[partition]?.voters ?? [];
+      world.until(() => voters().length === 3, 60_000);
+      world.run(ms);
+      const holders = voters();
+      const rest = world.names.filter((name) => !holders.includes(name));
+      crashAll(world, holders);
+      for (const name of rest)
+        expect(world.settle(world.call(name, set(k1, `of ${name}`, false), { timeoutMs: 1_000 }))).toMatchObject({
+          valid: true,
+        });
+      world.run(5_000);
+      for (const name of rest)
+        expect(valueOf(world.settle(world.call(name, get(k1, false), { timeoutMs: 1_000 })))).toBe(`of ${rest.at(-1)}`);
+      expect(Math.min(...kept(world, rest))).toBeGreaterThan(0);
+      startAll(world, holders);
+      expect(valueOf(world.settle(world.call(rest[0]!, get(k1))))).toBe(`of ${rest.at(-1)}`);
+      world.until(() => kept(world, world.names).every((count) => count === 0), 10_000, 'no hints');
     },
   );
 

@@ -318,11 +318,11 @@ describe('the partition count of a region', () => {
   });
 
   it('doubles automatically under sustained load, but not for a burst', () => {
-    const world = filled({ limits: { splitAboveWritesPerSecond: 10 } });
+    const world = filled({ limits: { splitAboveWritesPerSecond: 4 } });
     const load = (seconds: number): void => {
-      for (let i = 0; i < seconds * 15; i++) {
+      for (let i = 0; i < seconds * 6; i++) {
         world.call('n1', set(manyKeys[i % manyKeys.length]!, ''));
-        world.run(66);
+        world.run(166);
       }
     };
     load(10);

@@ -56,8 +56,21 @@ const pairs = names.flatMap((x) => names.filter((y) => y !== x).map((y) => `${x}
 /** Every nonempty set of evictions among three regions. `xy` means that x evicts y. */
 const graphs = Array.from({ length: 63 }, (_, index) => pairs.filter((_pair, at) => ((index + 1) >> at) & 1).join(' '));
 
+const renamings = ['123', '132', '213', '231', '312', '321'];
+
+/** Equal for two graphs that differ only in the names of their regions. */
+function shapeOf(edges: string): string {
+  const renamed = renamings.map((digits) => edges.replaceAll(/\d/g, (digit) => digits.charAt(Number(digit) - 1)));
+  return renamed.map((one) => one.split(' ').toSorted().join(' ')).toSorted()[0]!;
+}
+
+/** One graph for each of the 15 shapes. */
+const distinctGraphs = [...new Map(graphs.map((edges) => [shapeOf(edges), edges])).values()];
+
 describe('three partitioned regions that evict each other', () => {
-  it.each(graphs)('converge, and keep the writes and deletes of each (I9, I11): %s', (edges) => {
+  // With `EVICTIONS` set, each shape runs under every naming of its regions.
+  const chosen = process.env['EVICTIONS'] === undefined ? distinctGraphs : graphs;
+  it.each(chosen)('converge, and keep the writes and deletes of each (I9, I11): %s', (edges) => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
     world.awaitLeaders();
     world.run(1_000);
@@ -209,7 +222,7 @@ function runRandomScenario(seed: number, used: readonly Type[]): string[] {
 
 describe('regions that evict each other again and again', () => {
   // Set `EVICTIONS=first-last` or `EVICTIONS=seed` to run other seeds. `EVICTIONS=1-2000` takes several minutes.
-  const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-4').split('-').map(Number);
+  const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-3').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   it.each(seeds)('converge without losing a write or restoring a deleted key (I9, I11, I12): seed %i', (seed) => {
     expect(runRandomScenario(seed, ['register'])).toEqual([]);

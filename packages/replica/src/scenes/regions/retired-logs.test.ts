@@ -61,17 +61,18 @@ function costsOf(world: RegionsWorld): Record<string, number> {
 }
 
 describe('the log of a removed or rebuilt region', () => {
-  it('adds little to the size of traffic, full heartbeats, writes and session tokens after twenty rebuilds', () => {
+  it('adds little to the size of traffic, full heartbeats, writes and session tokens after eight rebuilds', () => {
     const world = startedWithQuickVoters(3);
     const before = costsOf(world);
-    const logs = Array.from({ length: 20 }, () => rebuildAndWrite(world));
-    for (const log of [logs[0]!, logs[19]!]) awaitRetirement(world, log, world.regions);
+    const logs = Array.from({ length: 8 }, () => rebuildAndWrite(world));
+    for (const log of [logs[0]!, logs.at(-1)!]) awaitRetirement(world, log, world.regions);
     const after = costsOf(world);
     expect(world.isConverged()).toBe(true);
     expect(after.tokenLength).toBe(3);
     for (const [name, cost] of Object.entries(after)) {
       expect(cost, name).toBeGreaterThan(0);
-      expect(cost, name).toBeLessThan(1.2 * before[name]!);
+      // Each rebuild may add 1%.
+      expect(cost, name).toBeLessThan(1.08 * before[name]!);
     }
   });
 

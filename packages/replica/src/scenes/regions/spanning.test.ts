@@ -54,9 +54,9 @@ function isSettled(world: RegionsWorld): boolean {
 
 describe('in a cluster of several regions, a cross-partition transaction', () => {
   it('becomes visible in another region once its writes to all partitions have arrived, in any order', () => {
+    const world = regions();
+    const keys = [k0, k1, k2];
     for (const late of [0, 1, 2]) {
-      const world = regions();
-      const keys = [k0, k1, k2];
       expect(world.ask('r1', txn(keys.map((key) => put(key, 'old'))))).toMatchObject({ outcome: 'applied' });
       world.until(() => valueOf(world.ask('r2', get(k2))) === 'old');
       hold(world, late);
