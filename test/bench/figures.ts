@@ -69,11 +69,6 @@ export const figureKinds = {
     aim: 0.9,
     ...higher,
   },
-  'set-vs-prototype': {
-    label: 'consistent set throughput, relative to a minimal prototype in Node',
-    ...noTarget,
-    ...higher,
-  },
   'set-allocation': {
     label: 'heap allocated per consistent set, total of the client and three nodes',
     reach: 12,

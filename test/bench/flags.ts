@@ -67,7 +67,6 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --profile DIR         write a .cpuprofile of every Skerry process and load generator to DIR
   --etcd PATH, --nats-server PATH, --redis-server PATH
                         use this executable instead of the installed one
-  --prototype DIR       also measure the minimal store in DIR; --quick looks in ../shared/perf/ceiling
   --install-peers       install missing systems first (apt-get, as root); Debian's versions are old
   -o json|table         output format; default table; --json is the same as -o json
   --list                list the workloads and the installed systems
@@ -122,7 +121,6 @@ export interface FleetFlags {
 
 export interface Flags {
   readonly against: string | null;
-  readonly prototype: string | null;
   readonly partitions: number | null;
   /** No flag changes the number or length of the measurements. */
   readonly hasDefaultTimes: boolean;
@@ -176,7 +174,6 @@ const options = {
   'ramp-seconds': { type: 'string' },
   only: { type: 'string' },
   against: { type: 'string' },
-  prototype: { type: 'string' },
   partitions: { type: 'string' },
   top: { type: 'string' },
   prime: { type: 'string' },
@@ -230,7 +227,6 @@ export function readFlags(args: readonly string[]): Flags {
   const given = [values.rounds, values.seconds, values['warm-up'], values.prime, values['ramp-seconds']];
   return {
     against: values.against ?? null,
-    prototype: values.prototype ?? null,
     partitions: values.partitions === undefined ? null : countOf('--partitions', values.partitions),
     top: values.top === undefined ? 0 : countOf('--top', values.top),
     experiment,

@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { checkoutOf, previousRelease, whyNoBuilds } from '../faults/lib/builds.ts';
 import type { SystemUnderTest } from './clusters/cluster.ts';
 import { etcdSystem } from './clusters/etcd.ts';
 import { knowsSyncAlways, natsSystem } from './clusters/nats.ts';
-import { prototypeSystem } from './clusters/prototype.ts';
 import { redisSystem } from './clusters/redis.ts';
 import { skerrySystem } from './clusters/skerry.ts';
 import type { Flags } from './flags.ts';
@@ -41,11 +39,6 @@ export async function installedSystems(flags: Flags, say: (line: string) => void
       missing.push(`Skipping the previous release: ${(error as Error).message}`);
     }
   }
-
-  const prototype = flags.prototype ?? join(repositoryRoot, '..', 'shared', 'perf', 'ceiling');
-  const hasPrototype = existsSync(join(prototype, 'node.mjs'));
-  if (flags.prototype !== null && !hasPrototype) throw new Error(`--prototype ${prototype} contains no node.mjs`);
-  if (hasPrototype && (flags.quick || flags.prototype !== null)) systems.push(prototypeSystem(resolve(prototype)));
 
   const add = (system: SystemUnderTest, index: number): void => {
     const client = goGenerator === null ? 'Node client' : 'Go client, connected to the leader';

@@ -23,7 +23,6 @@ export const comparisons: readonly Comparison[] = [
   { id: 'etcd-port-set-vs-etcd', own: 'skerry-etcd', peer: 'etcd', workload: 'set', inFlight: 256 },
   { id: 'set-vs-nats-always', peer: 'nats-always', workload: 'set', inFlight: 256 },
   { id: 'set-vs-previous', peer: 'baseline', workload: 'set', inFlight: 256 },
-  { id: 'set-vs-prototype', peer: 'prototype', workload: 'set', inFlight: 256 },
   { id: 'local-get-vs-redis', peer: 'redis-always', workload: 'local-get', inFlight: 256 },
   { id: 'local-get-vs-previous', peer: 'baseline', workload: 'local-get', inFlight: 256 },
   { id: 'weak-set-vs-redis-always', peer: 'redis-always', workload: 'weak-set', inFlight: 256 },

@@ -5,8 +5,6 @@ export async function openSession(target: Target): Promise<Session> {
   switch (target.client) {
     case 'skerry':
       return (await import('./skerry.ts')).skerrySession(target);
-    case 'prototype':
-      return (await import('./prototype.ts')).prototypeSession(target);
     case 'etcd':
       return (await import('./etcd.ts')).etcdSession(target.endpoints);
     case 'nats':

@@ -29,7 +29,7 @@ export interface Session {
 
 /** Which client to use, and where its servers listen. Crosses to the generator's process as JSON. */
 export interface Target {
-  readonly client: 'skerry' | 'prototype' | 'etcd' | 'nats' | 'redis';
+  readonly client: 'skerry' | 'etcd' | 'nats' | 'redis';
   readonly endpoints: readonly string[];
   /** The path of the client module, where it belongs to another checkout. */
   readonly library?: string;
