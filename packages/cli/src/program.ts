@@ -1,9 +1,11 @@
+import { existsSync } from 'node:fs';
 import type { SkerryError } from '@skerry/client';
 import { Command, CommanderError } from 'commander';
 import { commandNamed, splitSettings } from './arguments/command-named.ts';
 import { inputEncodingProblem } from './arguments/input-encoding.ts';
 import { expandShortcut } from './arguments/shortcuts.ts';
 import { suggestionLine, setWarning, wrongTypeHint } from './arguments/suggestions.ts';
+import { cloneRunner } from './base/clone.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from './base/exit-code.ts';
 import { processTerminal, type Terminal } from './base/terminal.ts';
 import { visible } from './output/format.ts';
@@ -13,6 +15,8 @@ import { cliTypes } from './types/registry.ts';
 
 interface CommandEntry {
   readonly about: string;
+  /** The help lists the command only if this file exists. The command can be run either way. */
+  readonly needsFile?: string;
   readonly load: () => Promise<(context: CliContext) => Command>;
 }
 
@@ -157,6 +161,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
     },
     bench: {
       about: 'benchmark Skerry against etcd, NATS KV and Redis on this machine',
+      needsFile: cloneRunner,
       load: async () => (await import('./commands/bench.ts')).benchCommand,
     },
   },
@@ -187,9 +192,10 @@ export, restore or apply.
 Flags override environment variables, which override the --config file.`,
     );
   for (const [heading, entries] of Object.entries(commandGroups)) {
-    for (const [name, { about, load }] of Object.entries(entries)) {
+    for (const [name, { about, needsFile, load }] of Object.entries(entries)) {
       const command = only === undefined || only === name ? (await load())(context) : new Command(name);
-      program.addCommand(command.description(about).helpGroup(heading));
+      const hidden = needsFile !== undefined && !existsSync(needsFile);
+      program.addCommand(command.description(about).helpGroup(heading), { hidden });
     }
   }
   program.commandsGroup('Get help:').helpCommand(true);

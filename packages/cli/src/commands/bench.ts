@@ -1,19 +1,13 @@
 import { existsSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { runChildCommand } from '../base/child-command.ts';
+import { cloneRunner } from '../base/clone.ts';
 import { CliError } from '../base/exit-code.ts';
 import { visible } from '../output/format.ts';
 import { onRun, type CliContext } from '../session/command.ts';
 
-/**
- * The script that runs every npm script of the repository. This file is in `packages/cli/src/commands` or
- * `packages/cli/dist/commands`.
- */
-const runner = fileURLToPath(new URL('../../../../infra/run.mjs', import.meta.url));
-
 /** Equivalent to `npm run bench --`. All flags except `--help` are passed to the benchmark runner. */
-export function benchCommand(context: CliContext, program: string = runner): Command {
+export function benchCommand(context: CliContext, program: string = cloneRunner): Command {
   const command = new Command('bench')
     .argument('[flags...]', 'flags to pass to the benchmark runner')
     .allowUnknownOption()
