@@ -44,7 +44,7 @@ Examples:
   skerry schema set app schemas/app.json --keys 'shop/*/app.yaml'
   skerry schema set json-files --keys 'shop/**.json'
   skerry schema set passwords --keys 'shop/secrets/**' --format text --secret
-  skerry schema set encrypted --keys 'shop/**.sops.*' --format sops
+  skerry schema set sops-files --keys 'prod/**.sops.*' --format sops
   skerry schema check`,
   );
   for (const make of [setCommand, listCommand, showCommand, checkCommand, removeCommand])
