@@ -91,6 +91,8 @@ test.skipIf(process.platform !== 'linux' || !hasPython || !hasSops)(
     const start = (...flags: string[]): Program => server.startAgent([...usual, ...flags], { script, env });
     const started = async (agent: Program, count: number): Promise<ServerRecord> => {
       const record = await agent.until(`start ${count}`, () => server.records('up')[count - 1]);
+      // The log can arrive later than the files, and would then still show the previous version as healthy.
+      await agent.prints(`started the command as process ${record.pid}\n`);
       await agent.until('a started version', () => isSettled(agent) && isRecorded(join(server.root, 'files')));
       return record;
     };

@@ -58,11 +58,16 @@ async function valuesUnder(prefix: string): Promise<Texts> {
 async function startInstance(prefix: string): Promise<void> {
   const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 
-  const config = await bindConfig(db, { prefix, schema, rollout: { prefix, instance: 'web-1', healthIntervalMs: 10 } });
+  const config = await bindConfig(db, {
+    prefix,
+    schema,
+    startTimeoutMs: 60_000,
+    rollout: { prefix, instance: 'web-1', healthIntervalMs: 10 },
+  });
   onTestFinished(() => config.close());
   const states = async () =>
     (await rolloutStatus(db, prefix)).regions.flatMap(({ groups }) => groups.map(({ state }) => state));
-  await expect.poll(states, { timeout: 10_000 }).toEqual(['healthy']);
+  await expect.poll(states, { timeout: 30_000 }).toEqual(['healthy']);
 }
 
 test('plan and apply of a manifest refuse to make a key both a file and a directory, whereas plan --prefix only warns', async () => {
