@@ -77,10 +77,11 @@ test('no command connects without an endpoint or a running dev cluster', async (
     ...(command.options.some(({ long }) => long === '--endpoint') ? [[...path, ...argumentsOf(command)]] : []),
     ...command.commands.flatMap((child) => pathsOf(child, [...path, child.name()])),
   ];
+  const values: Record<string, string> = { '--prefix': '1/', '--until': '1h' };
   const argumentsOf = ({ options, registeredArguments }: Command): string[] => [
     ...options
       .filter(({ mandatory }) => mandatory)
-      .flatMap(({ long }) => [long ?? '', long === '--prefix' ? '1/' : '1']),
+      .flatMap(({ long }) => [long ?? '', values[long ?? ''] ?? '1']),
     ...registeredArguments.filter(({ required }) => required).map(({ argChoices }) => argChoices?.[0] ?? '1'),
   ];
   // These two read their manifest before they connect.
