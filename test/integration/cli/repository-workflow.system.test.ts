@@ -26,6 +26,25 @@ test.skipIf(!has('actionlint', 'shellcheck'))(
   },
 );
 
+/** The first major version of each action that runs on Node.js 24. GitHub has retired the earlier runtimes. */
+const firstVersions: Record<string, number> = {
+  'actions/checkout': 5,
+  'actions/setup-go': 6,
+  'actions/setup-node': 5,
+  'mamba-org/setup-micromamba': 3,
+};
+
+test.each([
+  '.github/workflows/ci.yml',
+  `examples/config-repo/${workflowPath}`,
+  'examples/config-repo/.github/actions/install-skerry/action.yml',
+])('%s uses no action that needs a retired runtime', (path) => {
+  const uses = [...readSource(path).text.matchAll(/uses: (\S+)@v(\d+)/g)];
+  expect(uses).not.toEqual([]);
+  for (const [line, name = '', version] of uses)
+    expect(Number(version), line).toBeGreaterThanOrEqual(firstVersions[name] ?? Infinity);
+});
+
 // GitHub keeps one waiting job of a concurrency group, and a job that is run again takes that place.
 test("the workflow's apply checks out the tip of the branch, so an old job that replaces a newer one applies the newest commit", () => {
   const { jobs } = parse(readSource(`examples/config-repo/${workflowPath}`).text) as {
