@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Client } from '@skerry/client';
 import { apply, plan, promoteRollout, runRollout, startRollout, type Gate } from '@skerry/delivery';
-import { encodeIndexes, recordsUnder, rolloutKeys } from '@skerry/protocol';
+import { encodeIndexes, parseRecordKey, recordsUnder, rolloutKeys } from '@skerry/protocol';
 import type { Browser, Locator, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { DevProcess } from '../../harness/dev.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
@@ -76,6 +76,12 @@ describe.skipIf(chromiumPath === null)(
       far = await connect({ endpoints: [second?.client ?? ''], accessToken, failover: false });
       ({ page, problems } = await openPage(browser, `${first?.admin}/`));
       await signIn(accessToken);
+    });
+
+    // The prefix of an earlier test would otherwise show in the banner as missing its instances.
+    beforeEach(async () => {
+      for await (const { key } of db.entries(recordsUnder('report', ''), { keysOnly: true }))
+        if (key === rolloutKeys(parseRecordKey(key)?.prefix ?? '').seen) await db.delete(key);
     });
 
     afterEach(async () => {

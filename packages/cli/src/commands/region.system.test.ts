@@ -106,7 +106,7 @@ describe('region ls', () => {
       'region-1 region-3 down 1 2 1.250s 4 ? +0.012s ?',
       'region-1 region-4 evicted 1 2 1.250s 4 ? +0.012s ?',
       'region-2 region-1 up 0 2 1.250s 4 ? +0.003s ?',
-      'region-3 - n1: unreachable (fetch failed) - - - - - - -',
+      'region-3 - n1: unreachable (ECONNREFUSED) - - - - - - -',
     ]);
   });
 

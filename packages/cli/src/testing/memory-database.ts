@@ -276,7 +276,7 @@ export class MemoryDatabase implements Database {
 
   deleteChangeRule({ kind, name }: ChangeRuleName): ReturnType<Database['deleteChangeRule']> {
     this.rules = this.rules.filter((rule) => rule.kind !== kind || rule.name !== name);
-    return this.#answer({ valid: true, timeout: false, value: null, version: null, outcome: 'applied' });
+    return this.#answer({ valid: true, timeout: false, value: null, version: null, stamp: null, outcome: 'applied' });
   }
 
   regions(): Promise<readonly RegionStatus[]> {
