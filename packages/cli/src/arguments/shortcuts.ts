@@ -22,7 +22,14 @@ function meansSetType([word, ...rest]: readonly string[]): boolean {
 }
 
 /** The flags of `kv set` that take a value, besides the common flags. */
-const valueFlags: ReadonlySet<string> = new Set(['--timeout', '--wait-regions', '--copies', '-m', '--message']);
+const valueFlags: ReadonlySet<string> = new Set([
+  '--timeout',
+  '--wait-regions',
+  '--copies',
+  '-m',
+  '--message',
+  '--bypass',
+]);
 
 /** Counts the words that are neither a flag nor a flag's value. A single dash and a negative number are operands. */
 function countOperands(words: readonly string[]): number {

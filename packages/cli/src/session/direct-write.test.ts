@@ -37,7 +37,7 @@ const withoutWrites = [
   /^(?:plan|agent|changes|resolve|lock|log last|dev|server|status|login|logout|bench)$/,
   /^(?:schema|protect|freeze|history|receipt|member|partitions|region|lock-region|upgrade|access|certs|chaos|check) /,
   / (?:get|ls|watch|has|values|status)$/,
-  /^(?:kv (?:history|diff|export|purge)|conflicts explain|backup (?:save|verify)|rollout abort)$/,
+  /^(?:kv (?:history|diff|export|purge)|conflicts explain|backup (?:save|verify)|rollout (?:abort|diff))$/,
 ];
 
 const regions = [
