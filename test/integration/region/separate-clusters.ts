@@ -27,10 +27,11 @@ export function testSeparateClusters(link: LinkKind): void {
           await cluster.stop();
           cluster.remove();
         });
-        const db = await cluster.region(1).client();
-        await db.set('database', name);
-        await db.set(`only-in-${name}`, 'yes', { regions: 'all' });
-        await db.close();
+        // Each region stores a write of the other. Until it has stored something of its cluster, a region counts as new.
+        const [first, second] = [await cluster.region(0).client(), await cluster.region(1).client()];
+        await first.set(`only-in-${name}`, 'yes', { regions: 'all' });
+        await second.set('database', name, { regions: 'all' });
+        await Promise.all([first.close(), second.close()]);
         return cluster;
       };
       const other = await start('test');
