@@ -79,9 +79,7 @@ test('no command connects without an endpoint or a running dev cluster', async (
   ];
   const values: Record<string, string> = { '--prefix': '1/', '--until': '1h' };
   const argumentsOf = ({ options, registeredArguments }: Command): string[] => [
-    ...options
-      .filter(({ mandatory }) => mandatory)
-      .flatMap(({ long }) => [long ?? '', values[long ?? ''] ?? '1']),
+    ...options.filter(({ mandatory }) => mandatory).flatMap(({ long }) => [long ?? '', values[long ?? ''] ?? '1']),
     ...registeredArguments.filter(({ required }) => required).map(({ argChoices }) => argChoices?.[0] ?? '1'),
   ];
   // These two read their manifest before they connect.
