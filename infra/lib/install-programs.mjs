@@ -32,13 +32,13 @@ export async function installPrograms(programs) {
 }
 
 /**
- * Uses only the CPU time that other work leaves idle.
+ * Yields to tests with real timeouts, but not to CI's background commands, because the system tests wait for this build.
  * @param {SystemProgram} program
  */
 function buildGoProgram(program) {
   // Omitting debug information, and optimizations of the program's own code, shortens the build.
   const flags = ['-gcflags=all=-dwarf=false', '-gcflags=github.com/nats-io/...=-N -l -dwarf=false', '-ldflags=-s -w'];
-  const go = ['nice', '-n', '19', 'go', 'install', ...flags];
+  const go = ['nice', '-n', '5', 'go', 'install', ...flags];
   return mustRun('env', [`GOBIN=${localPrefixes.Go}`, 'CGO_ENABLED=0', ...go, program.package]);
 }
 
