@@ -22,6 +22,7 @@ const launcherVariable = 'SKERRY_LAUNCHER_VARIABLES';
 /** The variables that hold a credential of Skerry or name its file. The file of `SKERRY_CONFIG` may contain a token. */
 const credentials: ReadonlySet<string> = new Set([
   ...['SKERRY_ACCESS_TOKEN', ...secretSettings].flatMap((name) => [name, `${name}_FILE`]),
+  'SKERRY_NATS_CREDENTIALS_FILE',
   'SKERRY_TLS_CERT',
   'SKERRY_TLS_KEY',
   'SKERRY_CONFIG',

@@ -194,6 +194,7 @@ test('the command inherits neither credentials nor keys, but the variables that 
     EMPTY: '',
   };
   const withheld = [
+    'SKERRY_NATS_CREDENTIALS_FILE',
     ...['ACCESS_TOKEN', 'ACCESS_TOKEN_FILE', 'BOOTSTRAP_TOKEN', 'TLS_KEY', 'CONFIG'].map((name) => `SKERRY_${name}`),
     ...['KEY', 'KEY_FILE', 'KEY_CMD', 'SSH_PRIVATE_KEY_FILE'].map((name) => `SOPS_AGE_${name}`),
   ];
