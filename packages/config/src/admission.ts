@@ -33,7 +33,8 @@ export function admissionOf<T>(state: InstanceState<T>, target: Version, circums
 
 /** True if a restart would take a serving application down. */
 export function isUp(start: Start, isUnhealthy: boolean): boolean {
-  if (start.kind === 'down' || isUnhealthy) return false;
+  if (isUnhealthy) return false;
+  if (start.kind === 'down') return start.isRunning === true;
   return start.kind === 'started' || start.wasUp || start.hasPassed;
 }
 

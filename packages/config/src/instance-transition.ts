@@ -10,7 +10,7 @@ import {
   type InstanceState,
   type Settled,
 } from './instance-state.ts';
-import { afterProbe, type Probe } from './start.ts';
+import { afterProbe, type Probe, type StartFailure } from './start.ts';
 import type { Version } from './version.ts';
 
 /** The stored values or the records of a rollout may have changed. */
@@ -41,8 +41,9 @@ type StartEvent =
   | { readonly kind: 'startBegan'; readonly nowMs: number; readonly wasUp: boolean }
   | ({ readonly kind: 'probed' } & Probe)
   | { readonly kind: 'startOverdue' }
-  /** The activation or the start of this version has failed, or the command has exited on a candidate. */
-  | { readonly kind: 'startFailed'; readonly digest: string; readonly reason: string; readonly isStored: boolean }
+  | ({ readonly kind: 'startFailed' } & StartFailure)
+  /** The command has exited after a failed switch. */
+  | { readonly kind: 'exited'; readonly reason: string }
   /** The stored values have this digest. */
   | { readonly kind: 'storedSeen'; readonly digest: string }
   /** The command is not running, and nothing is left to start. */
@@ -89,6 +90,7 @@ export function transition<T>(state: InstanceState<T>, event: InstanceEvent<T>):
     case 'probed':
     case 'startOverdue':
     case 'startFailed':
+    case 'exited':
     case 'storedSeen':
     case 'ended':
       return withStart(state, event);
@@ -166,15 +168,17 @@ function withStart<T>(state: InstanceState<T>, event: StartEvent): InstanceState
     case 'startOverdue':
       return start.kind === 'starting' ? { ...state, start: { ...start, isOverdue: true } } : state;
     case 'startFailed': {
-      const { digest, reason } = event;
+      const { digest, reason, isRunning = false } = event;
       const isRefused = event.isStored && good !== null && good.version.digest !== digest;
       const tries = 1 + (refusal?.digest === digest ? refusal.tries : 0);
       return {
         ...state,
-        start: { kind: 'down', failure: reason },
+        start: { kind: 'down', failure: reason, isRunning },
         refusal: isRefused ? { digest, reason, tries } : refusal,
       };
     }
+    case 'exited':
+      return { ...state, start: { kind: 'down', failure: event.reason } };
     case 'storedSeen':
       return refusal === null || refusal.digest === event.digest ? state : { ...state, refusal: null };
     case 'ended':

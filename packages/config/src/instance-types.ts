@@ -89,7 +89,12 @@ export interface CommandOptions {
   /** How long `activate` may need to stop the process, in milliseconds. A stage adds it to its deadline. */
   readonly stopTimeoutMs: number;
   /**
-   * Called once if the process is not running and the follower will not start it: it exited after its version had started, or no version
+   * Whether the process is running. The follower asks after `activate` has failed, and retries for as long as a running process is
+   * healthy. By default, the process counts as stopped then.
+   */
+  readonly isRunning?: (() => boolean) | undefined;
+  /**
+   * Called once if the process is down and the follower will not start it: it exited after its version had started, or no version
    * is left to start. The follower then runs no more steps, and `close()` stores no stop notice.
    */
   readonly onEnd: (reason: string) => void;

@@ -12,7 +12,7 @@ import type { Goal, NextStep, Situation } from './next-step.ts';
 import type { Budget } from './restart-limits.ts';
 import { Slot } from './slot.ts';
 import { causeOf } from './source.ts';
-import { flappingFailure, isInProgress, type Start } from './start.ts';
+import { flappingFailure, isInProgress, type Start, type StartFailure } from './start.ts';
 
 export interface RestartsOwner<T> {
   readonly name: string;
@@ -121,7 +121,9 @@ export class Restarts<T> {
     this.#admitted = null;
     if (lifecycle !== 'open' || !isSettled(application)) return;
     const start = this.#start;
-    const isReturning = start.kind === 'down' && due !== null;
+    // If the return has failed too, the next try of the avoided version is due, which needs a slot of its own.
+    const isNextTry = due?.kind === 'activate' && due.target.version.digest === this.#avoided;
+    const isReturning = start.kind === 'down' && due !== null && !isNextTry;
     // The next instance must find the failure mark when it gets the slot.
     if (this.#slot.isInUse && !isInProgress(start) && !isReturning && !this.#marks.isStoring) this.#slot.release();
     // The instance keeps its place in the queue while it checks a newer version.
@@ -131,6 +133,8 @@ export class Restarts<T> {
     if (due?.kind === 'activate' && this.#waiting === null) this.#admitted = due.target.version.digest;
     const { command } = this.situation;
     if (start.kind !== 'down' || command === null || (goal === null && command.isEarly)) return;
+    // A reload takes no slot, so its failure would otherwise stop the commands of all instances together.
+    if (isUp(start, this.#owner.health.reason !== null)) return;
     if (due === null || this.#waiting !== null)
       this.#end(this.#owner.failure() ?? `Skerry did not respond within ${this.#budget.command?.waitMs} ms`);
   }
@@ -160,7 +164,10 @@ export class Restarts<T> {
 
   /** Returns true if the instance returns to the last good version, which takes the place of a retry. */
   onSwitchFailed({ version }: Checked<T>, reason: string, isStored: boolean): boolean {
-    return this.#refuse({ digest: version.digest, reason, isStored });
+    const isRunning = this.#budget.command?.isRunning?.() === true;
+    // The switch has stopped the health checks.
+    if (isRunning) this.#owner.health.hurry();
+    return this.#refuse({ digest: version.digest, reason, isStored, isRunning });
   }
 
   onDamage(): void {
@@ -240,7 +247,7 @@ export class Restarts<T> {
 
   #onExit(reason: string): void {
     const start = this.#start;
-    if (start.kind === 'down') return;
+    if (start.kind === 'down') return this.#owner.apply({ kind: 'exited', reason });
     const isOnCandidate = mayRunCandidate(this.#owner.state().application);
     if (isOnCandidate || (start.kind === 'starting' && this.#canReturnFrom(start.version.digest)))
       this.#fail(start.version.digest, reason);
@@ -264,7 +271,7 @@ export class Restarts<T> {
   }
 
   /** Records that the application is down. Returns true if the failure stops a stored version. */
-  #refuse(failure: { readonly digest: string; readonly reason: string; readonly isStored: boolean }): boolean {
+  #refuse(failure: StartFailure): boolean {
     const { digest, reason } = failure;
     const { state, apply, onProblem } = this.#owner;
     const before = state().refusal;

@@ -8,6 +8,8 @@ interface Down {
   readonly kind: 'down';
   /** Why the start failed. Null before the first one. */
   readonly failure: string | null;
+  /** The switch failed without stopping the command, as a failed reload does, so the command may still be serving. */
+  readonly isRunning?: boolean;
 }
 
 export interface Starting {
@@ -38,6 +40,13 @@ export interface Refusal {
   readonly reason: string;
   /** How often it did not start. */
   readonly tries: number;
+}
+
+/** The activation or the start of a version has failed, or the command has exited on a candidate. */
+export interface StartFailure extends Pick<Down, 'isRunning'> {
+  readonly digest: string;
+  readonly reason: string;
+  readonly isStored: boolean;
 }
 
 /** The result of a health check. */

@@ -274,6 +274,7 @@ class Agent {
         command: {
           waitMs: command.waitMs,
           stopTimeoutMs: command.stopTimeoutMs,
+          isRunning: () => this.#supervision?.supervisor.isRunning === true,
           onEnd: (reason) => this.#commandEnded.abort(reason),
         },
         restarts: (version) => this.#supervision?.supervisor.restarts(version) ?? true,

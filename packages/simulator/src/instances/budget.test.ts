@@ -141,6 +141,19 @@ describe('a stored version that does not start', () => {
     expect([scene.startsOf('crash').length, scene.downMax]).toEqual([1, 1]);
   });
 
+  it('reaches the other servers although the return fails on the first one', async () => {
+    const scene = await Scene.start([1, 1], { command: undefined, maxUnavailable: 1 });
+    for (const server of scene.servers) server.failingSwitches = ['v1', 'v2'];
+    await scene.write('v2');
+    await scene.until(() => scene.servers.some(({ problems }) => problems.includes('activate')));
+    const other = assertPresent(
+      scene.servers.find(({ problems }) => problems.length === 0),
+      'one server has waited',
+    );
+    other.failingSwitches = [];
+    await scene.settle('v2', [other], 30_000);
+  });
+
   it('fails when its health checks keep alternating, so that it does not hold the slot forever', async () => {
     const scene = await Scene.start([]);
     let checks = 0;
@@ -178,6 +191,27 @@ describe('a command', () => {
       [['v1'], null],
       [[], 'Skerry did not respond within 2000 ms'],
     ]);
+  });
+
+  it('outlasts reloads that keep failing for as long as it is healthy, and still needs a slot to restart', async () => {
+    const scene = await Scene.start([1, 1, 1]);
+    const failReloads = async (env: string): Promise<void> => {
+      for (const server of scene.servers) server.failingSwitches = [env];
+      await scene.finish(scene.db.set(`${prefix}page`, env));
+      await scene.cluster.run(3_000);
+      for (const { ending, follower } of scene.servers)
+        expect([ending, follower.status.reason]).toEqual([null, 'reload exited with 1']);
+    };
+    await failReloads('v1');
+    await scene.write('v2');
+    await scene.settle('v2');
+    expect(scene.downMax).toBe(1);
+
+    await failReloads('v2');
+    scene.server(0).exit();
+    await scene.until(() => scene.server(0).ending !== null, 500);
+    scene.broken.add('v2');
+    await scene.until(() => scene.servers.every(({ ending }) => ending !== null), 5_000);
   });
 
   it('never starts with an empty prefix', async () => {

@@ -28,6 +28,8 @@ export class Server {
   isKilled = false;
   /** The value that is installed. Null if the process is not running. */
   env: string | null = null;
+  /** A switch to one of these values fails, and leaves the process as it is. */
+  failingSwitches: readonly string[] = [];
   readonly #fleet: RestartingFleet;
   #readyMs = Infinity;
   #cancelCrash: () => void = () => {};
@@ -41,7 +43,12 @@ export class Server {
       initial: saved === undefined ? undefined : new Map([['env', utf8Encode(saved)]]),
       healthIntervalMs: 500,
       health: () => this.isServing,
-      command: { waitMs: 2_000, stopTimeoutMs: 500, onEnd: (reason) => (this.ending = reason) },
+      command: {
+        waitMs: 2_000,
+        stopTimeoutMs: 500,
+        isRunning: () => this.env !== null,
+        onEnd: (reason) => (this.ending = reason),
+      },
       restarts: (version) => envOf(version) !== this.env,
       activate: (version) => this.#start(envOf(version)),
       keep: (version) => void this.kept.push(envOf(version)),
@@ -60,6 +67,7 @@ export class Server {
   }
 
   #start(env: string): void {
+    if (this.failingSwitches.includes(env)) throw new Error('reload exited with 1');
     if (this.isKilled || env === this.env) return;
     this.#cancelCrash();
     this.starts.push(env);

@@ -115,6 +115,7 @@ test('with --reload, only a changed environment restarts the command, and the re
   const bench = await started({ reload });
   expect(bench.restarts({ ...first, page: 'new' })).toBe(false);
   await expect(bench.activate({ ...first, page: 'new' })).rejects.toThrow('reload exited with 1');
+  expect(bench.supervisor.isRunning).toBe(true);
   await bench.activate(first);
   await bench.activate(first);
   expect(await bench.events()).toEqual(['install', 'install', 'install']);

@@ -48,6 +48,10 @@ export class Supervisor {
     this.#options = options;
   }
 
+  get isRunning(): boolean {
+    return this.#run?.state === 'running';
+  }
+
   /** Throws if the command must not start with this version. */
   check(version: Content): void {
     this.#inputOf(version);
