@@ -3,6 +3,7 @@ import { SkerryError, type CallOptions, type Violation } from '@skerry/client';
 import { isRecipeKey, validateEntriesMax, violationText, type ChangeRule, type PrefixSchema } from '@skerry/protocol';
 import { compare } from './compare.ts';
 import { encryptionWarnings, plaintextIn, plaintextText, storedPlaintextText } from './encrypted/findings.ts';
+import { findPlainCopies } from './encrypted/plain-copies.ts';
 import { tooManyFiles } from './errors.ts';
 import type { Files, Plan, PlanEntry, Problem } from './plan-types.ts';
 import { recordEntryBytes, type Attribution } from './record.ts';
@@ -62,14 +63,15 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
     wanted && readSchemaChange(db, prefix, { wanted, call: callOptionsOf(options) }),
     options.rules ?? (changed.length === 0 ? [] : readRules(db, options)),
   ]);
+  const copies = findPlainCopies(files, compared);
   const entries = compared.entries.map((entry) => ({
     ...entry,
-    secret: secrets.has(entry.key),
+    secret: secrets.has(entry.key) || copies.keys.has(entry.key),
     ...(isGenerated(entry.key, options) && { secret: true, generated: true as const }),
     ...(withSchema.has(entry.key) && { hasSchema: true as const }),
     changedBy: authors.get(entry.key) ?? null,
   }));
-  const warnings = warningsAbout(files, compared);
+  const warnings = [...warningsAbout(files, compared), ...copies.warnings];
   const rules = rulesOn(known, changed);
   return {
     ...compared,

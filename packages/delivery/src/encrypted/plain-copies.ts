@@ -1,0 +1,37 @@
+import { encryptionOf } from '@skerry/protocol';
+import type { Files, Plan } from '../plan-types.ts';
+import { recognize } from './findings.ts';
+
+/** The parts of a name by which people tell an encrypted file from its plain form. */
+const markers = /\.(?:age|sops|enc|encrypted|dec|decrypted|plain)(?=(?:\.[^/]*)?$)/g;
+
+/**
+ * Finds the entries that probably have the plaintext of an encrypted file, whether or not git ignores them: `secrets.enc.yaml` after
+ * `sops decrypt --in-place`, or `secrets.yaml` beside it. A plan hides their values, and warns before it stores one.
+ */
+export function findPlainCopies(
+  files: Files,
+  { prefix, entries }: Plan,
+): { readonly keys: ReadonlySet<string>; readonly warnings: readonly string[] } {
+  const values = [
+    ...entries.map(({ key, stored }) => [key, stored?.value] as const),
+    ...[...files].map(([path, value]) => [prefix + path, value] as const),
+  ];
+  const encrypted = new Map<string, string>();
+  for (const [key, value] of values)
+    if (value && recognize(key, value)) encrypted.set(key.replaceAll(markers, ''), key);
+  const keys = new Set<string>();
+  const warnings: string[] = [];
+  for (const { key, file, stored } of entries) {
+    const original = encrypted.get(key.replaceAll(markers, ''));
+    // A name that requires encryption has its own checks.
+    if (original === undefined || encryptionOf(key) !== null) continue;
+    const [isNew, isStored] = [file, stored?.value].map((value) => !!value && recognize(key, value) === null);
+    if (isNew || isStored) keys.add(key);
+    if (isNew)
+      warnings.push(
+        `${key} may be the decrypted form of ${original === key ? 'its stored value' : original}, and would be stored unencrypted; encrypt or exclude it`,
+      );
+  }
+  return { keys, warnings };
+}
