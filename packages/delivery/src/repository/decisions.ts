@@ -14,6 +14,7 @@ import {
   type Stage,
 } from '../rollout/settings.ts';
 import { requireRulesAllowRollout } from '../rollout/start.ts';
+import { rejection } from '../rollout/verdicts.ts';
 import { bypassFor, findProtection, type RuleDecisions } from '../rules.ts';
 import type { Store } from '../store.ts';
 import { commitText } from './checkout.ts';
@@ -75,7 +76,7 @@ export function optionsFor<Options extends ApplyOptions>(
   return { ...options, origin, isExcluded, statedInstances, bypass, ...(!deletes && { allowMassDelete: true }) };
 }
 
-type TargetDecisions = ApplyOptions & Pick<RepositoryApplyOptions, 'allowOlder' | 'noStages'>;
+type TargetDecisions = ApplyOptions & Pick<RepositoryApplyOptions, 'allowOlder' | 'noStages' | 'retry'>;
 
 /** Returns the transactions that would apply a target directly, and throws the {@link DeliveryError} with which it would be refused. */
 export function prepareTarget(db: Pick<Store, 'limits'>, planned: TargetPlan, options: TargetDecisions): ChangeSet[] {
@@ -86,9 +87,25 @@ export function prepareTarget(db: Pick<Store, 'limits'>, planned: TargetPlan, op
   const foreign = options.allowOlder === true ? null : foreignRefusal(planned);
   if (foreign !== null) throw foreign;
   const [{ plan }, own, settings] = [planned, optionsFor(planned, options), settingsOf(planned, options)];
-  if (settings === null) return prepare(db, plan, own);
+  if (settings === null) {
+    const parts = prepare(db, plan, own);
+    requireNotRejected(planned, parts, options);
+    return parts;
+  }
   requireRulesAllowRollout(db, plan, { ...own, settings });
   return partsOf(db, plan, own);
+}
+
+/** A target without stages can have a verdict too: its rollout got them from a flag, a protection or an earlier manifest. */
+function requireNotRejected(
+  { target, verdicts = [] }: TargetPlan,
+  parts: readonly ChangeSet[],
+  { noStages, retry }: TargetDecisions,
+): void {
+  if (noStages === true || retry === true) return;
+  const isWritten = (key: string): boolean => parts.some(({ changes }) => changes.some((one) => one.key === key));
+  const verdict = verdicts.find(({ blocks, keys }) => blocks && keys.some(isWritten));
+  if (verdict !== undefined) throw rejection(target.prefix, verdict, '--no-stages to write it directly');
 }
 
 function storedProblemsOf(planned: TargetPlan, options: TargetDecisions): string[] {

@@ -44,7 +44,7 @@ export async function withPredictions(
       const isInvalid = planned.plan.problems.length > 0;
       const predicted = isInvalid
         ? planned
-        : await (options.predict ? predictTarget : predictSkip)(db, planned, options);
+        : await (options.predict ? predictTarget : predictSkip)(db, { ...planned, verdicts }, options);
       const named = predicted.skip?.reason === 'rejected' ? [] : verdicts.map(verdictWarning);
       results[at] = {
         ...predicted,

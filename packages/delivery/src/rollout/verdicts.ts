@@ -108,9 +108,13 @@ export function requireNoVerdict(
 ): void {
   const verdict = findVerdicts(records, input).find(({ blocks }) => blocks);
   if (verdict === undefined || retry === true) return;
-  throw new RolloutRefusal(
+  throw rejection(records.prefix, verdict, '--retry to roll it out again');
+}
+
+export function rejection(prefix: string, verdict: EarlierVerdict, remedy: string): RolloutRefusal {
+  return new RolloutRefusal(
     'rejected',
-    `this change of ${records.prefix} was stopped before: ${causeText(verdict)}. Revert or fix it, or pass --retry to roll it out again`,
+    `this change of ${prefix} was stopped before: ${causeText(verdict)}. Revert or fix it, or pass ${remedy}`,
   );
 }
 

@@ -76,6 +76,7 @@ export class Job {
       return await applyRepository(tap, plan, {
         ...commandOptions(world),
         retry: flag === 'retry',
+        noStages: flag === 'no-stages',
         ...(flag === 'drift' && { drift: 'overwrite' }),
         onEvent: (event) => {
           if (event.kind !== 'ended') return;

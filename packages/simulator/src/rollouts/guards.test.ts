@@ -1,6 +1,12 @@
 import type { Client } from '@skerry/client';
 import { bindConfig, followPrefix } from '@skerry/config';
-import { promoteRollout, rolloutStatus, type RepositoryApplyOptions, type RolloutChoices } from '@skerry/delivery';
+import {
+  abortRollout,
+  promoteRollout,
+  rolloutStatus,
+  type RepositoryApplyOptions,
+  type RolloutChoices,
+} from '@skerry/delivery';
 import { expect, it } from 'vitest';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
@@ -41,6 +47,17 @@ it('a hold applies without instances, and its gate runs only once an instance ha
   startInstance(client);
   await cluster.run(1_500);
   await expect(cluster.finish(promoteRollout(pipeline.db, prefix))).rejects.toThrow('when the gate passed');
+});
+
+it('a target without stages does not write a change that an operator has aborted', async () => {
+  const cluster = new ScriptedCluster(1, { timing, isNew: true });
+  const [client] = await cluster.clients([1]);
+  const pipeline = new Pipeline(cluster, client);
+  await pipeline.apply('1');
+  await pipeline.apply('2', { hold: true });
+  await cluster.finish(abortRollout(client, prefix));
+  expect(await pipeline.apply('2', { stages: undefined })).toMatchObject({ state: 'skipped', reason: 'rejected' });
+  expect(await pipeline.apply('2', { stages: undefined }, { noStages: true })).toMatchObject({ state: 'applied' });
 });
 
 it('an apply names a region that is cut off, and does not take its silence for a lack of affected instances', async () => {
