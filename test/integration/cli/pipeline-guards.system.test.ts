@@ -173,6 +173,18 @@ test('a revert aborts the held rollout of its change, and any other commit skips
   expect(await repository.apply()).toContain('held: held');
 });
 
+test('a revert aborts the held rollout in production while staging holds the revert', async () => {
+  const repository = new Repository('behind', held);
+  repository.commit({ 's/web/a': '1' });
+  await repository.apply();
+  repository.commit({ 's/web/a': '2' });
+  await repository.apply('--only behind/staging/ --no-stages');
+  expect(await repository.apply()).toEqual([0, 'unchanged', 'held: held']);
+  repository.commit({ 's/web/a': '1' });
+  expect(await repository.apply()).toEqual([0, 'held: held', 'not-started: earlier-held']);
+  expect((await rolloutStatus(shop.db, 'behind/prod/web/')).summaries).toMatchObject([{ reason: 'reverted' }]);
+});
+
 test('a pruned key that returns is drift, unless the manifest lists it as unmanaged', async () => {
   const repository = new Repository('pruned', 'prune: true');
   repository.commit({ 's/web/a': '1', 's/web/b': '1' });
@@ -367,4 +379,17 @@ test('after a direct apply of a file with its schema, undo suggests only the way
   expect([code, commands]).toEqual([2, [`apply ${only} --no-stages`]]);
   repository.commit(before);
   expect([(await repository.run(commands.join())).code, await stored('back/prod/web/a.json')]).toEqual([0, '2']);
+});
+
+test('under a protection, each way back that undo suggests has a bypass', async () => {
+  const repository = new Repository('guarded');
+  await cli('protect set guarded --keys guarded/prod/** --min-rollout 1ms');
+  repository.commit({ 's/web/a': '1' });
+  expect(await repository.apply()).toEqual([0, 'applied', 'promoted']);
+  repository.commit({ 's/web/b': '1' });
+  await repository.apply('--no-stages --bypass incident');
+  const { err } = await cli('rollout undo guarded/prod/web/');
+  const codes = [];
+  for (const [, command = ''] of err.matchAll(/run: skerry (.*?)\. /g)) codes.push((await cli(command)).code);
+  expect(codes).toEqual([0, 0]);
 });

@@ -9,6 +9,7 @@ import type { Target } from './repository-types.ts';
 import type { RepositoryApplyOptions, RepositoryPlan, TargetPlan, TargetResult } from './run-types.ts';
 
 const parallelDefault = 8;
+const heldBackReasons: ReadonlySet<string | null> = new Set(['earlier-held', 'earlier-skipped', 'earlier-failed']);
 
 /**
  * Applies the targets of a plan, entry by entry, and resolves to one result for each, in the plan's order. It rejects before any write if
@@ -36,13 +37,22 @@ export async function applyRepository(
   };
   const prepared = prepareRepository(db, plan, run.options);
   await preflight(db, prepared, run.options);
-  return runEntries(prepared, options, (planned, onAbort) => new TargetApplier(run, planned, onAbort).run());
+  const holdBack: EntryOptions['holdBack'] = (planned, result) =>
+    new TargetApplier(run, planned, () => {}).holdBack(result);
+  return runEntries(prepared, { ...options, holdBack }, (planned, onAbort) =>
+    new TargetApplier(run, planned, onAbort).run(),
+  );
+}
+
+interface EntryOptions extends Pick<RepositoryApplyOptions, 'parallel' | 'signal' | 'onEvent'> {
+  /** Completes the result of a target without changes that does not run because of an earlier target. */
+  readonly holdBack?: (planned: TargetPlan, result: TargetResult) => Promise<TargetResult>;
 }
 
 /** Decides which target runs when, and which ones do not run. */
 export async function runEntries(
   prepared: PreparedTargets,
-  { parallel = parallelDefault, signal, onEvent }: Pick<RepositoryApplyOptions, 'parallel' | 'signal' | 'onEvent'>,
+  { parallel = parallelDefault, signal, onEvent, holdBack }: EntryOptions,
   applyTarget: (planned: TargetPlan, onAbort: () => void) => Promise<TargetResult>,
 ): Promise<TargetResult[]> {
   const results = new Map<TargetPlan, TargetResult>();
@@ -69,7 +79,8 @@ export async function runEntries(
     const fail = (): void => {
       stop ??= { reason: 'earlier-failed', message: `${target.prefix} failed` };
     };
-    const result = refusal ?? (await applyTarget(planned, fail));
+    let result = refusal ?? (await applyTarget(planned, fail));
+    if (holdBack && heldBackReasons.has(result.reason) && !isChange(planned)) result = await holdBack(planned, result);
     if (result.state === 'failed') fail();
     // A run with a newer commit may have skipped other targets because this run's rollout was open. Their records do
     // not show the newer commit, so one target that has it stops the whole run.

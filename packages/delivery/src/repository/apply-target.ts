@@ -3,7 +3,7 @@ import { isRuleRefusal } from '@skerry/protocol';
 import { apply, type ApplyOptions, type ApplyResult } from '../apply.ts';
 import type { ChangeSet } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
-import { takeOver } from '../rollout/abandoned.ts';
+import { abortReverted, restoredKeys, takeOver } from '../rollout/abandoned.ts';
 import { admit, awaitInstances, needsRollout, type Admission, type AdmissionOptions } from '../rollout/admission.ts';
 import { runRollout } from '../rollout/controller.ts';
 import { conclude } from '../rollout/outcome.ts';
@@ -83,6 +83,20 @@ export class TargetApplier {
       const isStale = result.state === 'skipped' && result.reason === 'changed';
       if (!isStale || attempt === attemptsMax) return result;
     }
+  }
+
+  /** Takes the result of a target that an earlier one holds back. Its instances must still leave a candidate that the commit reverts. */
+  async holdBack(result: TargetResult): Promise<TargetResult> {
+    const { plan, storedProblems = [] } = this.#planned;
+    // The plan of such a target may be empty, which would look like a revert.
+    if (storedProblems.length > 0) return result;
+    const options = optionsFor(this.#planned, this.#options);
+    try {
+      await abortReverted(this.#store, { ...options, restores: restoredKeys(plan, options) });
+    } catch (error) {
+      return this.#resultOfError(error);
+    }
+    return this.#reverted === null ? result : { ...result, message: `${result.message}; ${this.#reverted}` };
   }
 
   async #attempt(isStale: boolean): Promise<TargetResult> {

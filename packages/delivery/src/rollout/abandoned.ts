@@ -115,6 +115,16 @@ export async function takeOver(
   return true;
 }
 
+/** Aborts the open rollout only if the run's commit has reverted it. */
+export async function abortReverted(store: RolloutStore, options: WayOptions): Promise<void> {
+  if ((await store.get(store.keys.current)) === null) return;
+  const records = await store.read({ withReports: false });
+  const { open: start } = records;
+  const cause = start && (await reversion(records, start, options));
+  if (start !== null && cause !== null && (await takeOver(store, { records, start, cause }, options)))
+    await tidyUp(store.db, store.prefix, store.options);
+}
+
 /** A promotion would store a change that git no longer has. Returns null unless the run's commit has reverted the rollout. */
 async function reversion(
   records: RolloutRecords,

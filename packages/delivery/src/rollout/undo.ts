@@ -141,7 +141,7 @@ async function readUndoOf(store: RolloutStore, named: string | undefined): Promi
         id: summary.id,
         applied,
         promotedVersion,
-        canUndo: await canUndo(store, records, summary.id),
+        undoKeys: await undoableKeys(store, records, summary.id),
       }),
     );
   return { records, summary, applied, hasLaterApply, ...(await readRestorations(store, records, summary.id)) };
@@ -167,13 +167,14 @@ function isRecordOf({ author, message, timeMs }: ApplyRecord, summary: RolloutSu
   return author === summary.author && message === summary.message && leadMs >= 0 && leadMs <= startMsMax;
 }
 
-async function canUndo(store: RolloutStore, records: RolloutRecords, id: string): Promise<boolean> {
+async function undoableKeys(store: RolloutStore, records: RolloutRecords, id: string): Promise<string[] | null> {
   try {
     const { restorations, schemas } = await readRestorations(store, records, id);
     // An undo that restores the schemas too is validated against those, which its values have passed before.
-    return schemas !== null || (await passesSchemas(store, restorations));
+    const isValid = schemas !== null || (await passesSchemas(store, restorations));
+    return isValid ? restorations.map(({ key }) => key) : null;
   } catch (error) {
-    if (error instanceof RolloutRefusal) return false;
+    if (error instanceof RolloutRefusal) return null;
     throw error;
   }
 }

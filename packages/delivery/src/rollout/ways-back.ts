@@ -1,7 +1,8 @@
 import { SkerryError } from '@skerry/client';
-import { timeOfVersion, validateEntriesMax } from '@skerry/protocol';
+import { isInForce, timeOfVersion, validateEntriesMax } from '@skerry/protocol';
 import type { KeyChange } from '../plan-types.ts';
 import type { ApplyRecord } from '../record.ts';
+import { readRules, rulesOn } from '../rules.ts';
 import { callOptionsOf } from '../store.ts';
 import { shellWord } from './reasons.ts';
 import type { RolloutStore } from './store.ts';
@@ -13,19 +14,19 @@ export interface LaterApply {
   readonly id: string;
   readonly promotedVersion: string;
   readonly applied: ApplyRecord & { readonly version: string };
-  /** True if an undo that names the rollout would succeed. */
-  readonly canUndo: boolean;
+  /** The keys that an undo which names the rollout would restore, or null if it would fail. */
+  readonly undoKeys: readonly string[] | null;
 }
 
 export async function laterApplyText(store: RolloutStore, later: LaterApply): Promise<string> {
-  const { id, applied, canUndo } = later;
+  const { id, applied, undoKeys } = later;
   const { author, message } = applied;
   const by = `${author === null ? '' : ` by ${author}`}${message === null ? '' : ` (${JSON.stringify(message)})`}`;
   const undo = `To undo the rollout and keep that apply, run: skerry rollout undo ${shellWord(store.prefix)} ${id}`;
   return [
     `the last change of ${store.prefix} is an apply${by}, which came after the promotion of ${id}`,
     await revertText(store, later),
-    ...(canUndo ? [undo] : []),
+    ...(undoKeys === null ? [] : [undo + (await bypassFlag(store, undoKeys))]),
   ].join('. ');
 }
 
@@ -36,14 +37,24 @@ async function revertText(store: RolloutStore, { applied, promotedVersion }: Lat
   const word = shellWord(store.prefix);
   const rollback = await tryRollback(store, beforeMs);
   if (typeof rollback !== 'string')
-    return `To revert that apply, run: skerry kv rollback ${word} --prefix --to ${new Date(beforeMs).toISOString()}${rollback.isAtomic ? '' : ' --yes'}`;
+    return `To revert that apply, run: skerry kv rollback ${word} --prefix --to ${new Date(beforeMs).toISOString()}${rollback.isAtomic ? '' : ' --yes'}${await bypassFlag(store, rollback.keys)}`;
+  const managed = [...applied.hashes.keys(), ...(applied.pruned ?? [])].map((path) => store.prefix + path);
   return commit === undefined
     ? `${rollback}, so apply the earlier files again to revert it`
-    : `${rollback}, so revert its commits with git revert, and then run: skerry apply --only ${word} --no-stages`;
+    : `${rollback}, so revert its commits with git revert, and then run: skerry apply --only ${word} --no-stages${await bypassFlag(store, managed)}`;
+}
+
+/** The flag that a direct write of these keys needs, with a leading space. It is empty if no rule in force covers them. */
+async function bypassFlag(store: RolloutStore, keys: readonly string[]): Promise<string> {
+  const rules = rulesOn(await readRules(store.db, store.options), keys);
+  return rules.some(({ rule }) => isInForce(rule, store.attribution().timeMs)) ? ' --bypass REASON' : '';
 }
 
 /** Returns a sentence with the reason if a rollback of the prefix would not work. */
-async function tryRollback(store: RolloutStore, timeMs: number): Promise<{ readonly isAtomic: boolean } | string> {
+async function tryRollback(
+  store: RolloutStore,
+  timeMs: number,
+): Promise<{ readonly isAtomic: boolean; readonly keys: readonly string[] } | string> {
   const unknown = 'The history cannot restore the earlier values';
   try {
     const call = { blocking: false, timeoutMs: store.waits.regionMs, ...callOptionsOf(store.options) };
@@ -60,7 +71,9 @@ async function tryRollback(store: RolloutStore, timeMs: number): Promise<{ reado
       store,
       dryRun.changes.map(({ key, to }) => ({ key, value: to })),
     );
-    return isValid ? { isAtomic: dryRun.atomic } : 'The current schemas refuse the earlier values';
+    return isValid
+      ? { isAtomic: dryRun.atomic, keys: dryRun.changes.map(({ key }) => key) }
+      : 'The current schemas refuse the earlier values';
   } catch (error) {
     if (error instanceof SkerryError && error.code !== 'ABORTED') return unknown;
     throw error;
