@@ -360,6 +360,15 @@ test('a stored key or record that prevents an apply skips only its own service',
   ]);
 });
 
+test('a clash that another apply has stored skips only its own service', async () => {
+  const repository = new Repository('left');
+  repository.commit({ 's/a/x/y': '1', 's/b/x': '1', 'hotfix/x': 'a file where git has a directory' });
+  await repository.apply();
+  await cli(`apply ${repository.directory}/hotfix --prefix left/staging/a/`);
+  repository.commit({ 's/a/x/y': '2', 's/b/x': '2' });
+  expect(await repository.apply()).toEqual([2, 'skipped: stored-state', 'applied', earlierSkipped, 'applied']);
+});
+
 test('after a direct apply of a file with its schema, undo suggests only the way back that the schema allows', async () => {
   const repository = new Repository('back', `${stages}\nschemas: { a.json: schema.json }`);
   const only = '--only back/prod/web/';

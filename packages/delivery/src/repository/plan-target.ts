@@ -54,8 +54,10 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
   const unparsable = new Set(own.filter(isSyntaxError).map(({ key }) => key));
   const stored = planned.problems.filter((problem) => !isSyntaxError(problem) || !unparsable.has(problem.key));
   const clashesIn = (some: Plan): Problem[] => findClashes(some).filter(({ key }) => !unusable.has(key));
-  // A clash with a key that no apply wrote is no mistake of the repository, so it stops only this target.
-  const clashes = clashesIn({ ...planned, unmanagedKeys: [] });
+  // A clash that is already stored, or involves a key that no apply wrote, is no mistake of this commit, so it stops only this target.
+  const managed = { ...planned, unmanagedKeys: [] };
+  const existing = clashesIn({ ...managed, entries: planned.entries.filter((entry) => entry.stored !== null) });
+  const clashes = clashesIn(managed).filter(({ key }) => !existing.some((clash) => clash.key === key));
   const storedClashes = clashesIn(planned).flatMap(({ key, message }) =>
     clashes.some((clash) => clash.key === key) ? [] : message,
   );
