@@ -184,7 +184,8 @@ function eventsOf(
     const shownMs = Math.max(timeMs, startMs);
     return { id: ids[record], record, prefix, orderMs, timeMs: shownMs, line: line && { ...line, timeMs: shownMs } };
   };
-  const events = [event('summary', startMs, started)];
+  // A promotion needs a bypass of its own, which the line of its writes shows.
+  const events = [event('summary', startMs, started && { ...started, bypass: summary?.bypass ?? null })];
   if (rollout.promotion !== undefined)
     events.push(event('promotion', timeOfVersion(rollout.promotion), started && promotionLine(started, values)));
   if (rollout.abort !== undefined) {

@@ -78,6 +78,8 @@ interface Located {
 
 export interface SummaryRecord extends Attribution, Located {
   readonly stages: readonly string[];
+  /** The reason for which the start bypassed a protection or a freeze. */
+  readonly bypass?: string | undefined;
   readonly keyCount: number;
   /** The hash of the git commit that started the rollout. A controller of 0.5 records neither it nor `hashes`. */
   readonly commit?: string | undefined;
@@ -232,6 +234,7 @@ export const readSummary: (value: Uint8Array | null) => SummaryRecord | null = r
     stages: listOf(text),
     keyCount: number,
     commit: optional(isCommitHash),
+    bypass: optional(text),
     hashes: optional(listOf(fields({ key: text, hash: textOrNull }))),
     firstVersion: optional(text),
   }),

@@ -41,6 +41,8 @@ interface Candidate {
   readonly by: Attribution;
   /** The hash of the commit that carries the change. */
   readonly commit: string | undefined;
+  /** The reason for starting despite a protection or a freeze. */
+  readonly bypass: string | undefined;
 }
 
 /** The start keeps the replaced values for an undo, and both must fit into one transaction. */
@@ -84,8 +86,7 @@ export async function startAdmitted(
   const conditions = [unchanged, { key: record, version: recordVersion }];
   for (const { key, version } of changes) conditions.push({ key, version });
   if (schemas !== undefined) conditions.push({ key: schemaKeys(prefix).current, version: schemas.version });
-  const bypass = bypassOptionOf({ bypass: bypassFor(plan, options) });
-  if (!(await store.write({ if: conditions, then: writesOf(store, candidate, start) }, bypass)))
+  if (!(await store.write({ if: conditions, then: writesOf(store, candidate, start) }, bypassOptionOf(candidate))))
     throw new RolloutRefusal(
       'changed',
       `${prefix} changed after it was planned, or another rollout started; run the command again`,
@@ -133,7 +134,16 @@ function candidateOf(db: Pick<Store, 'limits'>, plan: Plan, options: StartOption
   });
   const { record, recordVersion } = changeSet;
   const encoded = encodeRecord(fitRecord(record, limitsOf(db).valueBytesMax));
-  return { changes, schemas: plan.schemas, record: encoded, recordVersion, message, by, commit: commitHashOf(options) };
+  return {
+    changes,
+    schemas: plan.schemas,
+    record: encoded,
+    recordVersion,
+    message,
+    by,
+    commit: commitHashOf(options),
+    bypass: bypassFor(plan, options),
+  };
 }
 
 function startOf(
@@ -206,7 +216,7 @@ async function checkStages(
 
 function writesOf(
   store: RolloutStore,
-  { changes, schemas, record, by, commit }: Candidate,
+  { changes, schemas, record, by, commit, bypass }: Candidate,
   start: StartRecord,
 ): TxnAction[] {
   const { keys, prefix } = store;
@@ -217,6 +227,7 @@ function writesOf(
     stages: stages.map(stageText),
     keyCount: changes.length,
     commit,
+    bypass,
     hashes: hashesOf(changes),
   };
   const undo = changes.map(({ key, value, stored }): UndoEntry => ({

@@ -1,6 +1,6 @@
 import { SkerryError, type Client, type Txn, type TxnOptions } from '@skerry/client';
 import { followPrefix } from '@skerry/config';
-import { promoteRollout, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
+import { promoteRollout, readChanges, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
 import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/protocol';
 import { expect, it } from 'vitest';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
@@ -184,4 +184,9 @@ it('a held rollout stays open during a freeze, and a bypass carries a rollout th
   expect(result).toMatchObject({ state: 'promoted', rollout: { healthy: 1 } });
   // One for the start, and one for the promotion.
   expect(site.bypasses).toEqual(['incident', 'incident']);
+  // Instances run the change long before the history has it.
+  const lines = await cluster.finish(readChanges(db, prefix, { since: 0 }));
+  expect(lines.filter(({ bypass }) => bypass !== null)).toMatchObject([
+    { kind: 'rollout-started', bypass: 'incident' },
+  ]);
 });
