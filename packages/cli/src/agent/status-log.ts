@@ -18,7 +18,7 @@ export class StatusLog {
     if (hasSlot !== this.#hasSlot)
       this.#log('slot', hasSlot ? 'took a slot to restart' : 'released the slot', { hasSlot });
     this.#hasSlot = hasSlot;
-    const remark = reason ?? note ?? (starting === true ? 'waiting for the application to start' : null);
+    const remark = reason ?? note ?? (starting === true ? 'a start or restart is in progress' : null);
     const line = `${describeVersion(status)}: ${state}${remark === null ? '' : `: ${remark}`}`;
     if (line !== this.#lastLine && (version !== null || reason !== null)) this.#log('state', line, status);
     this.#lastLine = line;
