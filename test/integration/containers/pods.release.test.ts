@@ -64,7 +64,9 @@ describe.skipIf(hasNoMachine)(`agents on a kubelet${skipReason}`, () => {
     }));
     machine.write('pods.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: pods }));
     await machine.run(`kubectl create -f pods.json; ${awaited(`wait --for condition=Ready pods -l app=${name}`)}`);
-    for (const { metadata } of pods) await machine.until(`kubectl logs --all-containers ${metadata.name}`, ': healthy');
+    // The init container logs the same line, before any agent has registered.
+    const agent = spec.containers.at(-1)?.name;
+    for (const { metadata } of pods) await machine.until(`kubectl logs -c ${agent} ${metadata.name}`, ': healthy');
     return (await machine.run(`kubectl get pods -l app=${name} -o jsonpath='{.items[*].status.podIP}'`)).split(' ');
   }
 
