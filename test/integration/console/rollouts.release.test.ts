@@ -80,8 +80,10 @@ describe.skipIf(chromiumPath === null)(
 
     // The prefix of an earlier test would otherwise show in the banner as missing its instances.
     beforeEach(async () => {
-      for await (const { key } of db.entries(recordsUnder('report', ''), { keysOnly: true }))
-        if (key === rolloutKeys(parseRecordKey(key)?.prefix ?? '').seen) await db.delete(key);
+      for await (const { key } of db.entries(recordsUnder('report', ''), { keysOnly: true })) {
+        const keys = rolloutKeys(parseRecordKey(key)?.prefix ?? '');
+        if (key === keys.seen || key.startsWith(keys.stopped(''))) await db.delete(key);
+      }
     });
 
     afterEach(async () => {
