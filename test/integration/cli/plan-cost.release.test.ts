@@ -91,5 +91,5 @@ test('a plan takes at most ten round trips and a constant number of calls per pr
     expect(large[run].roundTrips, run).toBe(small[run].roundTrips);
     expect(large[run].roundTrips, run).toBeLessThanOrEqual(10);
   }
-  expect(new Set(large.again.calls)).toEqual(new Set(['get', 'list']));
+  expect(new Set(large.again.calls)).toEqual(new Set(['regions', 'changeRules', 'get', 'list']));
 });

@@ -21,6 +21,7 @@ import { planTarget } from './plan-target.ts';
 import type { Repository, Target } from './repository-types.ts';
 import type { RepositoryPlan, TargetPlan } from './run-types.ts';
 import { withPredictions, type SkipDecisions } from './predictions.ts';
+import { withSharedReads } from './shared-reads.ts';
 import { runWarnings } from './warnings.ts';
 
 /** The calls of a client that a repository uses. */
@@ -46,7 +47,7 @@ export const concurrentReads = { limit: 128, bytesMax: 16_777_216 } as const;
 
 /** Plans all selected targets. It writes nothing, and needs `read` on their prefixes. */
 export async function planRepository(
-  db: RepositoryClient,
+  client: RepositoryClient,
   repository: Repository,
   options: RepositoryPlanOptions = {},
 ): Promise<RepositoryPlan> {
@@ -55,9 +56,13 @@ export async function planRepository(
   const [first] = repository.targets;
   const [{ checkout, commitProblem }, unreachable] = await Promise.all([
     options.checkout === undefined ? checkoutOf(repository) : { checkout: options.checkout, commitProblem: null },
-    first === undefined ? [] : unreachableRegions(db, first.prefix, options),
+    first === undefined ? [] : unreachableRegions(client, first.prefix, options),
   ]);
   const commit = checkout?.commit ?? null;
+  const db = withSharedReads(client);
+  const applied = appliedPrefixes(db, call);
+  // This is awaited last, because the error of a target explains a missing right or a timeout better.
+  applied.catch(() => {});
   const rules = await readRules(db, options);
   const plans = new Map<Target, TargetPlan>();
   await forEachLimited(repository.targets, { ...concurrentReads, bytesOf, signal }, async (target) => {
@@ -72,9 +77,11 @@ export async function planRepository(
     ...options,
     ...call,
     predict,
+    unreachable,
+    concurrency: concurrentReads.limit,
     head: headOfPlan({ commit, checkout }),
   });
-  const abandoned = (await appliedPrefixes(db, call)).filter(repository.isAbandoned);
+  const abandoned = (await applied).filter(repository.isAbandoned);
   const abandonedUnderRules = prefixesUnder(rules, abandoned, options);
   const plan = {
     targets,

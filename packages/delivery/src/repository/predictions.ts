@@ -25,10 +25,11 @@ interface PredictionOptions extends RolloutOptions, Pick<TakeoverOptions, 'head'
   /** If false, the result has only the warnings that an apply would not give by itself. */
   readonly predict: boolean;
   readonly skipsWith?: SkipDecisions | undefined;
+  /** The regions with which the plan could not catch up. */
+  readonly unreachable: readonly string[];
+  /** How many targets are read at a time. */
+  readonly concurrency: number;
 }
-
-/** Each prediction can read all reports of its prefix. */
-const concurrentPredictionsMax = 32;
 
 export async function withPredictions(
   db: RolloutClient,
@@ -38,7 +39,7 @@ export async function withPredictions(
   const results = [...targets];
   await forEachLimited(
     [...targets.entries()],
-    { limit: concurrentPredictionsMax, signal: options.signal },
+    { limit: options.concurrency, signal: options.signal },
     async ([at, planned]) => {
       const verdicts = await earlierVerdicts(db, planned.plan, { ...options, commit: options.head?.hash });
       const isInvalid = planned.plan.problems.length > 0;

@@ -51,9 +51,9 @@ export async function admit(store: RolloutStore, staged: StagedChange, options: 
 export async function predictAdmission(
   store: RolloutStore,
   staged: StagedChange,
-  options: AdmissionOptions & { readonly isAboutToWait?: boolean },
+  options: AdmissionOptions & { readonly isAboutToWait?: boolean; readonly unreachable?: readonly string[] },
 ): Promise<void> {
-  const reach = await readReach(store, staged);
+  const reach = await readReach(store, staged, options.unreachable);
   const { records, isRun } = reach;
   requireNoVerdict(records, { changes: staged.changes, commit: commitHashOf(options), isRun, retry: options.retry });
   if (options.isAboutToWait !== true || !isRestarting(records, reach, store.attribution().timeMs))

@@ -32,12 +32,12 @@ export interface StagedChange {
 
 type Change = Pick<StagedChange, 'plan' | 'changes'> & { readonly settings: Pick<RolloutSettings, 'minInstances'> };
 
-/** It writes nothing. */
-export async function readReach(store: RolloutStore, staged: StagedChange): Promise<Reach> {
+/** It writes nothing. A caller that has just caught up with the other regions passes those that it could not reach as `missed`. */
+export async function readReach(store: RolloutStore, staged: StagedChange, missed?: readonly string[]): Promise<Reach> {
   const local = await readKnownReach(store, staged);
   if (local.isAffected && missingCount(local) === 0) return local;
   // This region may lack the reports of instances that have registered elsewhere.
-  const unreachable = await catchUpWithRegions(store);
+  const unreachable = missed ?? (await catchUpWithRegions(store));
   return { ...(await readKnownReach(store, staged, await readOutsiders(store, startOf(staged)))), unreachable };
 }
 

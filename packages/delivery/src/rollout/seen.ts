@@ -9,7 +9,8 @@ import type { RolloutStore } from './store.ts';
 export async function rememberInstances(store: RolloutStore): Promise<void> {
   const { keys } = store;
   const has = async (under: string): Promise<boolean> => (await store.list(under, { limit: 1 })).entries.length > 0;
-  if ((await store.get(keys.seen)) !== null || !((await has(keys.report(''))) || (await has(keys.stopped(''))))) return;
+  const [seen, ...signs] = await Promise.all([store.get(keys.seen), has(keys.report('')), has(keys.stopped(''))]);
+  if (seen !== null || !signs.includes(true)) return;
   try {
     await store.write({ if: [{ key: keys.seen, version: null }], then: [{ set: keys.seen, value: '{}' }] });
   } catch (error) {
