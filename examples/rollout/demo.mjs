@@ -43,12 +43,16 @@ async function tellStory() {
   await startServices();
   await showServices(2000);
 
+  // A change that was stopped in an earlier run does not start again without --retry.
+  const { summaries } = await rolloutStatus(db, 'demo/', { signal });
+  const retry = summaries.some(({ state }) => state === 'aborted') ? ' --retry' : '';
+
   console.log('\n2. A good change reaches one instance, then half of them, then all.\n');
-  await skerry('apply v2 --prefix demo/ -m "wait 3 seconds" --stages 1,50%,100% --bake 2s');
+  await skerry(`apply v2 --prefix demo/ -m "wait 3 seconds" --stages 1,50%,100% --bake 2s${retry}`);
   await showServices(3000);
 
   console.log('\n3. A bad change: somebody wrote seconds instead of milliseconds. The schema accepts it.\n');
-  await skerry('apply v3 --prefix demo/ -m "wait 5 seconds" --stages 1,50%,100% --bake 2s', 2);
+  await skerry(`apply v3 --prefix demo/ -m "wait 5 seconds" --stages 1,50%,100% --bake 2s${retry}`, 2);
   await showServices(3000);
 
   console.log('\nThe bad change reached one instance, which went back by itself.');
