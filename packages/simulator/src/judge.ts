@@ -15,6 +15,7 @@ import {
   type History,
   type VersionRecord,
 } from '@skerry/checkers';
+import { parseRecordKey } from '@skerry/protocol';
 import type { Answer, ConflictEntry, ListEntry } from '@skerry/replica';
 import { textOf } from './clients/caller.ts';
 import type { Arrival, Entry, Journal } from './clients/journal.ts';
@@ -128,7 +129,11 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: 
       // replaced, and that appears as a delete with the write's version.
       committed
         .filter(({ value }) => value !== null || system.evicted.size === 0)
-        .map((change): VersionRecord => ({ ...change, observer: `the log at ${change.index}` })),
+        .map((change): VersionRecord => ({
+          ...change,
+          value: identityOf(change),
+          observer: `the log at ${change.index}`,
+        })),
     ),
   );
 
@@ -372,4 +377,9 @@ function conflictsOf(world: World): Conflict[] {
     before = answer.next === null ? null : { before: answer.next };
   }
   return found;
+}
+
+/** A value identifies its write, except in the record that a prefix has had an instance: each region may write that once. */
+function identityOf({ key, value, home }: Committed): string | null {
+  return value !== null && parseRecordKey(key)?.name === 'seen' ? `${value} from region ${home}` : value;
 }

@@ -31,4 +31,8 @@ testSeeds([
   { seed: 127, flags: '--topologies', reaches: [...topologies, 'region name reused', 'finalized under faults'] },
   // A client dials the only node of its home region while that has no power.
   { seed: 599_558_017, flags: '--topologies' },
+  // Several regions record the first instance of a prefix concurrently.
+  { seed: 9_950_005, flags: '--age' },
+  // A new kind of conflict occurs in every season.
+  { seed: 9_950_009, flags: '--age' },
 ]);

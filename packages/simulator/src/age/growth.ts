@@ -11,6 +11,8 @@ const limitedByCount: readonly string[] = [
   // The 256 pages of anti-entropy digests.
   'Digests.#pageKeys',
   'stored records s/b',
+  // One metric for each reason and pair of regions. Rare combinations can keep appearing throughout a run.
+  'Replica.#conflicts',
   // A cache with a limit in bytes.
   'RecordTable.#segments',
   // Caches and samples, each with a constant for its limit in the same file.
