@@ -80,6 +80,13 @@ describe.skipIf(!hasHelm)('a pod that the autoscaler added (skipped without helm
     await scaleUp({ POD_DRAIN_SECONDS: '5', SKERRY_STOP_WAIT_MS_MAX: '0' });
     // Partitions that north-2 is to take over cannot move while it is away.
     await pods.end(2);
+    // The quorum check refuses a new drain now, so this one stands for a drain that began before north-2 stopped.
+    const drain = await fetch(`http://${pods.address(0, 7_112)}/admin/members?timeout=5000`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ remove: ['north-3'], force: true }),
+    });
+    expect(await drain.text()).toContain('timed out, but may still take effect');
     pods.replicas = 3;
     await pods.end(added);
     expect(pods.log(added)).toContain('run: skerry member drain north-3');
