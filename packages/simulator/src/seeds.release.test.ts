@@ -35,4 +35,6 @@ testSeeds([
   { seed: 9_950_005, flags: '--age' },
   // A new kind of conflict occurs in every season.
   { seed: 9_950_009, flags: '--age' },
+  // The region of the first pipeline synchronizes late.
+  { seed: 9_980_295, flags: '--repositories' },
 ]);

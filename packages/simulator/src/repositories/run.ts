@@ -94,6 +94,7 @@ export class RepositoriesRun {
   async #begin(): Promise<void> {
     const { queue, plan } = this.#fleet.system;
     await this.#fleet.sleep(startUpMs);
+    await this.#fleet.until(() => isSynchronized(this.#home));
     await this.#requireSuccess(this.#home);
     if (this.#plan.isFleetLate) return;
     await this.#startServices(this.#services);
@@ -244,4 +245,11 @@ function problemOf(results: readonly TargetResult[]): string | null {
   return result === undefined
     ? null
     : `${result.prefix} ended as ${result.state} (${result.reason}): ${result.message}`;
+}
+
+/** Until a new region has caught up with the others, it cannot rule out that they have instances, so an apply must stop. */
+function isSynchronized({ machines }: World): boolean {
+  return [...machines.values()].every(({ replica }) =>
+    replica?.regions().some(({ synchronized }) => synchronized === true),
+  );
 }
