@@ -49,9 +49,11 @@ describe('the keepalive check', () => {
     expect(pingsMs).toEqual([100, 300, 700, 1_500, 3_100, 5_100, 7_100, 7_500, 7_700]);
   });
 
-  it('waits for as long as the node has recently been late before it pings', () => {
+  it('waits for as long as the node has recently been late before it pings again', () => {
     keepalive.measured(700, 1_000);
-    expect(keepalive.beat(1_100)).toEqual({ kind: 'wait', untilMs: 1_700 });
+    expect(keepalive.beat(1_100)).toMatchObject({ kind: 'ping' });
+    keepalive.frame(8, 1_200);
+    expect(keepalive.beat(1_300)).toEqual({ kind: 'wait', untilMs: 1_900 });
   });
 
   it('counts a pause of the client process neither as silence nor as a sign of life', () => {

@@ -181,11 +181,13 @@ export class Keepalive {
   }
 
   /**
-   * The silence after which a client with open calls pings. It doubles while the node responds only to the pings, and is at
+   * The silence after which a client with open calls pings. While the node responds only to the pings, it doubles, and is at
    * least the node's recent delay. With a fixed pause, the pings of a waiting fleet take all the CPU time of a slow node (I29).
+   * The first ping is never postponed, because that would postpone every failover too.
    */
   #pingPauseMs(nowMs: number): number {
     const { quietMs } = this.#options;
+    if (this.#pingCount === 0) return quietMs;
     const grownMs = Math.max(quietMs * 2 ** this.#pingCount, this.#lateness.patienceMs(nowMs) / 2);
     return Math.max(quietMs, Math.min(grownMs, pingPauseMsMax));
   }

@@ -132,7 +132,7 @@ describe('a client of a region that other clients overload', () => {
     expect(cluster.last.node).toBe('a');
   });
 
-  it('fails over at most two seconds later than usual if the region then falls silent', async () => {
+  it.each(['idle', 'busy'])('fails over from a silent region at most 2 s later than usual, if %s', async (state) => {
     const failoverMs = async (delayMs: number) => {
       const cluster = new FakeCluster({ north: ['a', 'b', 'c', 'd', 'e', 'f', 'g'], south: ['z'] });
       const db = await cluster.connect();
@@ -141,6 +141,11 @@ describe('a client of a region that other clients overload', () => {
       await cluster.host.advance(60_000);
       for (const node of cluster.nodesOf('north')) cluster.delaysMs.set(node, delayMs);
       await writeRarely(cluster, db, 2);
+      if (state === 'busy') {
+        cluster.delaysMs.clear();
+        track(db.set('k', 'v'));
+        await cluster.host.settle();
+      }
       cluster.blackHole('north');
       const startMs = cluster.host.nowMs();
       track(db.get('k'));
