@@ -200,6 +200,16 @@ describe('a leader with a slow disk', () => {
     expect(others).toContain(world.leader());
   });
 
+  it('is replaced just as soon if load makes some of its turns long', () => {
+    const { world, leader, others } = settled();
+    world.hangDisk(leader, true);
+    world.call(leader, set('k', 'v'));
+    const startMs = world.nowMs;
+    world.isThrottled = (name) => name === leader && (world.nowMs - startMs) % 200 > 130;
+    world.run(830);
+    expect(others).toContain(world.leader());
+  });
+
   it('resigns once, in favor of the only fast voter', () => {
     const { world, others } = settled({ nodeCount: 5 });
     const [term] = termsOf(world);

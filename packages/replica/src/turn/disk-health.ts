@@ -18,6 +18,11 @@ const reportTtlMs = 15_000;
 const syncsPerStep = 3;
 /** A disk that hangs for good must not suspend a timeout for good. */
 const allowanceMsMax = 120_000;
+/**
+ * A stall counts in full if the process was running for this share of it, which leaves enough turns to notice a completed
+ * write. Otherwise each long turn of a busy leader would postpone the failover from its hung disk.
+ */
+const runningShareMin = 2 / 3;
 
 /**
  * Times this node's disk writes, and knows which peers have a slow disk. A disk is *slow* if its current or its last
@@ -27,10 +32,12 @@ export class DiskHealth {
   /** The number of storage batches that have become durable. It tells one stall from the next. */
   completedCount = 0;
   readonly #turn: DiskTurn;
-  /** The storage batches that are not durable yet, oldest first. All times but `atMs` are running time. */
+  /** The storage batches that are not durable yet, oldest first. `sinceMs` and `#completedAtMs` are running time. */
   readonly #batches: { readonly id: number; readonly sinceMs: number }[] = [];
   readonly #reports: Map<NodeId, { readonly syncMs: number; readonly atMs: number }> = new Map();
   #completedAtMs = 0;
+  /** The monotonic time at which the current stall began. */
+  #stalledAtMs = 0;
   #lastSyncMs = 0;
   #reportedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -45,7 +52,10 @@ export class DiskHealth {
   /** How long writes have been waiting without any of them completing. A disk that lags under load still completes some. */
   get stalledMs(): number {
     const oldest = this.#batches[0];
-    return oldest === undefined ? 0 : this.#turn.runningTime.ms - Math.max(oldest.sinceMs, this.#completedAtMs);
+    if (oldest === undefined) return 0;
+    const { now, runningTime } = this.#turn;
+    const runningMs = runningTime.ms - Math.max(oldest.sinceMs, this.#completedAtMs);
+    return Math.min(now.monoMs - this.#stalledAtMs, runningMs / runningShareMin);
   }
 
   /** The duration of the current or the last write if this node's disk is slow, and otherwise 0. */
@@ -64,18 +74,20 @@ export class DiskHealth {
   }
 
   onSubmitted(id: number): void {
+    if (!this.isWriting) this.#stalledAtMs = this.#turn.now.monoMs;
     this.#batches.push({ id, sinceMs: this.#turn.runningTime.ms });
   }
 
   /** Batch `id` and all before it are durable. */
   onDurable(id: number): void {
-    const { options, runningTime } = this.#turn;
+    const { now, options, runningTime } = this.#turn;
     const { stalledMs } = this;
     // The batches of one sync are reported one by one, and only the first of them shows its duration.
     const isSameSync = (this.#batches[0]?.sinceMs ?? 0) < this.#completedAtMs && stalledMs < options.timing.tickMs;
     if (!isSameSync) this.#lastSyncMs = stalledMs;
     while ((this.#batches[0]?.id ?? Number.POSITIVE_INFINITY) <= id) this.#batches.shift();
     this.#completedAtMs = runningTime.ms;
+    this.#stalledAtMs = now.monoMs;
     this.completedCount++;
   }
 
