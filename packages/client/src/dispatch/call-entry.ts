@@ -21,7 +21,7 @@ export interface CallRequest extends Traits {
   readonly catchUpMs: number | null;
   readonly signal?: AbortSignal | undefined;
   /** For this long after each attempt, a missing response says nothing about the node. Only renewals have it. */
-  readonly unhurriedMs?: number;
+  readonly unhurriedMs?: number | undefined;
 }
 
 export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>> {

@@ -196,7 +196,8 @@ export class CallRunner {
 
   /** Runs a renewal in the region of its leases; see {@link CallRequest.unhurriedMs}. */
   renew(operation: Operation | ControlOperation, { signal, region, unhurriedMs }: RenewalOptions): Promise<CallResult> {
-    return this.#regions.call({ ...this.#requestOf(operation, { signal }, region), unhurriedMs }, itself);
+    // V8 would give each spread copy a new hidden class, which slows the dispatch of all other calls too.
+    return this.#regions.call(Object.assign(this.#requestOf(operation, { signal }, region), { unhurriedMs }), itself);
   }
 
   /** The number of regions that a write with these options waits for. */
@@ -252,6 +253,7 @@ export class CallRunner {
       shows,
       byLeader,
       bytes: bytes + 3 * ((message?.length ?? 0) + (bypass?.length ?? 0)),
+      unhurriedMs: undefined,
     };
   }
 }
