@@ -66,8 +66,8 @@ const excess = 1.3;
 const strikesOverloaded = 3;
 const strikesMax = 6;
 const forgetAfterMs = 1_000;
-/** Under overload, a call may wait in a queue for this fraction of its timeout. */
-const overloadedWaitShare = 1 / 40;
+/** Under overload, a call may wait in a queue for a fraction of its timeout within these bounds. */
+const overloadedWaitShare = { min: 1 / 40, max: 1 / 20 };
 
 /**
  * Decides how long a non-blocking call may wait in one queue, in the client or on a node. A burst may use nearly all of its timeout.
@@ -113,12 +113,18 @@ export class ShedPolicy {
 
   /** True if a call that joined a queue of this length would only be rejected later, at a higher cost. */
   rejectsOnArrival(length: number, timeoutMs: number): boolean {
-    return this.#strikes >= strikesOverloaded && length > this.#servedPerMs * timeoutMs * overloadedWaitShare;
+    return this.#strikes >= strikesOverloaded && length > this.#servedPerMs * this.#overloadedWaitMs(timeoutMs);
   }
 
   rejects(waitedMs: number, timeoutMs: number): boolean {
-    if (this.#strikes >= strikesOverloaded) return waitedMs > timeoutMs * overloadedWaitShare;
+    if (this.#strikes >= strikesOverloaded) return waitedMs > this.#overloadedWaitMs(timeoutMs);
     // The cap lets some calls through after a slow period, and their responses correct the estimate.
     return waitedMs + Math.min(this.#serviceMs, timeoutMs / 2) > timeoutMs;
+  }
+
+  /** Calls complete in batches, about two in each service time. A shorter queue could not fill the next batch. */
+  #overloadedWaitMs(timeoutMs: number): number {
+    const { min, max } = overloadedWaitShare;
+    return Math.max(min * timeoutMs, Math.min(this.#serviceMs / 2, max * timeoutMs));
   }
 }
