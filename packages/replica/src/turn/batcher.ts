@@ -21,7 +21,7 @@ export const batchPolicies: Readonly<
   /** Pending writes from their node to the leader, while earlier ones await promotion. */
   promotions: { waitMsMax: 25, countMax: 1_024, bytesMax: 512 * 1_024 },
   /** Commands that the leader combines into one log entry. */
-  entry: { waitMsMax: 10, countMax: 256, openMin: 16 },
+  entry: { waitMsMax: 40, countMax: 256, openMin: 16 },
   /** Region-log entries that are combined into one frame. */
   toRegion: { waitMsMax: 5, countMax: 64 },
   /** Region-log entries that are combined into one message of the link's log. The wait is shorter unless acknowledgments are late. */

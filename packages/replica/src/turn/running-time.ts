@@ -11,6 +11,10 @@ interface RunningTurn {
  * turns to be noticed, so a larger value would blame a healthy disk for a shortage of CPU time.
  */
 const lateTicksMax = 2;
+/** The process is short of CPU time if its ticks are late by this share of a tick on average. A single pause stays below it. */
+const starvedLateness = 1 / 4;
+/** The weight of each tick in that average. */
+const latenessWeight = 1 / 16;
 
 /**
  * A monotonic clock that leaves out the pauses of this process, which it detects by missing ticks. Timeouts that blame
@@ -24,6 +28,7 @@ export class RunningTime {
   /** The time by which ticks have fallen behind the monotonic clock since the last heartbeat. */
   #lostMs = 0;
   #ticksSinceHeartbeat = 0;
+  #lateness = 0;
 
   constructor(turn: RunningTurn) {
     this.#turn = turn;
@@ -34,11 +39,18 @@ export class RunningTime {
     return this.#msWithin(1);
   }
 
+  /** True while the process is short of CPU time. */
+  get isStarved(): boolean {
+    return this.#lateness > starvedLateness;
+  }
+
   /** Records `count` ticks. Returns true if so many ticks were dropped that a whole heartbeat interval is missing. */
   tick(count: number): boolean {
     const { now, options } = this.#turn;
     const { tickMs, heartbeatTicks } = options.timing;
-    this.#lostMs += now.monoMs - this.#tickedAtMs - count * tickMs;
+    const lateMs = now.monoMs - this.#tickedAtMs - count * tickMs;
+    this.#lostMs += lateMs;
+    this.#lateness += (Math.min(lateMs / tickMs, lateTicksMax) - this.#lateness) * latenessWeight;
     this.#ticksSinceHeartbeat += count;
     this.#baseMs = this.#msWithin(count);
     this.#tickedAtMs = now.monoMs;

@@ -3,6 +3,8 @@ import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
 /** The longest wait, as a multiple of the average commit latency. */
 const commitLatenciesMax = 3;
+/** The longest wait of a leader that has CPU time to spare. Its commits are slow only if a disk is, which larger entries do not cure. */
+const unstarvedWaitMsMax = 10;
 /** The weight of each new sample in the moving average of the commit latency. */
 const commitMsWeight = 1 / 8;
 /** The fraction by which the peak number of open operations decays with each entry. */
@@ -67,9 +69,9 @@ export class ProposalBatching {
   }
 
   /** True if the queued operations, of which there are `operations`, should wait for more. */
-  isWorthWaiting(operations: number, nowMs: number): boolean {
+  isWorthWaiting(operations: number, nowMs: number, isStarved: boolean = false): boolean {
     this.#openPeak = Math.max(this.#openPeak, operations + this.#inFlightCount);
-    const waitMs = commitLatenciesMax * this.#commitMs;
+    const waitMs = Math.min(commitLatenciesMax * this.#commitMs, isStarved ? Infinity : unstarvedWaitMsMax);
     return this.#batcher.shouldWait(nowMs, { count: operations, openCount: this.#openPeak, waitMs });
   }
 }

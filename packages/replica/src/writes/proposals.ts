@@ -198,7 +198,8 @@ export class Proposals implements ProposalQueue {
     if (expiry.isRunning && !expiry.isRecovering && !expiry.step()) this.#releaseHeldBack();
     // Until this term has committed an entry, a later leader may commit entries of earlier terms under the dots that this term skips.
     if (state.header.dotTerm !== undefined && state.header.term < this.#partition.currentTerm) return;
-    if (!this.#isOutboxDue || this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs)) return;
+    if (!this.#isOutboxDue) return;
+    if (this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs, turn.runningTime.isStarved)) return;
     const { batchBytesMax, batchCommandsMax } = turn.options.limits;
     let at = 0;
     while (at < this.#outbox.length && this.#partition.isLeader) {

@@ -5,13 +5,13 @@ const limitMax = 4_096;
 /** How long admitted requests may delay those of other clients: per busy client, and in total. */
 const delayMsPerClient = 15;
 const delayMsShared = 50;
+/** A client that delays no other client gets large batches. */
+const delayMsAlone = 100;
 /**
- * A client that delays no other client gets large batches. Under CPU starvation, a round is slow regardless of its
- * size, and a lower limit only lowers the throughput. The allowed delay therefore rises as the limit falls toward one
- * full batch.
+ * Under CPU starvation, a round is slow regardless of its size, and a lower limit only lowers the throughput. The total
+ * allowed delay therefore rises by up to these factors as the limit falls toward one full batch.
  */
-const delayMsAloneMin = 100;
-const delayMsAloneMax = 300;
+const starvedFactorsMax = { alone: 3, shared: 2 };
 const fullBatch = 256;
 /** The most that one response adds to the limit. After a full round of responses, the limit has changed by this factor. */
 const gain = 0.75;
@@ -56,14 +56,16 @@ export class ConcurrencyLimit {
   }
 
   #allowedDelayMs(sharing: Sharing, busyClients: number): number {
+    const factorMax = sharing === 'none' ? starvedFactorsMax.alone : starvedFactorsMax.shared;
+    const starvedFactor = Math.max(1, factorMax * Math.min(1, fullBatch / this.value));
     switch (sharing) {
       case 'none':
-        return Math.max(delayMsAloneMin, delayMsAloneMax * Math.min(1, fullBatch / this.value));
+        return starvedFactor * delayMsAlone;
       case 'remote':
         // Any number of the other nodes' clients may be busy.
         return delayMsShared;
       case 'local':
-        return Math.min(delayMsShared, delayMsPerClient * busyClients);
+        return Math.min(starvedFactor * delayMsShared, delayMsPerClient * busyClients);
     }
   }
 }
