@@ -15,8 +15,9 @@ import {
 } from '../../test/bench/figures.ts';
 import type { FleetData } from '../../test/bench/fleet/measure.ts';
 import { fleetFigures, fleetReport, fleetTable, legendOf, workloadOf } from '../../test/bench/fleet/report.ts';
-import { runsOf } from '../../test/bench/fleet/records.ts';
+import { runsOf, type ScenarioRecord } from '../../test/bench/fleet/records.ts';
 import { summaryTable } from '../../test/bench/fleet/scenario-report.ts';
+import type { ScenarioName } from '../../test/bench/fleet/scenarios.ts';
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
 import { pageOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
@@ -111,6 +112,23 @@ const headlineComparisons: readonly Comparison[] = [
   quorumlessWrites,
 ];
 
+/** The scenarios of registered instances that those figures come from. */
+const headlineScenarios: readonly ScenarioName[] = ['idle', 'empty'];
+
+/** Names each release and Node.js version that was measured. */
+function buildsOf(runs: readonly Saved[], records: readonly ScenarioRecord[]): string {
+  const own = records.filter(({ system }) => system === 'skerry');
+  const builds = [
+    ...runs.map((saved) => `Skerry ${versionOf(saved)} on Node.js ${saved.node}`),
+    ...own.map(({ description, run }) => `${description.split(':')[0]} on Node.js ${run.node}`),
+  ];
+  return [...new Set(builds)].join(', and ');
+}
+
+function versionOf({ systems }: Saved): string | undefined {
+  return systems.find(({ id }) => id.startsWith('skerry'))?.version;
+}
+
 /** Leaves out a comparison that was not measured. */
 function comparisonTable(comparisons: readonly Comparison[], figures: readonly Figure<string>[]): string {
   const rows = comparisons.flatMap(({ id, measure, peer }) => {
@@ -141,11 +159,13 @@ function clientWarningsOf(quick: Published['quick']): string[] {
 export function headlineFigures(files: Files): string {
   const { fleet, quick, runs } = loadPublished(files);
   const figures = runs.flatMap((run) => run.figures);
+  const records = (fleet?.records ?? []).filter(({ setup }) => headlineScenarios.includes(setup.scenario));
   return [
     comparisonTable(headlineComparisons, figures),
-    `All processes shared one machine with ${quick.cores} cores. [Performance](docs/performance.md) has the workloads, the commands and more figures.`,
+    `Measured with ${buildsOf(fleet === null ? [quick] : [quick, fleet], records)}.\n` +
+      `All processes shared one machine with ${quick.cores} cores. [Performance](docs/performance.md) has the workloads, the commands and more figures.`,
     ...clientWarningsOf(quick),
-    ...(fleet === null ? [] : [...doubtsAbout(fleet), ...doubtsAboutScenarios(fleet)]),
+    ...(fleet === null ? [] : [...doubtsAbout(fleet), ...doubtsAboutScenarios(records)]),
     ...doubtsAbout(quick),
   ].join('\n\n');
 }
@@ -189,13 +209,13 @@ function fleetSection(fleet: Saved<FleetData>): string[] {
       : [
           'Registered instances also hold a lease of 15 s with a key. The [full results](benchmarks/fleet.md#registered-instances) describe each scenario, and name its command.',
           summaryTable(records),
-          ...doubtsAboutScenarios(fleet),
+          ...doubtsAboutScenarios(records),
         ]),
   ];
 }
 
 /** The scenarios of a fleet may come from several runs, which the full results list. */
-function doubtsAboutScenarios({ records = [] }: FleetData): string[] {
+function doubtsAboutScenarios(records: readonly ScenarioRecord[]): string[] {
   return runsOf(records).some((run) => run.changed || isBusy(run))
     ? ['**Some figures of registered instances are hints: the machine was busy, or the code had uncommitted changes.**']
     : [];
@@ -254,7 +274,7 @@ function lineOf(figure: Figure<string>): string {
 function provenanceOf(saved: Saved): string {
   const { command, commit, changed, startedAt, node, processor, cores, loadBefore } = saved;
   const hint = isBusy(saved) ? ` **A hint, not a result: the machine was busy (load ${loadBefore}).**` : '';
-  const version = saved.systems.find(({ id }) => id.startsWith('skerry'))?.version;
+  const version = versionOf(saved);
   const code = `commit ${commit}${changed ? ', **with uncommitted changes**' : ''}`;
   const build = version === undefined ? code : `Skerry ${version} (${code})`;
   return `Measured on ${startedAt.slice(0, 10)} with ${build} and Node.js ${node} on ${cores} cores (\`${processor}\`): \`${command}\`.${hint}`;

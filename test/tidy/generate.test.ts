@@ -97,6 +97,24 @@ describe('benchmark text', () => {
     }
   });
 
+  test('in the README names the builds of its own figures, and warns only about those', () => {
+    const withBusy = (scenario: string) => {
+      const files = savedWith(0.1);
+      const run = { ...(JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object), node: '26.1.0' };
+      const busy = { ...run, node: '20.1.0', loadBefore: 3 };
+      const records = [
+        { setup: { scenario }, system: 'skerry', description: 'Skerry 1.7.0: defaults', run: busy, turns: [] },
+      ];
+      files.write('docs/benchmarks/figures.json', JSON.stringify(run));
+      files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, ...fleetDataOf({ skerry: [{}] }), records }));
+      return headlineFigures(files);
+    };
+    expect(withBusy('idle')).toMatch(
+      /1\.8\.0 on Node\.js 26\.1\.0, and Skerry 1\.7\.0 on Node\.js 20\.1\.0\.[^]*hints/,
+    );
+    expect(withBusy('capacity')).not.toMatch(/1\.7\.0|hints/);
+  });
+
   test('mentions targets neither in the README nor on the performance page', () => {
     for (const text of [headlineFigures, performanceSections]) expect(text(savedWith(0.1))).not.toMatch(/target/i);
   });
