@@ -56,6 +56,13 @@ describe('the keepalive check', () => {
     expect(keepalive.beat(1_300)).toEqual({ kind: 'wait', untilMs: 1_900 });
   });
 
+  it('checks in time for the next ping, although it gives a late node longer for the pong', () => {
+    keepalive.measured(700, 1_000);
+    expect(keepalive.beat(1_100)).toEqual({ kind: 'ping', untilMs: 1_800 });
+    expect(keepalive.beat(1_800)).toEqual({ kind: 'wait', untilMs: 2_500 });
+    expect(keepalive.beat(2_500)).toEqual({ kind: 'wait', untilMs: 2_600 });
+  });
+
   it('counts a pause of the client process neither as silence nor as a sign of life', () => {
     keepalive.beat(1_100);
     keepalive.beat(1_200);

@@ -205,13 +205,23 @@ export class Keepalive {
       const dueMs = askedMs + pongTimeoutMs;
       if (nowMs >= dueMs) return { kind: 'dead', detail: 'the node stopped responding' };
       const suspectDueMs = askedMs + suspectMs;
-      return { kind: 'wait', untilMs: nowMs < suspectDueMs ? Math.min(dueMs, suspectDueMs) : dueMs };
+      return {
+        kind: 'wait',
+        untilMs: nowMs < suspectDueMs ? Math.min(dueMs, suspectDueMs, this.#nextPingMsMin(nowMs)) : dueMs,
+      };
     }
     const dueMs = this.#quietSinceMs + (this.#isAwaiting ? this.#pingPauseMs(nowMs) : idleMs);
     if (nowMs < dueMs) return { kind: 'wait', untilMs: dueMs };
     this.#pingSentMs = nowMs;
     this.#pingCount++;
-    return { kind: 'ping', untilMs: nowMs + this.#allowanceMs(nowMs) + Math.min(suspectMs, pongTimeoutMs) };
+    const overdueMs = nowMs + this.#allowanceMs(nowMs) + Math.min(suspectMs, pongTimeoutMs);
+    return { kind: 'ping', untilMs: Math.min(overdueMs, this.#nextPingMsMin(nowMs)) };
+  }
+
+  /** When the next ping would be due if the pong arrived now. A pong schedules no check, and a late node may take longer than this for it. */
+  #nextPingMsMin(nowMs: number): number {
+    const isLate = this.#isAwaiting && this.#lateness.patienceMs(nowMs) > 0;
+    return isLate ? nowMs + this.#pingPauseMs(nowMs) : Number.POSITIVE_INFINITY;
   }
 
   /** Polls the socket's byte counters, which are the only evidence of partially transferred messages. */
