@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { set, World } from '../testing/world.ts';
 
-/** The log entries of one second with 1,000 writes, in which the leader stands still whenever `isThrottled`. */
+/** The log entries of one second with 1,000 writes, in which the leader is paused whenever `isThrottled`. */
 function entriesPerSecond(isThrottled: (elapsedMs: number) => boolean): number {
   const world = new World();
   const leader = world.awaitLeader();
