@@ -25,7 +25,7 @@ import { vitestReport } from './vitest.mjs';
  * These files fill two cores, or have calls that must not time out, so nothing runs beside them. The processes of the
  * aging scenario read a file whenever they read a clock.
  */
-const needsWholeMachine = /^test\/integration\/(?:containers\/|fleet\/|versions\/|faults\/age\.)/;
+const needsWholeMachine = /^test\/integration\/(?:containers\/|fleet\/|versions\/|faults\/(?:age|failover)\.)/;
 
 /** The seed of CI is 1. */
 const propertySeeds = ['2', '3'];

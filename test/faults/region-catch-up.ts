@@ -17,6 +17,8 @@ const keyCount = 50_000;
 /** Of the clients whose speed is compared, per live region. */
 const writesPerSecond = 250;
 const beforeMs = 10_000;
+/** A node that catches up is busy, and can respond late. */
+const statusTimeoutMs = 30_000;
 const shortVariant = { operations: 6_000, keyCount: 1_500, beforeMs: 1_000, writesPerSecond: 50 };
 
 type Plan = typeof shortVariant;
@@ -179,14 +181,14 @@ async function comeBack(
   for (const node of away.nodes) node.start();
   const leader = await away.leader();
   const behind = async (): Promise<number> => {
-    const status = await leader.status();
-    if (status === null) return Number.NaN;
+    const status = await leader.status(statusTimeoutMs);
+    if (status === null) throw new Error(`${leader.name} does not report its status`);
     return [...heads].reduce((sum, [name, head]) => {
       const known = status.regions.find(({ region }) => region === name)?.partitions[0];
       return sum + (known === undefined ? head : Math.max(0, head - known.applied));
     }, 0);
   };
-  const total = await until('how far the region is behind', behind);
+  const total = await behind();
   const usedBefore = away.nodes.map((node) => processorMs(node.pid));
   let fromMs = sharedNowMs();
   await until('the first operation to arrive', async () => {
@@ -215,7 +217,7 @@ async function comeBack(
 async function headsOf(regions: readonly Region[]): Promise<Map<string, number>> {
   const heads = new Map<string, number>();
   for (const region of regions) {
-    const status = await (await region.leader()).status();
+    const status = await (await region.leader()).status(statusTimeoutMs);
     const own = status?.regions.find(({ state }) => state === 'self')?.partitions[0];
     if (own === undefined) throw new Error(`${region.name} does not tell the length of its log`);
     heads.set(region.name, own.applied);
