@@ -45,9 +45,11 @@ test('the archive runs a node and an agent with no Node.js on the path', { timeo
   await skerry('kv', 'set', 'shop/mode', 'slow');
   const agent = start('agent', '--prefix', 'shop/', '--dir', 'shop', '--reload', 'skerry kv get shop/mode > reloaded');
   const reloaded = join(directory, 'reloaded');
-  await agent.until('the first version', () => existsSync(join(directory, 'shop', 'mode')));
+  const hasReloaded = (mode: string): boolean => existsSync(reloaded) && readFileSync(reloaded, 'utf8') === `${mode}\n`;
+  // The command reads the key, so the first version's reload must end before the key changes.
+  await agent.until('the reload of the first version', () => hasReloaded('slow'));
   await skerry('kv', 'set', 'shop/mode', 'fast');
-  await agent.until('the reload', () => existsSync(reloaded) && readFileSync(reloaded, 'utf8') === 'fast\n');
+  await agent.until('the reload', () => hasReloaded('fast'));
   expect(readFileSync(join(directory, 'shop', 'mode'), 'utf8')).toBe('fast');
 
   // A launcher that stayed in between would die of the signal, instead of exiting with 0.
