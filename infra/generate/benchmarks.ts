@@ -209,6 +209,7 @@ function fleetSection(fleet: Saved<FleetData>): string[] {
       : [
           'Registered instances also hold a lease of 15 s with a key. The [full results](benchmarks/fleet.md#registered-instances) describe each scenario, and name its command.',
           summaryTable(records),
+          `Measured with ${buildsOf([], records)}.`,
           ...doubtsAboutScenarios(records),
         ]),
   ];
