@@ -151,6 +151,7 @@ export class Cluster {
   }
 
   remove(): void {
+    for (const region of this.regions) region.remove();
     removeTestDirectory(this.folder);
   }
 

@@ -280,6 +280,8 @@ export class Region {
   }
 
   remove(): void {
+    if (this.running.length > 0)
+      throw new Error(`stop ${this.name} before removing it, because its nodes still write files`);
     removeTestDirectory(this.folder);
   }
 }

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
+import { cleanedUp } from '../../harness/cleanup.ts';
 import { Region } from '../../harness/region.ts';
 import { until } from '../../harness/until.ts';
 
@@ -11,7 +12,7 @@ test('a node resumes its clients after a pause, and keeps working when others us
   const runner = () => ['sh', '-c', `ulimit -n ${openFilesMax} && exec "$@"`, 'sh'];
   // The journal must open new files during the test.
   const region = await Region.start({ nodes: 1, runner, settings: { journalFileBytes: 1_024 * 1_024 } });
-  onTestFinished(() => region.remove());
+  cleanedUp(region);
   const node = region.node('n1');
   const fleet = await Promise.all(Array.from({ length: 20 }, () => connect({ endpoints: [node.clientUrl] })));
   onTestFinished(() => void fleet.map((db) => db.close()));
