@@ -169,10 +169,10 @@ export class Upgrade {
       const isBinding = clusterVersion.isOrdered || clusterVersion.release <= lineage;
       if (isBinding && 2 * able.length > config.voters.length) versions.raise(clusterVersion);
     }
+    const known = new Set([this.#turn.options.region, ...others]);
     const isNewToo = (region: RegionId): boolean => {
       const other = regionVersions.of(region);
-      const isKnown = (named: RegionId): boolean => named === this.#turn.options.region || others.includes(named);
-      return (other?.lineage ?? 0) >= lineage && other?.roster?.regions.every(isKnown) === true;
+      return (other?.lineage ?? 0) >= lineage && other?.roster?.regions.every((named) => known.has(named)) === true;
     };
     if (others.every(isNewToo)) versions.raise({ release: lineage, isOrdered: false });
   }

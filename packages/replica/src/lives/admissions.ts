@@ -77,6 +77,12 @@ export class Admissions {
     if (own === undefined || (other.isHeard && (isOutranked || !this.isUp(other.region)))) this.#set(other);
   }
 
+  /** True if {@link follow} would learn nothing from this admission. */
+  agreesWith({ region, life, rank }: AdmittedLife): boolean {
+    const own = this.#byRegion.get(region);
+    return own?.life === life && own.rank >= rank;
+  }
+
   /** Takes the table of this region's leader. */
   replace(all: readonly AdmittedLife[]): void {
     for (const region of this.#byRegion.keys()) if (!all.some((one) => one.region === region)) this.forget(region);

@@ -196,7 +196,8 @@ export class RegionLives {
     for (const reporter of this.#decides ? regions.keys() : []) {
       if (!links.heartbeats.isFresh(reporter)) continue;
       for (const other of links.beats.copies.of(reporter)?.items.lives ?? [])
-        if (observed.has(other.region) && mayAdmit(other.region, other.life)) admissions.follow(other);
+        if (!admissions.agreesWith(other) && observed.has(other.region) && mayAdmit(other.region, other.life))
+          admissions.follow(other);
     }
   }
 

@@ -8,7 +8,7 @@ export interface BeatCopy {
   readonly beat: Beat;
   readonly atMs: number;
   readonly items: BeatItems;
-  /** The same object for as long as the report does not change. */
+  /** The same object for as long as its own fields do not change. */
   readonly heartbeat: Heartbeat;
 }
 
@@ -56,6 +56,7 @@ export function completeBeat({ beat, items, heartbeat }: BeatCopy): Beat {
 
 function merged(known: BeatCopy | undefined, beat: Beat): Pick<BeatCopy, 'items' | 'heartbeat'> | null {
   const items = { ...known?.items, ...beat.items };
+  if (known !== undefined && !changesHeartbeat(beat)) return { items, heartbeat: known.heartbeat };
   const { origin, digest, nodes = [], regions = [] } = items;
   if (origin === undefined || digest === undefined) return null;
   const byOrigin: Map<ReplicaId, OriginPosition> = new Map();
@@ -63,4 +64,8 @@ function merged(known: BeatCopy | undefined, beat: Beat): Pick<BeatCopy, 'items'
     byOrigin.set(position.origin, position);
   const positions = [...byOrigin.values()];
   return { items, heartbeat: { kind: 'heartbeat', origin, positions, digest, wallMs: beat.wallMs, nodes, regions } };
+}
+
+function changesHeartbeat({ positions, items }: Beat): boolean {
+  return positions.length > 0 || (items.origin ?? items.digest ?? items.nodes ?? items.regions) !== undefined;
 }

@@ -190,8 +190,10 @@ export class Beats {
     const { roles: known = noRoles } = state.header;
     const roles = unrecordedSetting(known, turn.options) === null ? known : undefined;
     const { voterRecord: voters, lives } = this;
-    const slowLinks = turn.liveness.ownSlowLinks;
-    const ofRegion = id === 0 ? { nodes, regions, voters, lives, roles, slowLinks, ...turn.routes.report() } : {};
+    const ofRegion =
+      id === 0
+        ? { nodes, regions, voters, lives, roles, slowLinks: turn.liveness.report(), ...turn.routes.report() }
+        : {};
     const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));

@@ -72,8 +72,8 @@ export class RegionLinks {
   /** How many times in a row a region's digest has differed at equal positions. */
   readonly #mismatchCounts: Map<RegionId, number> = new Map();
   /**
-   * Each region's last heartbeat whose directory held no news, with the nodes that were recorded for the region then. Idle
-   * beats repeat the same object, so they skip the comparison of all regions.
+   * Each region's last heartbeat whose directory held no news, with the nodes that were recorded for the region then. Beats
+   * keep the same lists until the directory changes, so they skip the comparison of all regions.
    */
   readonly #settledDirectories: Map<
     RegionId,
@@ -481,8 +481,9 @@ export class RegionLinks {
     const { state, proposals, turn } = this.#partition;
     const { region, urls, evicted, changedAt } = record;
     const settled = this.#settledDirectories.get(region);
-    if (settled?.nodes === record.nodes && settled.heartbeat === heartbeat) return;
     const { nodes, regions } = heartbeat;
+    if (settled?.nodes === record.nodes && settled.heartbeat.nodes === nodes && settled.heartbeat.regions === regions)
+      return;
     let isSettled = JSON.stringify(nodes) === JSON.stringify(record.nodes);
     if (!isSettled) proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes, evicted, changedAt });
     for (const reported of regions) {

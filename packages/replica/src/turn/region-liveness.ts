@@ -9,6 +9,8 @@ export type SlowLinks = Map<RegionId, number>;
 const allowanceMsMin = 1_000;
 /** A smaller relative change of an allowance is not reported, so that jitter creates no traffic. */
 const allowanceTolerance = 0.25;
+/** A report lists all slow links, so the next one waits this long for each of them. Its cost per second is then constant. */
+const reportPauseMsPerLink = 250;
 /** A region counts as congested for this long after its last data. */
 export const congestedMs = 1_000;
 
@@ -26,6 +28,7 @@ export class RegionLiveness {
   readonly #relays: Map<RegionId, readonly RegionId[]> = new Map();
   /** When data last excused the missing beats of each region. */
   readonly #dataMs: Map<RegionId, number> = new Map();
+  #report: { readonly links: SlowLinks; readonly untilMs: number } | null = null;
 
   constructor(turn: { readonly now: Now; readonly options: ReplicaOptions }) {
     this.#turn = turn;
@@ -42,23 +45,38 @@ export class RegionLiveness {
     measured.atMs = now.monoMs;
     measured.estimate.record(Math.max(0, now.monoMs - sentMs));
     const allowanceMs = Math.round(measured.estimate.allowanceMs);
-    const reportedMs = this.ownSlowLinks.get(region);
+    const knownMs = this.#ownSlowLinks.get(region);
     const isSettled =
-      reportedMs === undefined
+      knownMs === undefined
         ? allowanceMs < allowanceMsMin
-        : Math.abs(allowanceMs - reportedMs) <= allowanceTolerance * reportedMs;
+        : Math.abs(allowanceMs - knownMs) <= allowanceTolerance * knownMs;
     if (isSettled) return;
-    const links = new Map(this.ownSlowLinks).set(region, allowanceMs);
+    const links = new Map(this.#ownSlowLinks).set(region, allowanceMs);
     if (allowanceMs < allowanceMsMin) links.delete(region);
     this.#slowLinks.set(options.region, links);
+    // With the reported allowance, other nodes could take so slow a region for dead.
+    if (allowanceMs > Math.max(regionDownAfterMs, 2 * (this.#report?.links.get(region) ?? 0))) this.#report = null;
   }
 
   clearMeasurements(): void {
     this.#measured.clear();
+    this.#report = null;
     this.#slowLinks.set(this.#turn.options.region, new Map());
   }
 
-  get ownSlowLinks(): SlowLinks {
+  /**
+   * This region's slow links, for its beats. Among dozens of links, one has nearly always changed. If every beat
+   * therefore carried the whole list, that work on busy nodes would make the round trips vary even more.
+   */
+  report(): SlowLinks {
+    const { monoMs } = this.#turn.now;
+    const links = this.#ownSlowLinks;
+    if (this.#report === null || (this.#report.links !== links && monoMs >= this.#report.untilMs))
+      this.#report = { links, untilMs: monoMs + links.size * reportPauseMsPerLink };
+    return this.#report.links;
+  }
+
+  get #ownSlowLinks(): SlowLinks {
     return this.#slowLinks.get(this.#turn.options.region) as SlowLinks;
   }
 
