@@ -63,8 +63,7 @@ export async function measureMatrix(
           try {
             // Later loads share most of their code with the first, which is compiled by then.
             const primeMs = options.primeSeconds * (load === loads[0] ? 1_000 : 400);
-            if (run.kind === 'closed' && primeMs > 0)
-              for (const measured of running) await warmUp(measured, run, primeMs);
+            if (run.kind === 'closed' && primeMs > 0) await warmUp(running, run, { ms: primeMs });
             const series = await interleaved(running, run, { rounds: options.rounds, say });
             results.push({ ...load, valueBytes, keys, nodes: options.nodes, series });
           } catch (error) {

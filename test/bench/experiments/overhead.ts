@@ -1,10 +1,11 @@
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { skerrySystem } from '../clusters/skerry.ts';
 import type { Flags } from '../flags.ts';
-import type { Run } from '../generator.ts';
+import type { ClosedRun } from '../generator.ts';
 import { MeasuredSystem, type Measurement } from '../lib/measured-system.ts';
 import { interleaved } from '../lib/rounds.ts';
 import { ratioByPairs, spreadOf } from '../lib/statistics.ts';
+import { warmUp } from '../lib/warm-up.ts';
 
 /** The share of the consistent sets per second that must remain with each feature. */
 const keptMin = { history: 0.85, schemas: 0.95, rules: 0.95 };
@@ -34,8 +35,8 @@ async function measureHistory(flags: Flags, { directory, folder, say }: Context)
       const system = skerrySystem(id, directory, { partitions: flags.partitions, settings: { history: id === 'on' } });
       running.push(await start({ ...system, label: `History ${id}` }, flags, folder));
     }
-    await interleaved(running, runOf(flags, flags.primeSeconds), { rounds: 1, say });
-    const measured = await interleaved(running, runOf(flags, flags.seconds), { rounds: flags.rounds, say });
+    await warmUp(running, runOf(flags), { ms: 1_000 * flags.primeSeconds });
+    const measured = await interleaved(running, runOf(flags), { rounds: flags.rounds, say });
     const roundsOf = (id: string): readonly Measurement[] => measured.find(({ system }) => system === id)?.rounds ?? [];
     return { off: roundsOf('off'), on: roundsOf('on') };
   } finally {
@@ -61,7 +62,7 @@ async function measurePatterns(
   };
   const system = await start({ ...plain, start: startAndLocate }, flags, folder);
   try {
-    await interleaved([system], runOf(flags, flags.primeSeconds), { rounds: 1, say });
+    await warmUp([system], runOf(flags), { ms: 1_000 * flags.primeSeconds });
     const measured: Record<'off' | 'on', Measurement[]> = { off: [], on: [] };
     let state: 'off' | 'on' = 'off';
     for (let turn = 0; turn < 2 * flags.rounds; turn++) {
@@ -70,7 +71,7 @@ async function measurePatterns(
         await changePatterns(feature, url, state === 'on' ? 'PUT' : 'DELETE');
         say(`The ${feature} are ${state}`);
       }
-      const [series] = await interleaved([system], runOf(flags, flags.seconds), { rounds: 1, say });
+      const [series] = await interleaved([system], runOf(flags), { rounds: 1, say });
       measured[state].push(...(series?.rounds ?? []));
     }
     return measured;
@@ -101,7 +102,7 @@ function start(system: SystemUnderTest, { nodes, profile }: Flags, folder: strin
   return MeasuredSystem.start(system, { nodes, folder, profileFolder: profile, connections: 1, quietMsMax: 2_000 });
 }
 
-function runOf(flags: Flags, seconds: number): Run {
+function runOf(flags: Flags): ClosedRun {
   return {
     workload: 'set',
     kind: 'closed',
@@ -110,7 +111,7 @@ function runOf(flags: Flags, seconds: number): Run {
     valueBytes: flags.valueBytes[0] ?? 256,
     inFlight: flags.inFlight[0] ?? 256,
     warmUpMs: flags.warmUpSeconds * 1_000,
-    measureMs: seconds * 1_000,
+    measureMs: flags.seconds * 1_000,
     seed: 1,
   };
 }

@@ -42,7 +42,7 @@ export async function withFiveNodes<T>(
 ): Promise<T> {
   const measured = await MeasuredSystem.startFilled(system, { ...load, nodes: 5, connections: 8, folder });
   try {
-    await warmUp(measured, saturating, primeMs);
+    await warmUp([measured], saturating, { ms: primeMs });
     return await use(measured);
   } finally {
     await measured.stop();

@@ -192,7 +192,7 @@ async function reads(stage: Stage, { scenario, instances: keys, seconds, warmUpS
   const load = { workload: 'get', keys, valueBytes: 256, distribution: 'uniform', seed: 1, inFlight: 256 } as const;
   const run: ClosedRun = { kind: 'closed', ...load, warmUpMs: 200, measureMs: 1_000 * seconds };
   await measured.fill(keys, run.valueBytes);
-  await warmUp(measured, run, 1_000 * warmUpSeconds);
+  await warmUp([measured], run, { ms: 1_000 * warmUpSeconds });
   await measured.fill(1, run.valueBytes);
   return stage.phase(scenario, async () => {
     const measurement = (await measured.measureNow(run))?.[0];

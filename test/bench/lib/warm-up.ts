@@ -1,17 +1,39 @@
 import type { ClosedRun } from '../generator.ts';
 import type { MeasuredSystem, Measurement } from './measured-system.ts';
+import type { RoundOptions } from './rounds.ts';
 
-const coldMs = 1_000;
+const turnMs = 1_000;
 
 /**
- * Applies the load for `ms`, so that V8 has optimized the nodes and the client. A system without Node has no such
- * compiler and gets only the first second. Resolves to that first second, or to null if the system lacks the call.
+ * Applies the load to each system for `ms`, so that V8 has optimized the nodes and the client. A system without Node has no such
+ * compiler and gets only the first second. Resolves to the first second of each system that has the call, by its ID.
+ *
+ * The systems take turns. A cluster that rested during the whole warm-up of another would be slower in the first rounds.
  */
-export async function warmUp(measured: MeasuredSystem, run: ClosedRun, ms: number): Promise<Measurement | null> {
-  const cold = (await measured.measureNow({ ...run, warmUpMs: 0, measureMs: coldMs }))?.[0] ?? null;
-  const { goGenerator, runsOnNode = false } = measured.system;
-  if (cold !== null && ms > coldMs && (runsOnNode || goGenerator === undefined))
-    await measured.measureNow({ ...run, warmUpMs: 0, measureMs: ms - coldMs });
-  await measured.quiet();
-  return cold;
+export async function warmUp(
+  systems: readonly MeasuredSystem[],
+  load: ClosedRun | ((system: MeasuredSystem) => ClosedRun),
+  { ms, onFailure }: { readonly ms: number } & Pick<RoundOptions, 'onFailure'>,
+): Promise<Map<string, Measurement>> {
+  const colds = new Map<string, Measurement>();
+  const turn = async (measured: MeasuredSystem, measureMs: number): Promise<void> => {
+    const { id } = measured.system;
+    const run = typeof load === 'function' ? load(measured) : load;
+    try {
+      const measurement = (await measured.measureNow({ ...run, warmUpMs: 0, measureMs }))?.[0];
+      if (measurement !== undefined && !colds.has(id)) colds.set(id, measurement);
+      if (systems.length > 1) await measured.quiet();
+    } catch (error) {
+      if (onFailure === undefined) throw error;
+      colds.delete(id);
+      onFailure(id, error);
+    }
+  };
+  for (const measured of systems) await turn(measured, turnMs);
+  const compiling = systems.filter(({ system }) => system.runsOnNode === true || system.goGenerator === undefined);
+  const stepMs = compiling.length > 1 ? turnMs : ms;
+  for (let leftMs = ms - turnMs; leftMs > 0; leftMs -= stepMs)
+    for (const measured of compiling) if (colds.has(measured.system.id)) await turn(measured, Math.min(stepMs, leftMs));
+  if (systems.length === 1) await systems[0]?.quiet();
+  return colds;
 }

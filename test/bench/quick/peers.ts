@@ -30,15 +30,10 @@ export async function measurePeers(options: QuickOptions, { findings, series }: 
       const ids = ofLoad.flatMap(sidesOf);
       const run = closedRun(options, { workload, inFlight });
       say(`${workload}, ${inFlight} in flight`);
-      const colds = new Map<string, Measurement>();
-      for (const [id, measured] of running) {
-        if (!ids.includes(id)) continue;
-        // Later loads share most of their code with the first, which is compiled by then.
-        const primeMs = options.primeMs / (index === 0 ? 1 : 3);
-        const cold = await warmUp(measured, run, primeMs).catch((error: unknown) => fail(id, error));
-        if (cold) colds.set(id, cold);
-      }
-      const participants = [...running.values()].filter(({ system }) => colds.has(system.id));
+      const sides = [...running.values()].filter(({ system }) => ids.includes(system.id));
+      // Later loads share most of their code with the first, which is compiled by then.
+      const colds = await warmUp(sides, run, { ms: options.primeMs / (index === 0 ? 1 : 3), onFailure: fail });
+      const participants = sides.filter(({ system }) => colds.has(system.id));
       const found = await interleaved(participants, run, { ...options, onFailure: fail });
       series[name] = found;
       const shown = found.map((one): Shown => ({ ...one, cold: colds.get(one.system) as Measurement }));

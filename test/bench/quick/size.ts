@@ -12,19 +12,20 @@ const manyKeys = 1_000_000;
 export async function measureSize(options: QuickOptions, { findings, series }: Collected): Promise<void> {
   const { skerry, folder, primeMs, say } = options;
   const running: MeasuredSystem[] = [];
-  const start = async (id: string, keys: number, warmUpMs: number): Promise<MeasuredSystem> => {
+  const start = async (id: string, keys: number): Promise<MeasuredSystem> => {
     say(`Starting ${id} with ${keys} keys…`);
     const measured = await MeasuredSystem.startFilled({ ...skerry, id }, { ...defaultLoad, keys, nodes: 3, folder });
     running.push(measured);
-    await warmUp(measured, closedRun(options, { keys }), warmUpMs);
     return measured;
   };
   try {
-    const resting = await start('skerry-idle', defaultLoad.keys, primeMs / 3);
+    const resting = await start('skerry-idle', defaultLoad.keys);
+    await warmUp([resting], closedRun(options, {}), { ms: primeMs / 3 });
     const lastCallMs = performance.now();
-    const large = await start(`skerry-${manyKeys}`, manyKeys, primeMs);
-    const small = await start(`skerry-${defaultLoad.keys}`, defaultLoad.keys, primeMs);
+    const large = await start(`skerry-${manyKeys}`, manyKeys);
+    const small = await start(`skerry-${defaultLoad.keys}`, defaultLoad.keys);
     const runOf = (measured: MeasuredSystem) => closedRun(options, measured === large ? { keys: manyKeys } : {});
+    await warmUp([large, small], runOf, { ms: primeMs });
     const [many, few] = (await interleaved([large, small], runOf, options)) as [Series, Series];
     series['set-with-size'] = [many, few];
     const rates = ({ rounds }: Series): number[] => rounds.map(({ perSecond }) => perSecond);
