@@ -10,11 +10,12 @@ const heapOption = /--max[-_](?:old[-_]space|heap)[-_]size/;
  * `execve`. The workers then get a smaller share.
  */
 export function fitHeapToMemoryLimit(): void {
-  const { execve } = process as { execve?: (file: string, args: readonly string[]) => void };
+  const { execve } = process as { execve?: (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => void };
   const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''];
   if (execve === undefined || process.platform !== 'linux' || process.channel !== undefined) return;
   if (given.some((option) => heapOption.test(option))) return;
   const options = heapOptions(nodeMemory());
-  if (options.length > 0)
-    execve(process.execPath, [process.argv0, ...options, ...process.execArgv, ...process.argv.slice(1)]);
+  if (options.length === 0) return;
+  // Before Node.js 22.21.1 and 24.10, the default is an empty environment, which would drop the token and the TLS settings.
+  execve(process.execPath, [process.argv0, ...options, ...process.execArgv, ...process.argv.slice(1)], process.env);
 }
