@@ -181,7 +181,7 @@ importers:
     devDependencies:
       '@skerry/api':
         specifier: workspace:*
-        version: link:../../packages/api
+        version: link:../../packages/store/api
       rolldown:
         specifier: 'catalog:'
         version: 1.2.19
@@ -198,55 +198,55 @@ importers:
         specifier: 'catalog:'
         version: 2.9.1
 
-  packages/api:
+  packages/store/api:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
 
-  packages/base: {}
+  packages/shared/base: {}
 
-  packages/checkers:
+  packages/verification/checkers:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
 
-  packages/cli:
+  packages/apps/cli:
     dependencies:
       '@peculiar/x509':
         specifier: 'catalog:'
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/checkers':
         specifier: workspace:*
-        version: link:../checkers
+        version: link:../../verification/checkers
       '@skerry/client':
         specifier: workspace:*
-        version: link:../client
+        version: link:../../store/client
       '@skerry/config':
         specifier: workspace:*
-        version: link:../config
+        version: link:../../delivery/config
       '@skerry/delivery':
         specifier: workspace:*
-        version: link:../delivery
+        version: link:../../delivery/delivery
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../protocol
+        version: link:../../store/protocol
       '@skerry/recipes':
         specifier: workspace:*
-        version: link:../recipes
+        version: link:../../store/recipes
       '@skerry/server':
         specifier: workspace:*
         version: link:../server
       '@skerry/sockets':
         specifier: workspace:*
-        version: link:../sockets
+        version: link:../../shared/sockets
       '@skerry/storage-lmdb':
         specifier: workspace:*
-        version: link:../storage-lmdb
+        version: link:../../store/storage-lmdb
       age-encryption:
         specifier: 'catalog:'
         version: 0.3.1
@@ -276,11 +276,11 @@ importers:
         specifier: 'catalog:'
         version: 15.0.3
 
-  packages/client:
+  packages/store/client:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt
@@ -289,44 +289,44 @@ importers:
         version: link:../protocol
       '@skerry/sockets':
         specifier: workspace:*
-        version: link:../sockets
+        version: link:../../shared/sockets
       ws:
         specifier: 'catalog:'
         version: 8.23.0
 
-  packages/config:
+  packages/delivery/config:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/client':
         specifier: workspace:*
-        version: link:../client
+        version: link:../../store/client
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../protocol
+        version: link:../../store/protocol
     devDependencies:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
 
-  packages/console:
+  packages/apps/console:
     dependencies:
       '@skerry/client':
         specifier: workspace:*
-        version: link:../client
+        version: link:../../store/client
       '@skerry/crdt':
         specifier: workspace:*
-        version: link:../crdt
+        version: link:../../store/crdt
       '@skerry/delivery':
         specifier: workspace:*
-        version: link:../delivery
+        version: link:../../delivery/delivery
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../protocol
+        version: link:../../store/protocol
       '@skerry/recipes':
         specifier: workspace:*
-        version: link:../recipes
+        version: link:../../store/recipes
     devDependencies:
       '@zag-js/preact':
         specifier: 'catalog:'
@@ -353,44 +353,44 @@ importers:
         specifier: 'catalog:'
         version: 8.3.8(@types/node@20.19.43)(yaml@2.9.1)
 
-  packages/consul:
+  packages/store/consul:
     dependencies:
       '@skerry/api':
         specifier: workspace:*
         version: link:../api
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/sockets':
         specifier: workspace:*
-        version: link:../sockets
+        version: link:../../shared/sockets
       lossless-json:
         specifier: 'catalog:'
         version: 4.3.3
 
-  packages/crdt:
+  packages/store/crdt:
     dependencies:
       '@automerge/automerge':
         specifier: 'catalog:'
         version: 3.5.0
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
 
-  packages/delivery:
+  packages/delivery/delivery:
     dependencies:
       '@noble/hashes':
         specifier: 'catalog:'
         version: 2.5.1
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/client':
         specifier: workspace:*
-        version: link:../client
+        version: link:../../store/client
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../protocol
+        version: link:../../store/protocol
       '@skerry/schemas':
         specifier: workspace:*
         version: link:../schemas
@@ -398,17 +398,17 @@ importers:
         specifier: 'catalog:'
         version: 7.0.18
 
-  packages/etcd:
+  packages/store/etcd:
     dependencies:
       '@skerry/api':
         specifier: workspace:*
         version: link:../api
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/sockets':
         specifier: workspace:*
-        version: link:../sockets
+        version: link:../../shared/sockets
       protobufjs:
         specifier: 'catalog:'
         version: 8.8.1
@@ -417,22 +417,22 @@ importers:
         specifier: 'catalog:'
         version: 1.1.2
 
-  packages/link-direct:
+  packages/store/link-direct:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/replica':
         specifier: workspace:*
         version: link:../replica
       '@skerry/sockets':
         specifier: workspace:*
-        version: link:../sockets
+        version: link:../../shared/sockets
       ws:
         specifier: 'catalog:'
         version: 8.23.0
 
-  packages/link-nats:
+  packages/store/link-nats:
     dependencies:
       '@nats-io/jetstream':
         specifier: 'catalog:'
@@ -442,19 +442,19 @@ importers:
         version: 3.4.0
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/replica':
         specifier: workspace:*
         version: link:../replica
 
-  packages/protocol:
+  packages/store/protocol:
     dependencies:
       '@skerry/api':
         specifier: workspace:*
         version: link:../api
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3
@@ -462,29 +462,29 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
 
-  packages/raft:
+  packages/store/raft:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
 
-  packages/recipes:
+  packages/store/recipes:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/client':
         specifier: workspace:*
         version: link:../client
 
-  packages/replica:
+  packages/store/replica:
     dependencies:
       '@skerry/api':
         specifier: workspace:*
         version: link:../api
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt
@@ -492,14 +492,14 @@ importers:
         specifier: workspace:*
         version: link:../raft
 
-  packages/schemas:
+  packages/delivery/schemas:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../protocol
+        version: link:../../store/protocol
       ajv:
         specifier: 'catalog:'
         version: 8.20.0
@@ -516,41 +516,41 @@ importers:
         specifier: 'catalog:'
         version: 2.9.1
 
-  packages/server:
+  packages/apps/server:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/consul':
         specifier: workspace:*
-        version: link:../consul
+        version: link:../../store/consul
       '@skerry/crdt':
         specifier: workspace:*
-        version: link:../crdt
+        version: link:../../store/crdt
       '@skerry/etcd':
         specifier: workspace:*
-        version: link:../etcd
+        version: link:../../store/etcd
       '@skerry/link-direct':
         specifier: workspace:*
-        version: link:../link-direct
+        version: link:../../store/link-direct
       '@skerry/link-nats':
         specifier: workspace:*
-        version: link:../link-nats
+        version: link:../../store/link-nats
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../protocol
+        version: link:../../store/protocol
       '@skerry/replica':
         specifier: workspace:*
-        version: link:../replica
+        version: link:../../store/replica
       '@skerry/schemas':
         specifier: workspace:*
-        version: link:../schemas
+        version: link:../../delivery/schemas
       '@skerry/sockets':
         specifier: workspace:*
-        version: link:../sockets
+        version: link:../../shared/sockets
       '@skerry/storage-lmdb':
         specifier: workspace:*
-        version: link:../storage-lmdb
+        version: link:../../store/storage-lmdb
       fastify:
         specifier: 'catalog:'
         version: 5.12.8
@@ -573,43 +573,43 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
 
-  packages/simulator:
+  packages/verification/simulator:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/checkers':
         specifier: workspace:*
         version: link:../checkers
       '@skerry/client':
         specifier: workspace:*
-        version: link:../client
+        version: link:../../store/client
       '@skerry/config':
         specifier: workspace:*
-        version: link:../config
+        version: link:../../delivery/config
       '@skerry/crdt':
         specifier: workspace:*
-        version: link:../crdt
+        version: link:../../store/crdt
       '@skerry/delivery':
         specifier: workspace:*
-        version: link:../delivery
+        version: link:../../delivery/delivery
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../protocol
+        version: link:../../store/protocol
       '@skerry/raft':
         specifier: workspace:*
-        version: link:../raft
+        version: link:../../store/raft
       '@skerry/recipes':
         specifier: workspace:*
-        version: link:../recipes
+        version: link:../../store/recipes
       '@skerry/replica':
         specifier: workspace:*
-        version: link:../replica
+        version: link:../../store/replica
       '@skerry/server':
         specifier: workspace:*
-        version: link:../server
+        version: link:../../apps/server
 
-  packages/sockets:
+  packages/shared/sockets:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
@@ -621,11 +621,11 @@ importers:
         specifier: 'catalog:'
         version: 8.23.0
 
-  packages/storage-lmdb:
+  packages/store/storage-lmdb:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
-        version: link:../base
+        version: link:../../shared/base
       '@skerry/replica':
         specifier: workspace:*
         version: link:../replica
@@ -652,34 +652,34 @@ importers:
         version: 1.23.0(@openfeature/core@1.12.0)
       '@skerry/base':
         specifier: workspace:*
-        version: link:../packages/base
+        version: link:../packages/shared/base
       '@skerry/checkers':
         specifier: workspace:*
-        version: link:../packages/checkers
+        version: link:../packages/verification/checkers
       '@skerry/cli':
         specifier: workspace:*
-        version: link:../packages/cli
+        version: link:../packages/apps/cli
       '@skerry/client':
         specifier: workspace:*
-        version: link:../packages/client
+        version: link:../packages/store/client
       '@skerry/link-nats':
         specifier: workspace:*
-        version: link:../packages/link-nats
+        version: link:../packages/store/link-nats
       '@skerry/protocol':
         specifier: workspace:*
-        version: link:../packages/protocol
+        version: link:../packages/store/protocol
       '@skerry/recipes':
         specifier: workspace:*
-        version: link:../packages/recipes
+        version: link:../packages/store/recipes
       '@skerry/replica':
         specifier: workspace:*
-        version: link:../packages/replica
+        version: link:../packages/store/replica
       '@skerry/server':
         specifier: workspace:*
-        version: link:../packages/server
+        version: link:../packages/apps/server
       '@skerry/storage-lmdb':
         specifier: workspace:*
-        version: link:../packages/storage-lmdb
+        version: link:../packages/store/storage-lmdb
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
@@ -757,25 +757,25 @@ importers:
         version: 3.4.0
       '@skerry/api':
         specifier: workspace:*
-        version: link:../../packages/api
+        version: link:../../packages/store/api
       '@skerry/base':
         specifier: workspace:*
-        version: link:../../packages/base
+        version: link:../../packages/shared/base
       '@skerry/cli':
         specifier: workspace:*
-        version: link:../../packages/cli
+        version: link:../../packages/apps/cli
       '@skerry/client':
         specifier: workspace:*
-        version: link:../../packages/client
+        version: link:../../packages/store/client
       '@skerry/raft':
         specifier: workspace:*
-        version: link:../../packages/raft
+        version: link:../../packages/store/raft
       '@skerry/replica':
         specifier: workspace:*
-        version: link:../../packages/replica
+        version: link:../../packages/store/replica
       '@skerry/simulator':
         specifier: workspace:*
-        version: link:../../packages/simulator
+        version: link:../../packages/verification/simulator
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

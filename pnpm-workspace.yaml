@@ -1,5 +1,5 @@
 packages:
-  - packages/*
+  - packages/*/*
   - infra/generate
   - infra/pack
   - test

@@ -84,17 +84,17 @@ const system: Options = {
 };
 /** Loading and optimizing the server and the CLI takes longer than most of these files, so they share their processes. */
 const sharing = [
-  'packages/server/src/**/*.system.test.ts',
+  'packages/apps/server/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
-  'packages/cli/src/{{agent,backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
+  'packages/apps/cli/src/{{agent,backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
   'test/integration/{agent,chart,cli,deploy,errors,faults,http,link-nats,monitoring,region,schemas,secure,storage,versions}/!(login).system.test.ts',
-  'packages/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
+  'packages/store/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
 ];
 
 /** `vi.mock` cannot replace an import of a compiled module, so these files always run on the sources. */
 const mocking = [
-  'packages/sockets/src/dns/slow-dns.system.test.ts',
-  'packages/storage-lmdb/src/folder-lock.system.test.ts',
+  'packages/shared/sockets/src/dns/slow-dns.system.test.ts',
+  'packages/store/storage-lmdb/src/folder-lock.system.test.ts',
 ];
 
 /** The commands in `infra/lib` set this, and count the tests in that file. */

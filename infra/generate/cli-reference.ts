@@ -1,7 +1,7 @@
-import { withConnection, withDeadline, withWaitRegions } from '../../packages/cli/src/session/command.ts';
-import { sharedGroups } from '../../packages/cli/src/session/help.ts';
-import { buildProgram } from '../../packages/cli/src/program.ts';
-import { testTerminal } from '../../packages/cli/src/testing/test-terminal.ts';
+import { withConnection, withDeadline, withWaitRegions } from '../../packages/apps/cli/src/session/command.ts';
+import { sharedGroups } from '../../packages/apps/cli/src/session/help.ts';
+import { buildProgram } from '../../packages/apps/cli/src/program.ts';
+import { testTerminal } from '../../packages/apps/cli/src/testing/test-terminal.ts';
 
 type Command = Awaited<ReturnType<typeof buildProgram>>;
 type Option = Command['options'][number];

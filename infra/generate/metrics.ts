@@ -1,5 +1,5 @@
-import { agentMetricHelp } from '../../packages/cli/src/agent/metric-help.ts';
-import { metricGroups } from '../../packages/server/src/admin/metric-help.ts';
+import { agentMetricHelp } from '../../packages/apps/cli/src/agent/metric-help.ts';
+import { metricGroups } from '../../packages/apps/server/src/admin/metric-help.ts';
 
 /** The text of `docs/metrics.md`. */
 export function describeMetrics(): string {

@@ -1,4 +1,4 @@
-import { manifestJsonSchema } from '../../packages/delivery/src/manifest/options.ts';
+import { manifestJsonSchema } from '../../packages/delivery/delivery/src/manifest/options.ts';
 import { benchmarkPages, headlineFigures, performanceSections, targetSections } from './benchmarks.ts';
 import { describeCommands, loadProgram } from './cli-reference.ts';
 import { describeErrors } from './errors.ts';
@@ -17,8 +17,8 @@ export async function pagesOf(files: Files): Promise<Page[]> {
     { path: 'docs/metrics.md', render: describeMetrics },
     { path: 'docs/settings.md', render: describeSettings },
     { path: 'manifest.schema.json', render: () => `${JSON.stringify(manifestJsonSchema(), null, 2)}\n` },
-    { path: 'packages/protocol/src/hot-codecs.ts', render: writeHotCodecs },
-    sectionOf('packages/protocol/README.md', describeLayouts),
+    { path: 'packages/store/protocol/src/hot-codecs.ts', render: writeHotCodecs },
+    sectionOf('packages/store/protocol/README.md', describeLayouts),
     sectionOf('README.md', () => headlineFigures(files)),
     sectionOf('docs/performance.md', () => performanceSections(files)),
     sectionOf('docs/internals/targets.md', () => targetSections(files)),

@@ -1,6 +1,6 @@
 import type { Operation } from '@skerry/api';
-import { isWrite } from '../../packages/protocol/src/codec.ts';
-import type { UnionField } from '../../packages/protocol/src/layout.ts';
+import { isWrite } from '../../packages/store/protocol/src/codec.ts';
+import type { UnionField } from '../../packages/store/protocol/src/layout.ts';
 import {
   answerLayout,
   clientControlLayout,
@@ -11,10 +11,10 @@ import {
   txnOperationLayout,
   valueChangeLayout,
   valueViewLayout,
-} from '../../packages/protocol/src/layouts.ts';
-import { operandLayout, stepLayout, stepResultLayout } from '../../packages/protocol/src/program-layouts.ts';
+} from '../../packages/store/protocol/src/layouts.ts';
+import { operandLayout, stepLayout, stepResultLayout } from '../../packages/store/protocol/src/program-layouts.ts';
 
-/** The message layouts in `packages/protocol/README.md`. */
+/** The message layouts in `packages/store/protocol/README.md`. */
 export function describeLayouts(): string {
   return [
     describeUnion('Client messages', clientControlLayout),

@@ -1,4 +1,4 @@
-import { describeConfig, type ConfigDescription } from '../../packages/server/src/config/config.ts';
+import { describeConfig, type ConfigDescription } from '../../packages/apps/server/src/config/config.ts';
 import { groupDescriptions } from './setting-groups.ts';
 
 /** The settings that nearly every deployment sets, in the order of the page. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { alone } from './alone.mjs';
 import { buildConsole } from './console.mjs';
 import { install } from './install.mjs';
+import { packageDirectories } from './packages.mjs';
 import { CommandError, root, run } from './process.mjs';
 import { runTsc } from './typescript.mjs';
 
@@ -48,13 +49,12 @@ function bundle() {
 
 /** Whether the bundle is newer than all that goes into it. */
 function isBundled() {
-  const packages = join(root, 'packages');
-  const parts = readdirSync(packages).flatMap((name) => [
-    join(packages, name, 'package.json'),
-    join(packages, name, 'dist', '.tsbuildinfo'),
-    ...['bin', 'guard'].flatMap((folder) => filesIn(join(packages, name, folder))),
+  const parts = packageDirectories().flatMap((directory) => [
+    join(directory, 'package.json'),
+    join(directory, 'dist', '.tsbuildinfo'),
+    ...['bin', 'guard'].flatMap((folder) => filesIn(join(directory, folder))),
   ]);
-  const page = join(packages, 'console', 'dist', '.built-from');
+  const page = join(root, 'packages', 'apps', 'console', 'dist', '.built-from');
   const inputs = [page, join(packing, '.tsbuildinfo'), join(root, 'node_modules', '.skerry-install'), ...parts];
   const bundledMs = timeOf(join(root, 'dist', 'bundled'));
   return inputs.every((file) => timeOf(file) < bundledMs);

@@ -92,7 +92,11 @@ async function sim(args) {
   await installAndBuild();
   // A simulation makes much short-lived garbage. A larger young generation saves a sixth of its time.
   const flags = ['--min-semi-space-size=32', '--max-semi-space-size=64'];
-  return run(process.execPath, [...flags, join(root, 'packages', 'simulator', 'bin', 'sim.mjs'), ...args]);
+  return run(process.execPath, [
+    ...flags,
+    join(root, 'packages', 'verification', 'simulator', 'bin', 'sim.mjs'),
+    ...args,
+  ]);
 }
 
 /** @type {Command} */

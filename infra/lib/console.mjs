@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { packageDirectories } from './packages.mjs';
 import { root, runTool } from './process.mjs';
 
-const folder = join(root, 'packages', 'console');
+const folder = join(root, 'packages', 'apps', 'console');
 const stampFile = join(folder, 'dist', '.built-from');
 /** What the page is made of: itself, and the client with what that needs. */
 const sources = ['console', 'client', 'delivery', 'schemas', 'recipes', 'protocol', 'api', 'crdt', 'base'];
@@ -12,7 +13,7 @@ const sources = ['console', 'client', 'delivery', 'schemas', 'recipes', 'protoco
 export async function buildConsole() {
   const stamp = fingerprint();
   if (existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) return 0;
-  const vite = join('..', 'packages', 'console', 'node_modules', 'vite', 'bin', 'vite.js');
+  const vite = join('..', 'packages', 'apps', 'console', 'node_modules', 'vite', 'bin', 'vite.js');
   const code = await runTool(vite, ['build', folder], { quiet: true });
   if (code === 0) writeFileSync(stampFile, stamp);
   return code;
@@ -20,7 +21,9 @@ export async function buildConsole() {
 
 function fingerprint() {
   const hash = createHash('sha256').update(readFileSync(join(root, 'pnpm-lock.yaml')));
-  const files = sources.flatMap((name) => filesBelow(join(root, 'packages', name, 'src')));
+  const files = packageDirectories()
+    .filter((directory) => sources.includes(basename(directory)))
+    .flatMap((directory) => filesBelow(join(directory, 'src')));
   for (const file of [...files, join(folder, 'index.html'), join(folder, 'vite.config.ts')]) {
     hash.update(`\0${file.slice(root.length)}\0`).update(readFileSync(file));
   }

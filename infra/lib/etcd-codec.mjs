@@ -2,8 +2,8 @@ import { readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CommandError, root, run } from './process.mjs';
 
-const generator = join(root, 'packages', 'etcd', 'codegen', 'generate.mjs');
-const codec = join(root, 'packages', 'etcd', 'src', 'generated', 'rpc.ts');
+const generator = join(root, 'packages', 'store', 'etcd', 'codegen', 'generate.mjs');
+const codec = join(root, 'packages', 'store', 'etcd', 'src', 'generated', 'rpc.ts');
 
 /**
  * Generates the codec of the etcd front end, unless it is newer than the generator, its definitions and the last install.

@@ -1,9 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { alone } from './alone.mjs';
 import { generateEtcdCodec } from './etcd-codec.mjs';
+import { packageDirectories } from './packages.mjs';
 import { cacheDirectory, CommandError, root, run } from './process.mjs';
 
 /** What the workspace has besides `packages`. */
@@ -55,8 +56,8 @@ async function installNow() {
 }
 
 function manifestFiles() {
-  const folders = [...readdirSync(join(root, 'packages')).map((name) => join('packages', name)), ...otherMembers];
-  const packages = folders.map((folder) => join(root, folder, 'package.json')).filter((file) => existsSync(file));
+  const folders = [...packageDirectories(), ...otherMembers.map((member) => join(root, member))];
+  const packages = folders.map((folder) => join(folder, 'package.json')).filter((file) => existsSync(file));
   return [...['pnpm-lock.yaml', 'pnpm-workspace.yaml', 'package.json'].map((name) => join(root, name)), ...packages];
 }
 

@@ -47,7 +47,7 @@ export function releaseParts() {
   /** @type {Record<string, Part>} */
   const parts = {
     seeds: ofFiles(
-      /^packages\/(?:raft|crdt|replica|simulator|checkers|client)\//,
+      /^packages\/\w+\/(?:raft|crdt|replica|simulator|checkers|client)\//,
       'more seeds and larger sizes in virtual time',
     ),
     properties: {

@@ -20,7 +20,7 @@ const testUsage = `usage: npm test [-- --all | PATH… [VITEST OPTION…]]
 Runs the core's unit tests, a test of each invariant, and the README's examples.
 
   --all    also run all other tests of CI, and skip those whose programs are missing
-  PATH…    run the tests of CI whose paths contain one of these, such as packages/raft`;
+  PATH…    run the tests of CI whose paths contain one of these, such as packages/store/raft`;
 
 /** Without these, vitest would run the timed files a second time, in the project `soak`. */
 const ciProjects = ['--project=virtual', '--project=system*'];

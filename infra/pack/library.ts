@@ -1,18 +1,19 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
-import { join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { rolldown } from 'rolldown';
 import { esmExternalRequirePlugin } from 'rolldown/plugins';
 import { parse } from 'yaml';
 import { loadAutomerge } from './automerge.ts';
 import type { BundledPackages } from './bundled-packages.ts';
+import { packageDirectory } from './package-directory.ts';
 import { Declarations } from './types.ts';
 
 /** WebAssembly, and the optional native accelerators of ws and msgpackr, which work without them. */
 const keptApart = ['@automerge/automerge', 'bufferutil', 'utf-8-validate', 'msgpackr-extract'];
 
 interface Code {
-  /** Directories in `packages`. Each becomes a file of the same name, and their common code goes into shared files. */
+  /** Packages of this repository, without their scope. Each becomes a file of the same name, and their common code goes into shared files. */
   readonly names: readonly string[];
   /** Packages of this repository that stay imports by name. */
   readonly apart: readonly string[];
@@ -28,7 +29,6 @@ export async function bundleCode(
   folder: string,
   { names, apart, forBrowsers, bundled }: Code,
 ): Promise<string[]> {
-  const packages = join(repository, 'packages');
   rmSync(folder, { recursive: true, force: true });
   const taken = new Set<string>();
   const isExternal = (id: string): boolean => {
@@ -37,7 +37,9 @@ export async function bundleCode(
   };
   for (const platform of forBrowsers ? (['node', 'browser'] as const) : (['node'] as const)) {
     const bundle = await rolldown({
-      input: Object.fromEntries(names.map((name) => [name, join(packages, name, 'dist', 'index.js')])),
+      input: Object.fromEntries(
+        names.map((name) => [name, join(packageDirectory(repository, name), 'dist', 'index.js')]),
+      ),
       platform,
       // Importing Node's modules spares the code `createRequire`, which breaks when an application bundles it as CommonJS.
       plugins: [
@@ -59,7 +61,7 @@ export async function bundleCode(
         if (!id.startsWith('node:') && !ownFiles.has(id)) taken.add(packageOf(id));
     }
   }
-  const declarations = new Declarations(packages, join(folder, 'types'), apart);
+  const declarations = new Declarations(repository, join(folder, 'types'), apart);
   for (const name of names) declarations.copyIndex(`@skerry/${name}`);
   return [...taken];
 }
@@ -99,7 +101,7 @@ export async function bundleLibrary(repository: string, library: Library): Promi
   const folder = join(repository, 'dist', name);
   mkdirSync(folder, { recursive: true });
   const taken = await bundleCode(repository, folder, { names: [name], apart: peers, forBrowsers });
-  const manifest = read(join(repository, 'packages', name, 'package.json'));
+  const manifest = read(join(packageDirectory(repository, name), 'package.json'));
   const { catalog: ranges } = parse(readFileSync(join(repository, 'pnpm-workspace.yaml'), 'utf8')) as {
     catalog: Record<string, string>;
   };
@@ -132,8 +134,8 @@ export async function bundleLibrary(repository: string, library: Library): Promi
     peerDependenciesMeta: Object.fromEntries(optional.map((each) => [each, { optional: true }])),
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
-  for (const file of ['LICENSE', join('packages', name, 'README.md'), ...files]) {
-    copyFileSync(join(repository, file), join(folder, file.split('/').at(-1) as string));
+  for (const file of ['LICENSE', join(packageDirectory(repository, name), 'README.md'), ...files]) {
+    copyFileSync(resolve(repository, file), join(folder, basename(file)));
   }
 }
 

@@ -15,7 +15,7 @@ const packagesApart = [/^lmdb($|\/)/, /^@automerge\/automerge($|\/)/];
  */
 export async function bundleProgram(repository: string, folder: string, bundled: BundledPackages): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
-  const cli = join(repository, 'packages', 'cli', 'dist');
+  const cli = join(repository, 'packages', 'apps', 'cli', 'dist');
   const programs = new Map([[join(cli, '..', 'bin', 'skerry.mjs'), 'skerry.cjs']]);
   const build = async (file: string, name: string, output: OutputOptions): Promise<void> => {
     const bundle = await rolldown({
@@ -54,12 +54,12 @@ export async function bundleProgram(repository: string, folder: string, bundled:
     if (name !== 'skerry.cjs')
       await build(file, basename(name, '.mjs'), { codeSplitting: false, format: 'esm', entryFileNames: '[name].mjs' });
   }
-  const consoleBuild = join(repository, 'packages', 'console', 'dist');
+  const consoleBuild = join(repository, 'packages', 'apps', 'console', 'dist');
   cpSync(join(consoleBuild, 'page'), join(folder, 'console'), { recursive: true });
   const consoleModules = JSON.parse(readFileSync(join(consoleBuild, 'modules.json'), 'utf8')) as string[];
   bundled.add(consoleModules.map((path) => resolve(consoleBuild, path)));
   // The etcd codec is generated from this package's definitions.
-  bundled.add([realpathSync(join(repository, 'packages', 'etcd', 'node_modules', 'etcd3', 'package.json'))]);
+  bundled.add([realpathSync(join(repository, 'packages', 'store', 'etcd', 'node_modules', 'etcd3', 'package.json'))]);
 }
 
 /** A node's parts are in `server.cjs` alone, which is loaded for all that is about `skerry server`. */

@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
+import { packageDirectory } from './package-directory.ts';
 
 /** A name, and the declaration file that declares it. */
 interface Declared {
@@ -15,14 +16,14 @@ const statement = /^(import|export)( type)? (?:(\*)|\{([^}]*)\}) from '([^']+)';
  * private packages nor the dependencies of those packages' other files.
  */
 export class Declarations {
-  readonly #packages: string;
+  readonly #repository: string;
   readonly #folder: string;
   /** Packages that stay imports by name. */
   readonly #apart: readonly string[];
   readonly #copied = new Set<string>();
 
-  constructor(packages: string, folder: string, apart: readonly string[]) {
-    this.#packages = packages;
+  constructor(repository: string, folder: string, apart: readonly string[]) {
+    this.#repository = repository;
     this.#folder = folder;
     this.#apart = apart;
   }
@@ -99,10 +100,11 @@ export class Declarations {
 
   #indexOf(name: string): string {
     const [, directory = '', ...subpath] = name.split('/');
-    return join(this.#packages, directory, 'dist', ...subpath, 'index.d.ts');
+    return join(packageDirectory(this.#repository, directory), 'dist', ...subpath, 'index.d.ts');
   }
 
   #placeOf(file: string): string {
-    return join(this.#folder, relative(this.#packages, file).replace('/dist/', '/'));
+    const [_group, name = '', _dist, ...path] = relative(join(this.#repository, 'packages'), file).split(sep);
+    return join(this.#folder, name, ...path);
   }
 }

@@ -15,10 +15,10 @@ import { parseArgs } from 'node:util';
 
 const packages = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'packages');
 const { clientId, nodeId, regionId, replicaId, SeededRandom } = await import(
-  join(packages, 'base', 'dist', 'index.js')
+  join(packages, 'shared', 'base', 'dist', 'index.js')
 );
 const { decodePeerFrame, defaultLimits, defaultTiming, encodePeerFrame, MemoryStorage, Replica } = await import(
-  join(packages, 'replica', 'dist', 'index.js')
+  join(packages, 'store', 'replica', 'dist', 'index.js')
 );
 
 const { values: options } = parseArgs({

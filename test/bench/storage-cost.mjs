@@ -13,8 +13,8 @@ import { parseArgs } from 'node:util';
 import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
 
 const packages = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'packages');
-const { openStorage } = await import(join(packages, 'storage-lmdb', 'dist', 'index.js'));
-const { StagedStore } = await import(join(packages, 'replica', 'dist', 'store', 'staged-store.js'));
+const { openStorage } = await import(join(packages, 'store', 'storage-lmdb', 'dist', 'index.js'));
+const { StagedStore } = await import(join(packages, 'store', 'replica', 'dist', 'store', 'staged-store.js'));
 
 const { values: options } = parseArgs({
   options: {

@@ -1,12 +1,12 @@
-import { utf8Encode } from '../../packages/base/src/index.ts';
-import { ConsulError } from '../../packages/consul/src/errors.ts';
-import { parseBase64, parseDuration, quote } from '../../packages/consul/src/go-text.ts';
-import { stepsOf } from '../../packages/consul/src/kv-steps.ts';
-import { parseReadOptions } from '../../packages/consul/src/read-options.ts';
-import { detailsOf, parseSession, settingsOf } from '../../packages/consul/src/session-body.ts';
-import { sessionIdProblem } from '../../packages/consul/src/session-id.ts';
-import { cleanLocation, parseTarget } from '../../packages/consul/src/target.ts';
-import { parseTransaction } from '../../packages/consul/src/txn-body.ts';
+import { utf8Encode } from '../../packages/shared/base/src/index.ts';
+import { ConsulError } from '../../packages/store/consul/src/errors.ts';
+import { parseBase64, parseDuration, quote } from '../../packages/store/consul/src/go-text.ts';
+import { stepsOf } from '../../packages/store/consul/src/kv-steps.ts';
+import { parseReadOptions } from '../../packages/store/consul/src/read-options.ts';
+import { detailsOf, parseSession, settingsOf } from '../../packages/store/consul/src/session-body.ts';
+import { sessionIdProblem } from '../../packages/store/consul/src/session-id.ts';
+import { cleanLocation, parseTarget } from '../../packages/store/consul/src/target.ts';
+import { parseTransaction } from '../../packages/store/consul/src/txn-body.ts';
 import { ofBytes, ofText, type Target } from './lib/target.ts';
 
 const isConsulError = (error: unknown): boolean => error instanceof ConsulError;

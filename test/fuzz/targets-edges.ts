@@ -1,23 +1,27 @@
 import fc from 'fast-check';
-import { replicaId, utf8Encode } from '../../packages/base/src/index.ts';
-import { parseHistory, HistoryError } from '../../packages/checkers/src/index.ts';
-import { EnvironmentError, readEnvironment } from '../../packages/delivery/src/environment.ts';
-import { helloHeader, linkProtocolVersion, readHello as readLinkHello } from '../../packages/link-direct/src/hello.ts';
-import { checkMessage, encodeMessage, framesOf } from '../../packages/link-direct/src/framing.ts';
-import { parsePong } from '../../packages/link-nats/src/frames/contact.ts';
-import { decodeClientFrame, decodeServerFrame, encodeFrame } from '../../packages/protocol/src/codec.ts';
-import { ProtocolError } from '../../packages/protocol/src/protocol-error.ts';
-import { parseReceipt } from '../../packages/api/src/receipt.ts';
-import { clientMessages, serverMessages } from '../../packages/protocol/src/testing/arbitraries.ts';
-import { parseTicket } from '../../packages/api/src/ticket.ts';
-import { packWire, unpackWire, type Wire } from '../../packages/protocol/src/wire.ts';
-import { decodePosition } from '../../packages/recipes/src/position.ts';
-import { ConfigError, loadConfig } from '../../packages/server/src/config/config.ts';
-import { CausalToken } from '../../packages/server/src/http/causal-token.ts';
-import { HttpError } from '../../packages/server/src/http/problem.ts';
-import { peerProtocolVersion, readHello as readPeerHello } from '../../packages/server/src/peers/handshake.ts';
-import { decodeValue, encodeKey, encodeValue } from '../../packages/storage-lmdb/src/record.ts';
-import { StorageCorruptError } from '../../packages/replica/src/index.ts';
+import { replicaId, utf8Encode } from '../../packages/shared/base/src/index.ts';
+import { parseHistory, HistoryError } from '../../packages/verification/checkers/src/index.ts';
+import { EnvironmentError, readEnvironment } from '../../packages/delivery/delivery/src/environment.ts';
+import {
+  helloHeader,
+  linkProtocolVersion,
+  readHello as readLinkHello,
+} from '../../packages/store/link-direct/src/hello.ts';
+import { checkMessage, encodeMessage, framesOf } from '../../packages/store/link-direct/src/framing.ts';
+import { parsePong } from '../../packages/store/link-nats/src/frames/contact.ts';
+import { decodeClientFrame, decodeServerFrame, encodeFrame } from '../../packages/store/protocol/src/codec.ts';
+import { ProtocolError } from '../../packages/store/protocol/src/protocol-error.ts';
+import { parseReceipt } from '../../packages/store/api/src/receipt.ts';
+import { clientMessages, serverMessages } from '../../packages/store/protocol/src/testing/arbitraries.ts';
+import { parseTicket } from '../../packages/store/api/src/ticket.ts';
+import { packWire, unpackWire, type Wire } from '../../packages/store/protocol/src/wire.ts';
+import { decodePosition } from '../../packages/store/recipes/src/position.ts';
+import { ConfigError, loadConfig } from '../../packages/apps/server/src/config/config.ts';
+import { CausalToken } from '../../packages/apps/server/src/http/causal-token.ts';
+import { HttpError } from '../../packages/apps/server/src/http/problem.ts';
+import { peerProtocolVersion, readHello as readPeerHello } from '../../packages/apps/server/src/peers/handshake.ts';
+import { decodeValue, encodeKey, encodeValue } from '../../packages/store/storage-lmdb/src/record.ts';
+import { StorageCorruptError } from '../../packages/store/replica/src/index.ts';
 import { mutateTree } from './lib/mutate.ts';
 import { isDecodeError, ofBytes, ofText, type Target } from './lib/target.ts';
 

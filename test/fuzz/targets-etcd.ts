@@ -1,14 +1,14 @@
-import { requestOfJson } from '../../packages/etcd/src/codec/json.ts';
-import { EtcdError } from '../../packages/etcd/src/errors.ts';
-import { methods } from '../../packages/etcd/src/generated/rpc.ts';
-import { grpcRoutes } from '../../packages/etcd/src/services/routes.ts';
-import type { Route, UnaryCall } from '../../packages/etcd/src/services/service.ts';
-import { Member } from '../../packages/etcd/src/member.ts';
-import { FakeNode } from '../../packages/etcd/src/testing/fake-host.ts';
-import { base64, encodePlain, framed, type Plain } from '../../packages/etcd/src/testing/reflection.ts';
-import type { RequestReader } from '../../packages/etcd/src/transport/call.ts';
-import { GrpcRequestReader } from '../../packages/etcd/src/transport/grpc-frames.ts';
-import { JsonRequestReader } from '../../packages/etcd/src/transport/json-frames.ts';
+import { requestOfJson } from '../../packages/store/etcd/src/codec/json.ts';
+import { EtcdError } from '../../packages/store/etcd/src/errors.ts';
+import { methods } from '../../packages/store/etcd/src/generated/rpc.ts';
+import { grpcRoutes } from '../../packages/store/etcd/src/services/routes.ts';
+import type { Route, UnaryCall } from '../../packages/store/etcd/src/services/service.ts';
+import { Member } from '../../packages/store/etcd/src/member.ts';
+import { FakeNode } from '../../packages/store/etcd/src/testing/fake-host.ts';
+import { base64, encodePlain, framed, type Plain } from '../../packages/store/etcd/src/testing/reflection.ts';
+import type { RequestReader } from '../../packages/store/etcd/src/transport/call.ts';
+import { GrpcRequestReader } from '../../packages/store/etcd/src/transport/grpc-frames.ts';
+import { JsonRequestReader } from '../../packages/store/etcd/src/transport/json-frames.ts';
 import { ofBytes, ofText, type Target } from './lib/target.ts';
 
 const [key, end] = [base64('app/é'), base64(Uint8Array.of(0x62, 0xff))];

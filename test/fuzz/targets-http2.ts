@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import { Http2Connection } from '../../packages/sockets/src/http2/connection.ts';
+import { Http2Connection } from '../../packages/shared/sockets/src/http2/connection.ts';
 import {
   encodeFrames,
   flag,
@@ -7,9 +7,9 @@ import {
   Http2Error,
   preface,
   uint32s,
-} from '../../packages/sockets/src/http2/frames.ts';
-import { encodeHeaders, HeaderDecoder } from '../../packages/sockets/src/http2/hpack.ts';
-import { echo } from '../../packages/sockets/src/testing/http2-echo.ts';
+} from '../../packages/shared/sockets/src/http2/frames.ts';
+import { encodeHeaders, HeaderDecoder } from '../../packages/shared/sockets/src/http2/hpack.ts';
+import { echo } from '../../packages/shared/sockets/src/testing/http2-echo.ts';
 import { ofBytes, type Target } from './lib/target.ts';
 
 /** The first is from RFC 7541, appendix C.4, and uses Huffman codes and the dynamic table. */

@@ -1,4 +1,11 @@
-import { ByteReader, ByteWriter, clientId, nodeId, partitionId, replicaId } from '../../packages/base/src/index.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  clientId,
+  nodeId,
+  partitionId,
+  replicaId,
+} from '../../packages/shared/base/src/index.ts';
 import {
   CausalContext,
   decodeOperation,
@@ -8,27 +15,32 @@ import {
   encodeStamp,
   encodeValue,
   IntervalSet,
-} from '../../packages/crdt/src/index.ts';
-import { decodeConfigState, decodeEntry, decodeHardState, encodeConfigState } from '../../packages/raft/src/index.ts';
-import { stateKeys } from '../../packages/replica/src/store/keys.ts';
-import { decodePeerFrame } from '../../packages/replica/src/turn/peer-frame.ts';
-import { decodePending, encodePending } from '../../packages/replica/src/state/promotion/pending-write.ts';
-import { MemoryStorage } from '../../packages/replica/src/store/memory-storage.ts';
-import { decodeLinkFrame, partitionOfFrame } from '../../packages/replica/src/regions/link-message.ts';
-import { StagedStore } from '../../packages/replica/src/store/staged-store.ts';
-import { encodeIntroduction, tryDecodeIntroduction } from '../../packages/replica/src/lives/introduction.ts';
-import { decodeBatch } from '../../packages/replica/src/state/batch.ts';
-import { Digests } from '../../packages/replica/src/state/values/digests.ts';
-import { decodeChanges } from '../../packages/replica/src/state/values/feed.ts';
-import { decodeHeader } from '../../packages/replica/src/state/header.ts';
-import { decodeKeyRecord } from '../../packages/replica/src/state/values/key-record.ts';
-import { Leases } from '../../packages/replica/src/state/leases/leases.ts';
-import { decodeConflict } from '../../packages/replica/src/state/values/ledger.ts';
-import { Members } from '../../packages/replica/src/state/cluster/members.ts';
-import { decodeReceipts } from '../../packages/replica/src/state/promotion/receipts.ts';
-import { decodeEntryList, decodeRegionEntry } from '../../packages/replica/src/state/regions/region-entry.ts';
-import { decodeResult } from '../../packages/replica/src/state/result.ts';
-import { Sessions } from '../../packages/replica/src/state/sessions.ts';
+} from '../../packages/store/crdt/src/index.ts';
+import {
+  decodeConfigState,
+  decodeEntry,
+  decodeHardState,
+  encodeConfigState,
+} from '../../packages/store/raft/src/index.ts';
+import { stateKeys } from '../../packages/store/replica/src/store/keys.ts';
+import { decodePeerFrame } from '../../packages/store/replica/src/turn/peer-frame.ts';
+import { decodePending, encodePending } from '../../packages/store/replica/src/state/promotion/pending-write.ts';
+import { MemoryStorage } from '../../packages/store/replica/src/store/memory-storage.ts';
+import { decodeLinkFrame, partitionOfFrame } from '../../packages/store/replica/src/regions/link-message.ts';
+import { StagedStore } from '../../packages/store/replica/src/store/staged-store.ts';
+import { encodeIntroduction, tryDecodeIntroduction } from '../../packages/store/replica/src/lives/introduction.ts';
+import { decodeBatch } from '../../packages/store/replica/src/state/batch.ts';
+import { Digests } from '../../packages/store/replica/src/state/values/digests.ts';
+import { decodeChanges } from '../../packages/store/replica/src/state/values/feed.ts';
+import { decodeHeader } from '../../packages/store/replica/src/state/header.ts';
+import { decodeKeyRecord } from '../../packages/store/replica/src/state/values/key-record.ts';
+import { Leases } from '../../packages/store/replica/src/state/leases/leases.ts';
+import { decodeConflict } from '../../packages/store/replica/src/state/values/ledger.ts';
+import { Members } from '../../packages/store/replica/src/state/cluster/members.ts';
+import { decodeReceipts } from '../../packages/store/replica/src/state/promotion/receipts.ts';
+import { decodeEntryList, decodeRegionEntry } from '../../packages/store/replica/src/state/regions/region-entry.ts';
+import { decodeResult } from '../../packages/store/replica/src/state/result.ts';
+import { Sessions } from '../../packages/store/replica/src/state/sessions.ts';
 import type { Corpus } from './lib/corpus.ts';
 import { ofBytes, type Target } from './lib/target.ts';
 

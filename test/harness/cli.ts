@@ -4,13 +4,13 @@ import { dirname, join } from 'node:path';
 import { Program, type ProgramOptions } from './program.ts';
 
 /** The root of this checkout. This module also runs from a `dist` directory, so its own path does not lead there. */
-export const checkoutRoot: string = join(dirname(createRequire(import.meta.url).resolve('@skerry/cli')), '../../..');
+export const checkoutRoot: string = join(dirname(createRequire(import.meta.url).resolve('@skerry/cli')), '../../../..');
 
 /** The bundled `skerry` command, as users install it. */
 export const skerryBin: string = join(checkoutRoot, 'dist', 'skerry', 'skerry.cjs');
 
 /** The command with one file per module, which profiles can name and faults can patch. It takes several times as long to start. */
-const unbundledBin = join(checkoutRoot, 'packages', 'cli', 'bin', 'skerry.mjs');
+const unbundledBin = join(checkoutRoot, 'packages', 'apps', 'cli', 'bin', 'skerry.mjs');
 
 /** Which `skerry` command runs, and how. */
 export interface Launch {

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
-import { runCli } from '../../packages/cli/src/program.ts';
-import { testTerminal, type TestTerminalOptions } from '../../packages/cli/src/testing/test-terminal.ts';
-import { TestRegion } from '../../packages/server/src/testing/region.ts';
+import { runCli } from '../../packages/apps/cli/src/program.ts';
+import { testTerminal, type TestTerminalOptions } from '../../packages/apps/cli/src/testing/test-terminal.ts';
+import { TestRegion } from '../../packages/apps/server/src/testing/region.ts';
 import type { CommandResult } from './cli.ts';
 import type { Region } from './region.ts';
 import type { Settings } from './settings.ts';

@@ -9,7 +9,7 @@ export interface SimulatorSeed {
 export type SeedGroup = 'core' | 'store' | 'regions' | 'delivery';
 
 /**
- * The fixed seeds that CI runs, at least one per mode. Each group is a test file in `packages/simulator/src`. The mutations
+ * The fixed seeds that CI runs, at least one per mode. Each group is a test file in `packages/verification/simulator/src`. The mutations
  * in `test/planted` name these seeds, so run `npm run planted` after you replace one.
  */
 export const ciSeeds: Readonly<Record<SeedGroup, readonly SimulatorSeed[]>> = {

@@ -1,8 +1,8 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const leaseExpiry = 'packages/replica/src/writes/lease-expiry.ts';
-const exactDeletes = 'packages/replica/src/writes/exact-deletes.ts';
-const regionTime = 'packages/replica/src/group/region-time.ts';
+const leaseExpiry = 'packages/store/replica/src/writes/lease-expiry.ts';
+const exactDeletes = 'packages/store/replica/src/writes/exact-deletes.ts';
+const regionTime = 'packages/store/replica/src/group/region-time.ts';
 
 /** Faults that show only after days or months. Release 0.4 had each of them. */
 export const ageBugs: readonly PlantedBug[] = [
@@ -20,7 +20,7 @@ export const ageBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/aging/internal-clients.test.ts',
+      'packages/store/replica/src/scenes/aging/internal-clients.test.ts',
       'a lease still expires after the cluster was idle for a day, and an idle cluster then commits no more entries',
     ),
   },
@@ -40,7 +40,7 @@ export const ageBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/aging/internal-clients.test.ts',
+      'packages/store/replica/src/scenes/aging/internal-clients.test.ts',
       'a lease with 200 keys is revoked without conflicts, 31 days after the last leased key ended',
     ),
   },
@@ -73,7 +73,7 @@ export const ageBugs: readonly PlantedBug[] = [
     what: 'A finalized cluster still adds a writer ID to the state header in every term.',
     edits: [{ file: exactDeletes, find: 'if (isAtLeast(', replace: 'if (sequence < 0 && isAtLeast(' }],
     caughtBy: test(
-      'packages/replica/src/scenes/aging/internal-clients.test.ts',
+      'packages/store/replica/src/scenes/aging/internal-clients.test.ts',
       'does not grow with each Raft term in which leased keys expire (cluster version 0.5 and later)',
     ),
   },

@@ -5,7 +5,9 @@ export const clientBugs: readonly PlantedBug[] = [
   {
     name: 'client-leaves-at-once',
     what: 'A moment without an answer is enough for a client to give its home region up.',
-    edits: [{ file: 'packages/client/src/connect.ts', find: 'regionGoneMs: 1_000,', replace: 'regionGoneMs: 10,' }],
+    edits: [
+      { file: 'packages/store/client/src/connect.ts', find: 'regionGoneMs: 1_000,', replace: 'regionGoneMs: 10,' },
+    ],
     caughtBy: seed(3_270, '--users'),
   },
   {
@@ -13,14 +15,14 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'What belongs to the home region alone, leases and locks, goes on in the region that a client is in.',
     edits: [
       {
-        file: 'packages/client/src/operations/call-runner.ts',
+        file: 'packages/store/client/src/operations/call-runner.ts',
         find: 'region: region ?? (isOfHome(operation, failover ?? this.#regions.failover) ? this.#regions.home : null),',
         replace:
           "region: region ?? (isOfHome(operation, failover ?? true) && operation.kind === 'changeMembers' ? this.#regions.home : null),",
       },
     ],
     caughtBy: test(
-      'packages/client/src/failover/home.test.ts',
+      'packages/store/client/src/failover/home.test.ts',
       'consistent calls wait for the home region (option %s)',
     ),
   },
@@ -29,13 +31,13 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'A client asks the leader straight for a key that it has just written without a quorum at another node.',
     edits: [
       {
-        file: 'packages/client/src/dispatch/routes.ts',
+        file: 'packages/store/client/src/dispatch/routes.ts',
         find: 'connection === null || this.localWrites.isAny(partition as number, nowMs) ? this.main : connection',
         replace: 'connection ?? this.main',
       },
     ],
     caughtBy: test(
-      'packages/client/src/dispatch/order.test.ts',
+      'packages/store/client/src/dispatch/order.test.ts',
       'goes to the node that accepted the write, until the client learns that the write is committed',
     ),
   },
@@ -44,13 +46,13 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'A write without a quorum does not wait until its node has what a leader has answered straight, and gets an older stamp.',
     edits: [
       {
-        file: 'packages/client/src/session/after.ts',
+        file: 'packages/store/client/src/session/after.ts',
         find: 'if (shows || isQuorumless(operation))',
         replace: 'if (shows)',
       },
     ],
     caughtBy: test(
-      'packages/client/src/dispatch/order.test.ts',
+      'packages/store/client/src/dispatch/order.test.ts',
       'a quorum-less write tells its node to catch up first with an earlier write that the client sent directly to the leader',
     ),
   },
@@ -59,13 +61,13 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'A region does not remember what it was handed of a bounded counter, and takes it into its share again and again.',
     edits: [
       {
-        file: 'packages/crdt/src/types/bounded/accounts.ts',
+        file: 'packages/store/crdt/src/types/bounded/accounts.ts',
         find: 'received.set(dotToText(name), all);',
         replace: 'received.set(dotToText(name), before);',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/bounded.test.ts',
+      'packages/store/replica/src/scenes/regions/bounded.test.ts',
       'partitioned regions can each take their share of a bounded counter, and together never more than the total',
     ),
   },

@@ -1,9 +1,9 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const directory = 'packages/replica/src/state';
+const directory = 'packages/store/replica/src/state';
 const claims = `${directory}/lock-regions/claims.ts`;
 const model = `${directory}/lock-regions/claims.test.ts`;
-const scenes = 'packages/replica/src/scenes/regions/lock-regions.test.ts';
+const scenes = 'packages/store/replica/src/scenes/regions/lock-regions.test.ts';
 
 /** Bugs in the operations of the etcd and Consul front ends, and in lock regions. */
 export const frontEndBugs: readonly PlantedBug[] = [
@@ -12,7 +12,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
     what: 'A watch that catches up from the history omits deletions, which a watch on another node has reported.',
     edits: [
       {
-        file: 'packages/replica/src/reads/revision-watcher.ts',
+        file: 'packages/store/replica/src/reads/revision-watcher.ts',
         find: 'return this.#pageOf(step.value, meta.compactedRevision);',
         replace:
           'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, meta.compactedRevision);',
@@ -25,7 +25,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
     what: 'Every watch reports its events without their flags, so they do not add up to the ranges.',
     edits: [
       {
-        file: 'packages/replica/src/reads/revision-watcher.ts',
+        file: 'packages/store/replica/src/reads/revision-watcher.ts',
         find: 'stateOf(key, one, this.operation.keysOnly === true ? null : one.value);',
         replace: "({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
       },

@@ -1,6 +1,6 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const directory = 'packages/replica/src/state';
+const directory = 'packages/store/replica/src/state';
 
 /** Bugs in the history of registers. */
 export const historyBugs: readonly PlantedBug[] = [
@@ -69,7 +69,7 @@ export const historyBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/history/regions.test.ts',
+      'packages/store/replica/src/scenes/history/regions.test.ts',
       'a region with history disabled still relays authors and purges to other regions',
     ),
   },

@@ -1,6 +1,6 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const lives = 'packages/replica/src/lives';
+const lives = 'packages/store/replica/src/lives';
 
 /** Faults in how regions, nodes and clients recognize each other. */
 export const identityBugs: readonly PlantedBug[] = [
@@ -51,25 +51,25 @@ export const identityBugs: readonly PlantedBug[] = [
     what: 'A client retries a write in another region of the same name, which applies it again.',
     edits: [
       {
-        file: 'packages/client/src/dispatch/dispatcher.ts',
+        file: 'packages/store/client/src/dispatch/dispatcher.ts',
         find: 'entry.life = link.life === 0 || isOnlyRegion ? null : link.life;',
         replace: 'entry.life = isOnlyRegion ? link.life : null;',
       },
     ],
-    caughtBy: test('packages/client/src/failover/regions.test.ts', 'is undecided in another region of that name'),
+    caughtBy: test('packages/store/client/src/failover/regions.test.ts', 'is undecided in another region of that name'),
   },
   {
     name: 'older-disk-unnoticed',
     what: 'A follower ignores a heartbeat which shows that it once acknowledged more than its log holds.',
     edits: [
       {
-        file: 'packages/raft/src/follower.ts',
+        file: 'packages/store/raft/src/follower.ts',
         find: '    core.outdatedBy = message.from;\n    return;',
         replace: '    return;',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/older-disks.test.ts',
+      'packages/store/replica/src/scenes/older-disks.test.ts',
       'a follower with an older disk sends nothing, also after a restart under a leader that cannot tell, until it is rebuilt',
     ),
   },
@@ -78,13 +78,13 @@ export const identityBugs: readonly PlantedBug[] = [
     what: 'A node takes a quorum-less write before its peers have reported the dots that it has issued.',
     edits: [
       {
-        file: 'packages/replica/src/requests/wait-stage.ts',
+        file: 'packages/store/replica/src/requests/wait-stage.ts',
         find: 'this.#parts.issuedDots.isAwaited && isQuorumlessWrite(operation)',
         replace: 'false && isQuorumlessWrite(operation)',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/older-disks.test.ts',
+      'packages/store/replica/src/scenes/older-disks.test.ts',
       'a write that reaches an older disk before its peers do does not reuse the ID of an earlier write',
     ),
   },
@@ -93,13 +93,13 @@ export const identityBugs: readonly PlantedBug[] = [
     what: 'A session reads past entries of a lost region that went to the conflict ledger, without `behind`.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions/regions.ts',
+        file: 'packages/store/replica/src/state/regions/regions.ts',
         find: '(this.#header.discardedFrom?.get(origin) ?? Infinity) - 1',
         replace: 'origin + Infinity',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/held-back-sessions.test.ts',
+      'packages/store/replica/src/scenes/regions/held-back-sessions.test.ts',
       'once held-back entries of a lost region are discarded, only the sessions that had seen them get `behind`, and at once',
     ),
   },
@@ -108,13 +108,13 @@ export const identityBugs: readonly PlantedBug[] = [
     what: 'A voter is removed although the remaining live voters are no majority.',
     edits: [
       {
-        file: 'packages/replica/src/admin/quorum-guard.ts',
+        file: 'packages/store/replica/src/admin/quorum-guard.ts',
         find: 'if (change.force === true) return',
         replace: 'if (change.force !== false) return',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/quorum-guard.test.ts',
+      'packages/store/replica/src/scenes/quorum-guard.test.ts',
       'a paused node counts as down, although its connections are open',
     ),
   },

@@ -1,7 +1,7 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const gate = 'packages/client/src/operations/transaction-gate.ts';
-const storedVersions = 'packages/config/src/stored-versions.ts';
+const gate = 'packages/store/client/src/operations/transaction-gate.ts';
+const storedVersions = 'packages/delivery/config/src/stored-versions.ts';
 
 /** Bugs that break I24. */
 export const instanceBugs: readonly PlantedBug[] = [
@@ -22,7 +22,7 @@ export const instanceBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test(
-      'packages/client/src/operations/transaction-gate.test.ts',
+      'packages/store/client/src/operations/transaction-gate.test.ts',
       'the initial snapshot of a watch on several partitions needs a sync request, and another if half a transaction arrives meanwhile',
     ),
   },
@@ -31,7 +31,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'A restarted instance ignores its memory, and takes the values of a lagging region.',
     edits: [
       {
-        file: 'packages/config/src/follow-prefix.ts',
+        file: 'packages/delivery/config/src/follow-prefix.ts',
         find: 'this.#layers.memory = decodeMemory(memory, values);',
         replace: '',
       },
@@ -41,9 +41,11 @@ export const instanceBugs: readonly PlantedBug[] = [
   {
     name: 'instance-forgets-deletes',
     what: 'An instance revives a deleted key that a lagging region still has.',
-    edits: [{ file: 'packages/config/src/store-state.ts', find: 'deleted.set(key, theirs.version);', replace: '' }],
+    edits: [
+      { file: 'packages/delivery/config/src/store-state.ts', find: 'deleted.set(key, theirs.version);', replace: '' },
+    ],
     caughtBy: test(
-      'packages/config/src/stored-versions.test.ts',
+      'packages/delivery/config/src/stored-versions.test.ts',
       "keeps all writes of a transaction that a lagging region lacks, reports those keys, and still applies that region's newer changes",
     ),
   },
@@ -52,7 +54,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'Under a candidate, the version to return to does not follow the stored values.',
     edits: [
       {
-        file: 'packages/config/src/next-step.ts',
+        file: 'packages/delivery/config/src/next-step.ts',
         find: 'stepToStandby(state, situation) ??',
         replace: '',
       },
@@ -64,7 +66,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'An instance merges the values of a restored cluster into its own.',
     edits: [
       {
-        file: 'packages/config/src/store-state.ts',
+        file: 'packages/delivery/config/src/store-state.ts',
         find: '      // The versions of another cluster say nothing about ours.\n      return false;',
         replace: '      return order > 0;',
       },
@@ -78,7 +80,7 @@ export const instanceBugs: readonly PlantedBug[] = [
       { file: storedVersions, find: '(hasValues || !this.#holdsValues)', replace: '(hasValues || this.#holdsValues)' },
     ],
     caughtBy: test(
-      'packages/config/src/stored-versions.test.ts',
+      'packages/delivery/config/src/stored-versions.test.ts',
       'ignores the data of a recreated cluster until that cluster has values and acceptReplacement() is called',
     ),
   },
@@ -93,7 +95,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'A node reports writes as lost that another region can still supply.',
     edits: [
       {
-        file: 'packages/replica/src/reads/whole-progress.ts',
+        file: 'packages/store/replica/src/reads/whole-progress.ts',
         find: 'if (missing.length === 0) return false;',
         replace: 'if (missing.length >= 0) return false;',
       },
@@ -105,7 +107,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'An instance takes no changes while any partition has no quorum.',
     edits: [
       {
-        file: 'packages/config/src/follow-prefix.ts',
+        file: 'packages/delivery/config/src/follow-prefix.ts',
         find: 'if (isDoubted) return;',
         replace: 'if (isDoubted || isBehind) return;',
       },

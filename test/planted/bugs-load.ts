@@ -7,7 +7,7 @@ export const loadBugs: readonly PlantedBug[] = [
     what: 'The leader responds to the renewal of a live lease when it queues the command, instead of after the commit.',
     edits: [
       {
-        file: 'packages/replica/src/writes/writes.ts',
+        file: 'packages/store/replica/src/writes/writes.ts',
         find: '    if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);',
         replace: `    const renewed = command.kind === 'leaseKeepAlive' ? this.#partition.state.leases.findLive(command.lease) : null;
     if (renewed !== null && this.#partition.isLeader) tell(waiter, { kind: 'lease', ttlMs: renewed.ttlMs });
@@ -21,12 +21,12 @@ export const loadBugs: readonly PlantedBug[] = [
     what: 'A renewal waits for others although its lease is about to expire, and the expiry does not take it along.',
     edits: [
       {
-        file: 'packages/replica/src/writes/renewal-wait.ts',
+        file: 'packages/store/replica/src/writes/renewal-wait.ts',
         find: 'const remainingShareMin = 0.4;',
         replace: 'const remainingShareMin = 0;',
       },
       {
-        file: 'packages/replica/src/writes/expiry-schedule.ts',
+        file: 'packages/store/replica/src/writes/expiry-schedule.ts',
         find: 'if (command !== null) proposals.proposeOwn(command);',
         replace: 'if (command !== null) proposals.proposeTogether([command]);',
       },
@@ -38,7 +38,7 @@ export const loadBugs: readonly PlantedBug[] = [
     what: 'A leader whose disk is slow resigns, although no other voter has a faster one.',
     edits: [
       {
-        file: 'packages/replica/src/group/disk-failover.ts',
+        file: 'packages/store/replica/src/group/disk-failover.ts',
         find: 'match >= index && recentActive',
         replace: 'match + index >= 0 && recentActive',
       },
@@ -50,7 +50,7 @@ export const loadBugs: readonly PlantedBug[] = [
     what: 'A client gives up a dial that a paused node has accepted after a second, and dials again.',
     edits: [
       {
-        file: 'packages/client/src/connection/keepalive.ts',
+        file: 'packages/store/client/src/connection/keepalive.ts',
         find: 'export const acceptedDialMs = 20_000;',
         replace: 'export const acceptedDialMs = 1_000;',
       },

@@ -7,13 +7,13 @@ export const lockBugs: readonly PlantedBug[] = [
     what: 'An eviction deletes the votes of the evicted region, which still counts as a voter.',
     edits: [
       {
-        file: 'packages/replica/src/writes/lost-leases.ts',
+        file: 'packages/store/replica/src/writes/lost-leases.ts',
         find: 'globalVoteKey.test(key) ? null',
         replace: "globalVoteKey.test('') ? null",
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/leases.test.ts',
+      'packages/store/replica/src/scenes/regions/leases.test.ts',
       'I20: stays after the eviction if it is a vote for a global lock',
     ),
   },
@@ -22,13 +22,13 @@ export const lockBugs: readonly PlantedBug[] = [
     what: 'A new holder of a global lock does not continue from the tokens that its majority has stored.',
     edits: [
       {
-        file: 'packages/recipes/src/global/vote.ts',
+        file: 'packages/store/recipes/src/global/vote.ts',
         find: 'this.#owner.sawToken(highestToken(tokens.values));',
         replace: '',
       },
     ],
     caughtBy: test(
-      'packages/simulator/src/voters/lock-scenarios.test.ts',
+      'packages/verification/simulator/src/voters/lock-scenarios.test.ts',
       'I20: continues from the stored fencing token, even if that is ahead of every clock',
     ),
   },
@@ -37,13 +37,13 @@ export const lockBugs: readonly PlantedBug[] = [
     what: 'A holder keeps a global lock for as long as any one region renews its vote.',
     edits: [
       {
-        file: 'packages/recipes/src/global/ballot.ts',
+        file: 'packages/store/recipes/src/global/ballot.ts',
         find: 'lasting.length >= set.majority &&',
         replace: 'lasting.length >= (this.hasWon ? 1 : set.majority) &&',
       },
     ],
     caughtBy: test(
-      'packages/simulator/src/voters/lock-scenarios.test.ts',
+      'packages/verification/simulator/src/voters/lock-scenarios.test.ts',
       "moves to one of two contenders within its TTL plus 2 s after its holder's region is cut off (seed %i)",
     ),
   },

@@ -1,6 +1,6 @@
 import { test, type PlantedBug } from './lib/bug.ts';
 
-const folder = 'packages/checkers/src/models/merge';
+const folder = 'packages/verification/checkers/src/models/merge';
 const scenes = `${folder}/scenes.test.ts`;
 const worlds = `${folder}/worlds.test.ts`;
 

@@ -7,13 +7,13 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'What a node acknowledged before it emptied its folder counts for it when it comes again.',
     edits: [
       {
-        file: 'packages/replica/src/group/replica-removal.ts',
+        file: 'packages/store/replica/src/group/replica-removal.ts',
         find: 'return floor === undefined || life >= floor.life || floor.replica !== this.#partition.state.admittedAs(from);',
         replace: 'return true;',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/placement/departure.test.ts',
+      'packages/store/replica/src/scenes/placement/departure.test.ts',
       'an acknowledgement that a node sent before it deleted its replica is ignored after it rejoins the group',
     ),
   },
@@ -22,12 +22,12 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'A node that is to hold a partition no more empties its folder at once, though it may still have a vote there.',
     edits: [
       {
-        file: 'packages/replica/src/placement/places.ts',
+        file: 'packages/store/replica/src/placement/places.ts',
         find: 'const isLeaving = isMember && hasState && membership.desiredRoleOf(node) === null && !isVoter(config, node);',
         replace: 'const isLeaving = isMember && hasState && membership.desiredRoleOf(node) === null;',
       },
       {
-        file: 'packages/replica/src/partition.ts',
+        file: 'packages/store/replica/src/partition.ts',
         find: 'if (this.receiver.clearStaging()) this.removal.requestRemoval(leader);',
         replace: 'if (this.receiver.clearStaging()) this.#events.onRemoved(this);',
       },
@@ -39,14 +39,14 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'A write that was handed to a holder which is not heard of any more is called notApplied.',
     edits: [
       {
-        file: 'packages/replica/src/placement/request-forwarder.ts',
+        file: 'packages/store/replica/src/placement/request-forwarder.ts',
         find: `progress.isSent = true;
     this.#parts.subRequests.send({`,
         replace: 'this.#parts.subRequests.send({',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/placement/hinted-handoff.test.ts',
+      'packages/store/replica/src/scenes/placement/hinted-handoff.test.ts',
       'reports a write as undecided if a replica committed it but the response was lost',
     ),
   },
@@ -55,14 +55,14 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'A node lets go of a write that it took for absent holders as soon as any other node has it, and so does that one.',
     edits: [
       {
-        file: 'packages/replica/src/placement/places.ts',
+        file: 'packages/store/replica/src/placement/places.ts',
         find: 'const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);',
         replace: `for (const held of [...pending.all()]) if (held.holderCount > 0) pending.release(held.write.op.dot);
     const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);`,
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/placement/hinted-handoff.test.ts',
+      'packages/store/replica/src/scenes/placement/hinted-handoff.test.ts',
       'accepts and serves quorum-less writes at every other node, and promotes each once when the replicas are back',
     ),
   },
@@ -71,7 +71,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'What is written to a key after it was copied for the half that goes is not copied again.',
     edits: [
       {
-        file: 'packages/replica/src/state/split-copy.ts',
+        file: 'packages/store/replica/src/state/split-copy.ts',
         find: 'for (const name of this.#changed) this.#copy(name, null);',
         replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
       },
@@ -82,10 +82,14 @@ export const placementBugs: readonly PlantedBug[] = [
     name: 'split-leaves-pending-behind',
     what: 'Writes that are pending when a partition splits stay with the half that keeps its number.',
     edits: [
-      { file: 'packages/replica/src/placement/splits.ts', find: 'half.pending.inherit(parent.pending);', replace: '' },
+      {
+        file: 'packages/store/replica/src/placement/splits.ts',
+        find: 'half.pending.inherit(parent.pending);',
+        replace: '',
+      },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/placement/splits.test.ts',
+      'packages/store/replica/src/scenes/placement/splits.test.ts',
       'applies each concurrent write once, whether consistent or quorum-less',
     ),
   },
@@ -94,11 +98,11 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'The half that goes begins without the sessions of clients.',
     edits: [
       {
-        file: 'packages/replica/src/state/split-copy.ts',
+        file: 'packages/store/replica/src/state/split-copy.ts',
         find: "new Set('HIJKLMNPcrxzeytagvdw')",
         replace: "new Set('eytagvdw')",
       },
     ],
-    caughtBy: test('packages/replica/src/scenes/idempotency.test.ts', 'is remembered by both halves of a split'),
+    caughtBy: test('packages/store/replica/src/scenes/idempotency.test.ts', 'is remembered by both halves of a split'),
   },
 ];

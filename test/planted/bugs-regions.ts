@@ -1,6 +1,6 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const returns = 'packages/replica/src/scenes/regions/returns.test.ts';
+const returns = 'packages/store/replica/src/scenes/regions/returns.test.ts';
 
 /** Bugs of merging, and of what regions tell each other. */
 export const regionBugs: readonly PlantedBug[] = [
@@ -9,7 +9,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A rebuilt or restored region counts as a voter before it has been admitted and has caught up.',
     edits: [
       {
-        file: 'packages/replica/src/voters/agreement.ts',
+        file: 'packages/store/replica/src/voters/agreement.ts',
         find: 'return voter?.incarnation === record.incarnation && record.caughtUp >= voter.since;',
         replace: 'return voter !== undefined;',
       },
@@ -21,13 +21,13 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A majority read is served once enough regions have reported, before their positions are applied.',
     edits: [
       {
-        file: 'packages/replica/src/voters/rounds.ts',
+        file: 'packages/store/replica/src/voters/rounds.ts',
         find: 'if (!covers(applied, wanted)) continue;',
         replace: 'if (!covers(applied, wanted.slice(0, 0))) continue;',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/voters.test.ts',
+      'packages/store/replica/src/scenes/regions/voters.test.ts',
       'a majority read finds a majority write after the loss of its region, with %s',
     ),
   },
@@ -36,20 +36,20 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'Entries of another region are applied although some before them are missing.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions/regions.ts',
+        file: 'packages/store/replica/src/state/regions/regions.ts',
         find: 'if (known < 0 || known >= entries.length || state.region !== region) return [];',
         replace:
           'if (known >= entries.length || state.region !== region) return [];\n    if (known < 0) state.applied = first - 1;',
       },
       {
-        file: 'packages/replica/src/state/regions/regions.ts',
+        file: 'packages/store/replica/src/state/regions/regions.ts',
         find: 'const newEntries = entries.slice(known);',
         replace: 'const newEntries = entries.slice(Math.max(0, known));',
       },
     ],
     // Few worlds of the simulator lose one command and commit the next: it takes hundreds to meet one.
     caughtBy: test(
-      'packages/replica/src/state/regions/remote-entries.test.ts',
+      'packages/store/replica/src/state/regions/remote-entries.test.ts',
       'ignores entries that come after a gap',
     ),
   },
@@ -58,7 +58,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region reports what it has received of a log as applied: the others drop what a new leader asks for again.',
     edits: [
       {
-        file: 'packages/replica/src/regions/log-receiver.ts',
+        file: 'packages/store/replica/src/regions/log-receiver.ts',
         find: '    source.received += readable.length;\n',
         replace:
           '    source.received += readable.length;\n    const position = this.#partition.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
@@ -71,13 +71,13 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A tombstone goes as soon as its own region has applied the delete.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions/regions.ts',
+        file: 'packages/store/replica/src/state/regions/regions.ts',
         find: 'Math.min(applied, this.#reachedByAll(origin, regions))]',
         replace: 'regions.length < 0 ? 0 : applied]',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/state/regions/stable-positions.test.ts',
+      'packages/store/replica/src/state/regions/stable-positions.test.ts',
       'are ignored if %s since they were computed',
     ),
   },
@@ -86,7 +86,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A join keeps a value that the other region has seen go.',
     edits: [
       {
-        file: 'packages/crdt/src/join.ts',
+        file: 'packages/store/crdt/src/join.ts',
         find: 'return isRemovedByOther(part, side, other) ? [] : [part];',
         replace: 'return isRemovedByOther(part, side, other) ? [part] : [part];',
       },
@@ -101,7 +101,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A join drops an old value that the other region lacks, though that has never seen it.',
     edits: [
       {
-        file: 'packages/crdt/src/join.ts',
+        file: 'packages/store/crdt/src/join.ts',
         find: ' || !other.seen.has(register.dot)',
         replace: ' || other.seen.isEmpty',
       },
@@ -113,13 +113,13 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A join does not look at the keys that the other region has no record of.',
     edits: [
       {
-        file: 'packages/replica/src/regions/anti-entropy-exchange.ts',
+        file: 'packages/store/replica/src/regions/anti-entropy-exchange.ts',
         find: 'own.keys.filter((key) => !theirs.has(key));',
         replace: 'own.keys.filter((key) => !theirs.has(key) && key === after);',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/join-values.test.ts',
+      'packages/store/replica/src/scenes/regions/join-values.test.ts',
       'I12: an addition to a deleted bounded counter is kept or recorded as a conflict, if %s tombstone was collected',
     ),
   },
@@ -128,7 +128,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'Entries are applied while a state is taken that has them, and has deleted what they write.',
     edits: [
       {
-        file: 'packages/replica/src/regions/log-receiver.ts',
+        file: 'packages/store/replica/src/regions/log-receiver.ts',
         find: 'if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;',
         replace: '',
       },
@@ -143,7 +143,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A sum of which a part is deleted and forgotten is taken as it is.',
     edits: [
       {
-        file: 'packages/crdt/src/types/counter/counter.ts',
+        file: 'packages/store/crdt/src/types/counter/counter.ts',
         find: 'if (exact !== null) return exact;',
         replace: 'if (exact !== null || other.isReceiver) return exact ?? generation;',
       },
@@ -158,7 +158,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region is on the list again by what it said after an earlier eviction.',
     edits: [
       {
-        file: 'packages/replica/src/regions/returning-regions.ts',
+        file: 'packages/store/replica/src/regions/returning-regions.ts',
         find: 'if (!evicted || !equalStamps(evictedAt, changedAt) ||',
         replace: 'if (!evicted ||',
       },
@@ -170,13 +170,13 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region that is put back to a backup goes on with its log.',
     edits: [
       {
-        file: 'packages/replica/src/regions/returning-regions.ts',
+        file: 'packages/store/replica/src/regions/returning-regions.ts',
         find: 'if (this.#sentUpTo !== null) this.endLog(origin);',
         replace: 'if (this.#sentUpTo === -1) this.endLog(origin);',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/restored.test.ts',
+      'packages/store/replica/src/scenes/regions/restored.test.ts',
       '%i regions, %i nodes: loses no write that it acknowledges %s, and restores no deleted key (I9, I11, I12)',
     ),
   },
@@ -185,7 +185,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A join keeps elements of a set that the other region has deleted and forgotten.',
     edits: [
       {
-        file: 'packages/crdt/src/join.ts',
+        file: 'packages/store/crdt/src/join.ts',
         find: 'if (isSeen && !isCollectable) return part;',
         replace: "if ((isSeen && !isCollectable) || (part.type === 'set' && state === null)) return part;",
       },
@@ -197,13 +197,13 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region that is told of its backup goes on with the log of that.',
     edits: [
       {
-        file: 'packages/replica/src/turn/restored.ts',
+        file: 'packages/store/replica/src/turn/restored.ts',
         find: 'return origin !== 0;',
         replace: 'return origin === -1;',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/restored-flag.test.ts',
+      'packages/store/replica/src/scenes/regions/restored-flag.test.ts',
       "I12: restoring a backup taken just after an earlier restore does not continue that restore's region log",
     ),
   },
@@ -212,12 +212,12 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A node that is told of its backup numbers its quorum-less writes on from there.',
     edits: [
       {
-        file: 'packages/replica/src/turn/restored.ts',
+        file: 'packages/store/replica/src/turn/restored.ts',
         find: '    this.writer = writer;\n',
         replace: '    writer = this.writer;\n',
       },
       {
-        file: 'packages/replica/src/replica.ts',
+        file: 'packages/store/replica/src/replica.ts',
         find: 'this.#quorumless.resetSequences();',
         replace: '',
       },
@@ -229,13 +229,13 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A node that was put back gives a dot that its region has heard of since.',
     edits: [
       {
-        file: 'packages/replica/src/offline/quorumless.ts',
+        file: 'packages/store/replica/src/offline/quorumless.ts',
         find: 'header.context.lastOf(replica), ',
         replace: '',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/dot-reuse.test.ts',
+      'packages/store/replica/src/scenes/dot-reuse.test.ts',
       'I7: a node that was restored without --restored skips the dots that another region has seen since the backup',
     ),
   },
@@ -244,13 +244,13 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A re-seeding in a log of 0.1 replays to a different state.',
     edits: [
       {
-        file: 'packages/replica/src/state/legacy/reseeding.ts',
+        file: 'packages/store/replica/src/state/legacy/reseeding.ts',
         find: 'header.context = context.clone();',
         replace: 'header.context.merge(context.minus(context));',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/state/legacy/reseeding.test.ts',
+      'packages/store/replica/src/state/legacy/reseeding.test.ts',
       'replaying the log of a region that version 0.1 re-seeded produces the same records as 0.1 did',
     ),
   },
@@ -259,26 +259,26 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'The add-wins set keeps its elements and forgets which adds were removed.',
     edits: [
       {
-        file: 'packages/crdt/src/dot-store.ts',
+        file: 'packages/store/crdt/src/dot-store.ts',
         find: '  return { entries: seen === null ? mergeAllEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec }), context };',
         replace:
           '  const entries = seen === null ? mergeAllEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec });\n  return { entries, context: CausalContext.of(entries.values().map(({ dot }) => dot)) };',
       },
     ],
-    caughtBy: test('packages/crdt/src/set.test.ts', 'merging an old state does not restore a removed element'),
+    caughtBy: test('packages/store/crdt/src/set.test.ts', 'merging an old state does not restore a removed element'),
   },
   {
     name: 'remote-entry-applied-twice',
     what: 'A batch of another region that overlaps with what is applied is applied as a whole.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions/regions.ts',
+        file: 'packages/store/replica/src/state/regions/regions.ts',
         find: 'const newEntries = entries.slice(known);',
         replace: 'const newEntries = known < 0 ? [] : entries.slice();',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/state/regions/remote-entries.test.ts',
+      'packages/store/replica/src/state/regions/remote-entries.test.ts',
       'applies each entry once if two batches overlap, as those of two leaders may',
     ),
   },

@@ -7,13 +7,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'Two nodes accept attempts of one quorum-less HTTP write, and both are promoted.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/commands/promote.ts',
         find: 'earlier !== null && mayDropRepeated(op)',
         replace: 'earlier !== null && !mayDropRepeated(op)',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/idempotency.test.ts',
+      'packages/store/replica/src/scenes/idempotency.test.ts',
       'is promoted once although two nodes accepted it, and one of them twice',
     ),
   },
@@ -22,13 +22,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A repeated cross-partition transaction returns the first result, but writes again.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/cross-partition.ts',
+        file: 'packages/store/replica/src/state/commands/cross-partition.ts',
         find: 'refusal === null && result === evaluatedResult ?',
         replace: 'refusal === null ?',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/idempotency.test.ts',
+      'packages/store/replica/src/scenes/idempotency.test.ts',
       'takes effect once as a cross-partition transaction',
     ),
   },
@@ -37,7 +37,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A snapshot leaves out the sessions: a retry takes effect again at a leader that had its state by snapshot.',
     edits: [
       {
-        file: 'packages/replica/src/group/snapshot-sender.ts',
+        file: 'packages/store/replica/src/group/snapshot-sender.ts',
         find: "if (key.startsWith('f/')) continue;",
         replace: "if (key.startsWith('f/') || key.startsWith('c/')) continue;",
       },
@@ -49,7 +49,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'When the log is compacted, the sessions that its entries had made go with them.',
     edits: [
       {
-        file: 'packages/replica/src/state/sessions.ts',
+        file: 'packages/store/replica/src/state/sessions.ts',
         find: '  create(client: ClientId,',
         replace:
           '  forgetAll(): void {\n' +
@@ -60,7 +60,7 @@ export const replicaBugs: readonly PlantedBug[] = [
           '  create(client: ClientId,',
       },
       {
-        file: 'packages/replica/src/partition.ts',
+        file: 'packages/store/replica/src/partition.ts',
         find: '    this.state.trimFeed(to);\n',
         replace: '    this.state.trimFeed(to);\n    this.state.sessions.forgetAll();\n',
       },
@@ -72,17 +72,17 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'Neither the context of promoted dots nor the session is asked before a promotion takes effect.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/commands/promote.ts',
         find: 'if (header.context.has(dot) || header.reseeding !== null) return;',
         replace: 'if (header.reseeding !== null) return;',
       },
       {
-        file: 'packages/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/commands/promote.ts',
         find: '  if (priorOutcome !== null) {',
         replace: "  if (priorOutcome === 'done') {",
       },
       {
-        file: 'packages/replica/src/writes/proposals.ts',
+        file: 'packages/store/replica/src/writes/proposals.ts',
         find: '    const dot = promotedDot(command);\n    return dot !== null && this.#partition.state.header.context.has(dot);',
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
@@ -94,13 +94,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'The second copy of a quorum-less write that two nodes accepted takes effect like the first.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/promote.ts',
+        file: 'packages/store/replica/src/state/commands/promote.ts',
         find: '  if (priorOutcome !== null) {',
         replace: "  if (priorOutcome === 'done') {",
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/second-copies.test.ts',
+      'packages/store/replica/src/scenes/second-copies.test.ts',
       'I7, I11: a set element stays removed if its add was retried at another node',
     ),
   },
@@ -109,7 +109,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A promoted write keeps its stamp however far that lies in the future.',
     edits: [
       {
-        file: 'packages/replica/src/state/values/values.ts',
+        file: 'packages/store/replica/src/state/values/values.ts',
         find: 'if (stamp.wallMs <= this.#batch.clampMs) return stamp;',
         replace: 'if (stamp.wallMs > 0) return stamp;',
       },
@@ -121,14 +121,14 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A fence is answered but not remembered: the request that it was to stop is applied when it comes.',
     edits: [
       {
-        file: 'packages/replica/src/state/state-machine.ts',
+        file: 'packages/store/replica/src/state/state-machine.ts',
         find: 'this.sessions.finish(id.client, session, { sequence: id.sequence, result });',
         replace:
           "if (command.kind !== 'fence') this.sessions.finish(id.client, session, { sequence: id.sequence, result });",
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/outcomes.test.ts',
+      'packages/store/replica/src/scenes/outcomes.test.ts',
       'a request has no effect if it arrives after its fence (the command that cancels it)',
     ),
   },
@@ -137,7 +137,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A node that restarts does not read the pending writes that it holds.',
     edits: [
       {
-        file: 'packages/replica/src/offline/pending.ts',
+        file: 'packages/store/replica/src/offline/pending.ts',
         find: 'found.push(...decodePack({ key, bytes: value.slice(), unsettledCount: 0 }));',
         replace: 'decodePack({ key, bytes: value.slice(), unsettledCount: 0 });',
       },
@@ -149,7 +149,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A quorum-less write is acknowledged before it is durable.',
     edits: [
       {
-        file: 'packages/replica/src/offline/quorumless.ts',
+        file: 'packages/store/replica/src/offline/quorumless.ts',
         find: "partition.pending.acknowledgeWhenDurable({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
         replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
       },
@@ -161,13 +161,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'The applied index, and with it the positions in all logs, becomes durable before the data that was applied.',
     edits: [
       {
-        file: 'packages/replica/src/state/state-machine.ts',
+        file: 'packages/store/replica/src/state/state-machine.ts',
         find: '    if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));\n',
         replace:
           '    if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));\n    this.store.put(this.keys.header, encodeHeader(this.header));\n',
       },
       {
-        file: 'packages/replica/src/state/state-machine.ts',
+        file: 'packages/store/replica/src/state/state-machine.ts',
         find: 'import { emptyHeader, ',
         replace: 'import { emptyHeader, encodeHeader, ',
       },
@@ -179,7 +179,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A consistent read is served from what is applied, without waiting for its read index.',
     edits: [
       {
-        file: 'packages/replica/src/group/reads.ts',
+        file: 'packages/store/replica/src/group/reads.ts',
         find: 'next !== undefined && next.index <= index;',
         replace: 'next !== undefined && index >= 0;',
       },
@@ -191,13 +191,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A node serves a consistent call without first promoting the pending writes that it holds for the key.',
     edits: [
       {
-        file: 'packages/replica/src/offline/pending-write-barriers.ts',
+        file: 'packages/store/replica/src/offline/pending-write-barriers.ts',
         find: 'if (held.length === 0) {',
         replace: 'if (held.length >= 0) {',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/offline/quorumless.test.ts',
+      'packages/store/replica/src/offline/quorumless.test.ts',
       'are promoted first if a consistent call waits for them, however many others are pending',
     ),
   },
@@ -206,7 +206,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A write that loses on its promotion leaves nothing in the conflict ledger.',
     edits: [
       {
-        file: 'packages/replica/src/state/values/conflict-recorder.ts',
+        file: 'packages/store/replica/src/state/values/conflict-recorder.ts',
         find: 'this.#parts.store.defer(\n      this.#parts.keys.conflict(conflicts.next++),\n      encodeConflict(',
         replace: 'void conflicts;\n    void Object(\n      encodeConflict(',
       },
@@ -218,7 +218,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A consistent write takes its stamp from the clock of the leader alone.',
     edits: [
       {
-        file: 'packages/replica/src/state/values/values.ts',
+        file: 'packages/store/replica/src/state/values/values.ts',
         find: 'const stamp = stampAfter(header.clock, this.#batch.wallMs, this.#batch.replica);',
         replace:
           'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs, this.#batch.replica);',
@@ -231,7 +231,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A transaction takes effect for its first operation only.',
     edits: [
       {
-        file: 'packages/replica/src/state/program/overlay.ts',
+        file: 'packages/store/replica/src/state/program/overlay.ts',
         find: 'for (const write of this.#writes) {',
         replace: 'for (const write of this.#writes.filter(({ value }, i) => i === 0 || value === null)) {',
       },
@@ -243,7 +243,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A swap whose old value does not match is told to be applied.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/writes.ts',
+        file: 'packages/store/replica/src/state/commands/writes.ts',
         find: 'if (!sameValue(registerValue(current), oldValue)) return { kind:',
         replace: 'if (registerValue(current) !== null && oldValue === null) return { kind:',
       },
@@ -255,7 +255,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'Keys of a lease go when half of its time is over.',
     edits: [
       {
-        file: 'packages/replica/src/state/leases/leases.ts',
+        file: 'packages/store/replica/src/state/leases/leases.ts',
         find: 'const expiresMs = clusterMs + ttlMs;',
         replace: 'const expiresMs = clusterMs + Math.floor(ttlMs / 2);',
       },
@@ -267,7 +267,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'At its deadline a write that was handed to the leader is called notApplied without a fence.',
     edits: [
       {
-        file: 'packages/replica/src/writes/writes.ts',
+        file: 'packages/store/replica/src/writes/writes.ts',
         find: 'if (write.sends === 0 && !write.retry && isLastWaiter) {',
         replace: 'if (!write.retry && isLastWaiter) {',
       },
@@ -279,13 +279,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A retried increment takes effect again (Riak, Cassandra).',
     edits: [
       {
-        file: 'packages/replica/src/state/state-machine.ts',
+        file: 'packages/store/replica/src/state/state-machine.ts',
         find: 'if (session.done.has(id.sequence)) {\n      const first',
         replace: "if (session.done.has(id.sequence) && command.kind !== 'update') {\n      const first",
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/bugs-of-other-systems.test.ts',
+      'packages/store/replica/src/scenes/bugs-of-other-systems.test.ts',
       'Riak, Cassandra: an increment that is sent again counts once, whenever its leader is killed, and after a restart of all',
     ),
   },
@@ -294,13 +294,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A watcher goes on behind a snapshot as if it had seen what that skipped.',
     edits: [
       {
-        file: 'packages/replica/src/reads/feed-watcher.ts',
+        file: 'packages/store/replica/src/reads/feed-watcher.ts',
         find: 'if (!this.endIfStateIsPartial()) this.beginReset();',
         replace: 'void partition;',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/reads/watches.test.ts',
+      'packages/store/replica/src/reads/watches.test.ts',
       'I16: a watch gets a reset with the whole state when a snapshot skips changes at its node',
     ),
   },
@@ -309,13 +309,13 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A node serves every request immediately, whatever its session has seen.',
     edits: [
       {
-        file: 'packages/replica/src/requests/router.ts',
+        file: 'packages/store/replica/src/requests/router.ts',
         find: 'this.#waitStage.enter(open, ',
         replace: 'this.#proceed(open, open.request, ',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/wait-stage.test.ts',
+      'packages/store/replica/src/scenes/wait-stage.test.ts',
       'gets a later timestamp than a write that the session has seen',
     ),
   },
@@ -324,7 +324,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A node answers the local read of a session at once, although the session has seen more elsewhere.',
     edits: [
       {
-        file: 'packages/replica/src/offline/causality.ts',
+        file: 'packages/store/replica/src/offline/causality.ts',
         find: 'positions.filter(({ origin, sequence }) => state.regions.taken(origin) < sequence),',
         replace: 'positions.slice(0, 0),',
       },

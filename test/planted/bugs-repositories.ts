@@ -1,6 +1,6 @@
 import { seed, type PlantedBug } from './lib/bug.ts';
 
-const controller = 'packages/delivery/src/rollout';
+const controller = 'packages/delivery/delivery/src/rollout';
 
 /** Pipelines that go ahead when they should stop (I30). */
 export const repositoryBugs: readonly PlantedBug[] = [

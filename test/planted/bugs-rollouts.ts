@@ -1,7 +1,7 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
-const controller = 'packages/delivery/src/rollout';
-const candidates = 'packages/config/src/candidates.ts';
+const controller = 'packages/delivery/delivery/src/rollout';
+const candidates = 'packages/delivery/config/src/candidates.ts';
 
 /** Bugs in staged rollouts: one for each check of the simulator's mode. Tests catch those that few seeds reach. */
 export const rolloutBugs: readonly PlantedBug[] = [
@@ -103,7 +103,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'A change counts as run by every instance that reads its key, even if an override hides it.',
     edits: [
       {
-        file: 'packages/api/src/rollout-effect.ts',
+        file: 'packages/store/api/src/rollout-effect.ts',
         find: '.some((stack) => takesEffect(key, stack))',
         replace: '.some((stack) => takesEffect(key, stack) || stack.length > 0)',
       },
@@ -152,7 +152,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An instance that has failed over does not register through the region that serves it.',
     edits: [
       {
-        file: 'packages/config/src/registration.ts',
+        file: 'packages/delivery/config/src/registration.ts',
         find: 'return client.connection?.region ?? null;',
         replace: 'return client.home;',
       },
@@ -182,7 +182,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'The bake of a sick instance begins before it has recovered.',
     edits: [
       {
-        file: 'packages/config/src/bake.ts',
+        file: 'packages/delivery/config/src/bake.ts',
         find: 'if (this.isRecovering) this.#bakedMs = nowMs + this.trial.bakeMs;',
         replace: 'if (this.isRecovering) this.#bakedMs = (this.#appliedMs ?? nowMs) + this.trial.bakeMs;',
       },
@@ -218,13 +218,13 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An instance keeps running a candidate that has failed on another instance.',
     edits: [
       {
-        file: 'packages/config/src/record-watches.ts',
+        file: 'packages/delivery/config/src/record-watches.ts',
         find: "statesOf(keys.failure(id, ''), true, watch)",
         replace: "statesOf(keys.failure(id, 'nobody'), true, watch)",
       },
     ],
     caughtBy: test(
-      'packages/config/src/evidence.test.ts',
+      'packages/delivery/config/src/evidence.test.ts',
       'declines a rollout after %s, whether or not the candidate has begun',
     ),
   },
@@ -263,7 +263,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test(
-      'packages/simulator/src/rollouts/undo.test.ts',
+      'packages/verification/simulator/src/rollouts/undo.test.ts',
       'an undo after a later apply is refused, unless it names its rollout',
     ),
   },

@@ -1,6 +1,6 @@
 import { test, type PlantedBug } from './lib/bug.ts';
 
-const journal = 'packages/storage-lmdb/src/journal';
+const journal = 'packages/store/storage-lmdb/src/journal';
 
 export const storageBugs: readonly PlantedBug[] = [
   {
@@ -57,13 +57,13 @@ export const storageBugs: readonly PlantedBug[] = [
     what: 'When a batch is durable its keys leave the memory, also those that were written again since.',
     edits: [
       {
-        file: 'packages/replica/src/store/staged-store.ts',
+        file: 'packages/store/replica/src/store/staged-store.ts',
         find: 'if (!staged.isOvertaken) this.#overlay.delete(staged.key);',
         replace: 'this.#overlay.delete(staged.key);',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/store/staged-store.test.ts',
+      'packages/store/replica/src/store/staged-store.test.ts',
       'reads return the last write of each key, and deferred writes reach the disk only with a save (seed %i)',
     ),
   },

@@ -7,7 +7,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A partition that hears of the end lets go of its keys and writes nothing.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/cross-partition.ts',
+        file: 'packages/store/replica/src/state/commands/cross-partition.ts',
         find: 'applyBranch(machine, one.preparation, end);',
         replace: "applyBranch(machine, one.preparation, 'neither');",
       },
@@ -19,7 +19,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A node that restarts has forgotten what it had prepared, and lets others at the keys.',
     edits: [
       {
-        file: 'packages/replica/src/state/transactions/cross-partition-state.ts',
+        file: 'packages/store/replica/src/state/transactions/cross-partition-state.ts',
         find: "this.#readAll('l', preparedLayout)",
         replace: "this.#readAll('l', preparedLayout).slice(0, 0)",
       },
@@ -31,7 +31,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A late copy of what is decided is decided once more.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/cross-partition.ts',
+        file: 'packages/store/replica/src/state/commands/cross-partition.ts',
         find: 'if (session === null || hasEnded(session, id) || (localPartition',
         replace: 'if (session === null || (hasEnded(session, id) && localPartition !== txn.home) || (localPartition',
       },
@@ -43,7 +43,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A node answers when the transaction is decided, and does not show all of it yet.',
     edits: [
       {
-        file: 'packages/replica/src/transactions/cross-partition-calls.ts',
+        file: 'packages/store/replica/src/transactions/cross-partition-calls.ts',
         find: 'if (this.#isVisible(withheld)) return tell(waiter, outcome);',
         replace: 'if (withheld.confirmingReads.size === 0) return tell(waiter, outcome);',
       },
@@ -55,7 +55,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'Another region takes the rest of a transaction for there when the first part has come.',
     edits: [
       {
-        file: 'packages/replica/src/state/regions/arrivals.ts',
+        file: 'packages/store/replica/src/state/regions/arrivals.ts',
         find: 'if (held !== undefined) return this.#isAtFront(held);',
         replace: 'if (written.key !== name) return true;',
       },
@@ -67,7 +67,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A node reports the entries that it holds back as applied, so a client stops asking it to wait for them.',
     edits: [
       {
-        file: 'packages/replica/src/offline/session-marks.ts',
+        file: 'packages/store/replica/src/offline/session-marks.ts',
         find: 'Math.min(regions.applied(origin),',
         replace: 'Math.min(regions.received(origin),',
       },
@@ -79,7 +79,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A node serves a session as soon as it has received its writes, although it holds them back.',
     edits: [
       {
-        file: 'packages/replica/src/offline/causality.ts',
+        file: 'packages/store/replica/src/offline/causality.ts',
         find: 'if (!arrivals.holdsBack(null, own.positions)) return false;',
         replace: 'if (!arrivals.holdsBack(null, own.positions.slice(0, 0))) return false;',
       },
@@ -91,13 +91,13 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A session does not record the writes that it has read ahead of a held-back entry.',
     edits: [
       {
-        file: 'packages/replica/src/offline/session-marks.ts',
+        file: 'packages/store/replica/src/offline/session-marks.ts',
         find: 'if (heldCount > 0) positions.set(',
         replace: 'if (heldCount < 0) positions.set(',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/regions/held-back-sessions.test.ts',
+      'packages/store/replica/src/scenes/regions/held-back-sessions.test.ts',
       'does not lose a write that overtook them when it moves to another region',
     ),
   },
@@ -106,13 +106,13 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A consistent read does not wait for the end of a transaction whose caller may have been answered.',
     edits: [
       {
-        file: 'packages/replica/src/transactions/locked-key-reads.ts',
+        file: 'packages/store/replica/src/transactions/locked-key-reads.ts',
         find: 'if (left.length === 0) run();',
         replace: 'if (left.length >= 0) run();',
       },
     ],
     caughtBy: test(
-      'packages/replica/src/scenes/spanning-others.test.ts',
+      'packages/store/replica/src/scenes/spanning-others.test.ts',
       'consistent reads and lists wait for it to finish, and local reads return the previous value',
     ),
   },

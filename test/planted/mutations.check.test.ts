@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { modeNames } from '../../packages/simulator/src/modes.ts';
+import { modeNames } from '../../packages/verification/simulator/src/modes.ts';
 import { allCiSeeds, ciSeeds, isCiSeed } from '../lib/simulator-seeds.ts';
 import { plantedBugs } from './bugs.ts';
 import { plant, type TestDetector } from './lib/bug.ts';
@@ -25,7 +25,7 @@ describe('mutations', () => {
   it('edit only files that the build type-checks', () => {
     const files = plantedBugs.flatMap(({ edits }) => edits.map(({ file }) => file));
     const isBuilt = (file: string): boolean =>
-      /^packages\/[^/]+\/src\//.test(file) && !/\/testing\/|\.test\.ts$/.test(file);
+      /^packages\/[^/]+\/[^/]+\/src\//.test(file) && !/\/testing\/|\.test\.ts$/.test(file);
     expect(files.filter((file) => !isBuilt(file))).toEqual([]);
   });
 
@@ -44,7 +44,7 @@ describe('mutations', () => {
 
 describe("CI's simulator seeds", () => {
   it.each(Object.keys(ciSeeds))('of the group %s have a test file in CI', (group) => {
-    const directory = 'packages/simulator/src';
+    const directory = 'packages/verification/simulator/src';
     const files = readdirSync(new URL(directory, root)).filter(isDeterministicCiFile);
     const lines = files.flatMap((file) => read(`${directory}/${file}`).split('\n'));
     expect(lines).toContain(`testSeeds(ciSeeds.${group});`);

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'vitest/config';
+import { packagePath } from '../lib/package-path.mjs';
 
 /** The output of `tsc -b`, which Node loads by itself. */
-export const compiledModules = /\/packages\/[^/]+\/dist\/.*\.js$/;
+export const compiledModules = /\/packages\/[^/]+\/[^/]+\/dist\/.*\.js$/;
 
 /**
  * Resolves each source of a package to its compiled module. Vitest turns every use of an import into the call of a getter,
@@ -16,10 +17,10 @@ export function compiledSources(): Plugin {
     async resolveId(source, importer, options) {
       const [, owner] = /^@skerry\/([\w-]+)\/testing$/.exec(source) ?? [];
       if (owner !== undefined)
-        return fileURLToPath(new URL(`../../packages/${owner}/src/testing/index.ts`, import.meta.url));
+        return packagePath(fileURLToPath(new URL('../..', import.meta.url)), owner, 'src/testing/index.ts');
       const resolved = await this.resolve(source, importer, options);
       if (resolved === null) return null;
-      const compiled = resolved.id.replace(/(\/packages\/[^/]+)\/src\/(.*)\.ts$/, '$1/dist/$2.js');
+      const compiled = resolved.id.replace(/(\/packages\/[^/]+\/[^/]+)\/src\/(.*)\.ts$/, '$1/dist/$2.js');
       return compiled !== resolved.id && existsSync(compiled) ? compiled : resolved;
     },
   };

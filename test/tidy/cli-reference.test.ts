@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { describeCommands, loadProgram, notesToMarkdown } from '../../infra/generate/cli-reference.ts';
-import { listCommands } from '../../packages/cli/src/testing/command-tree.ts';
+import { listCommands } from '../../packages/apps/cli/src/testing/command-tree.ts';
 
 const page = describeCommands(await loadProgram());
 const commands = await listCommands();

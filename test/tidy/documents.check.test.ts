@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { commandsOf, inertContext as context, parseProblem, wordsOf } from './documents.ts';
 import { readFiles, readSource } from './source.ts';
 
-const protocolPage = 'packages/protocol/README.md';
+const protocolPage = 'packages/store/protocol/README.md';
 const documents = [
   ...['README.md', 'CONTRIBUTING.md', 'ARCHITECTURE.md', 'examples/README.md', protocolPage].map(readSource),
   ...readFiles('docs', ['.md']),

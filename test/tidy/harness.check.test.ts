@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
 import { isTest, readFiles, report, sourceExtensions, type Finding, type SourceFile } from './source.ts';
 
-const harness = /^test\/harness\/|^packages\/server\/src\/testing\/region\.ts$/;
+const harness = /^test\/harness\/|^packages\/apps\/server\/src\/testing\/region\.ts$/;
 
 /** The files that start a node, an agent or a dev cluster without the harness, and why. */
 const exceptions: Readonly<Record<string, string>> = {
-  'packages/cli/src/agent/restart-flags.test.ts': 'tests the starts that `skerry agent` refuses',
-  'packages/cli/src/commands/commands.system.test.ts': 'tests the starts that `skerry server` refuses',
-  'packages/cli/src/dev/dev.system.test.ts': 'tests the starts that `skerry dev` refuses',
-  'packages/server/src/lifecycle/owner.system.test.ts': 'tests `startServer` itself',
-  'packages/server/src/node/certificate-checks.system.test.ts': 'tests `startServer` itself',
-  'packages/server/src/node/certificates.system.test.ts': 'tests `startServer` itself',
-  'packages/server/src/testing/test-server.ts': 'has a scripted replica and no disk',
+  'packages/apps/cli/src/agent/restart-flags.test.ts': 'tests the starts that `skerry agent` refuses',
+  'packages/apps/cli/src/commands/commands.system.test.ts': 'tests the starts that `skerry server` refuses',
+  'packages/apps/cli/src/dev/dev.system.test.ts': 'tests the starts that `skerry dev` refuses',
+  'packages/apps/server/src/lifecycle/owner.system.test.ts': 'tests `startServer` itself',
+  'packages/apps/server/src/node/certificate-checks.system.test.ts': 'tests `startServer` itself',
+  'packages/apps/server/src/node/certificates.system.test.ts': 'tests `startServer` itself',
+  'packages/apps/server/src/testing/test-server.ts': 'has a scripted replica and no disk',
   'test/integration/cli/deliver-tutorial.system.test.ts': "runs the manual's commands",
   'test/integration/cli/input-encoding.system.test.ts': 'needs a shell to pass invalid UTF-8',
   'test/integration/deploy/image.ts': "runs the image's command",

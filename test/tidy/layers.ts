@@ -56,7 +56,7 @@ function importProblem({ file, from, layer, specifier }: ImportQuestion): string
   // Subpath imports name a file of the package itself.
   if (specifier.startsWith('#')) return null;
   if (specifier.startsWith('.')) {
-    const depth = file.path.split('/').length - `packages/${from}/src/`.split('/').length;
+    const depth = file.path.split('/').length - 'packages/GROUP/NAME/src/'.split('/').length;
     const ups = specifier.split('/').filter((part) => part === '..').length;
     return ups > depth ? `${specifier} leaves the package: import @skerry/… by name` : null;
   }

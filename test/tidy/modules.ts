@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { importsOf, type Layers } from './layers.ts';
-import { isShipped, packageOf, type Finding, type SourceFile } from './source.ts';
+import { isShipped, packageOf, pathInSource, type Finding, type SourceFile } from './source.ts';
 
 /** One finding per import cycle among the files of a package. Type imports and dynamic imports count. */
 export function cycleFindings(files: readonly SourceFile[]): Finding[] {
@@ -12,9 +12,7 @@ export function cycleFindings(files: readonly SourceFile[]): Finding[] {
     const chain = [...stack, path];
     for (const { to, line } of graph.get(path) ?? []) {
       if (chain.includes(to)) {
-        const cycle = [...chain.slice(chain.indexOf(to)), to].map((file) =>
-          file.replace(/^packages\/[^/]+\/src\//, ''),
-        );
+        const cycle = [...chain.slice(chain.indexOf(to)), to].map(pathInSource);
         findings.push({ path, line, message: `import cycle: ${cycle.join(' → ')}` });
       } else visit(to, chain);
     }
@@ -30,9 +28,7 @@ export function moduleFindings(file: SourceFile, layers: Layers): Finding[] {
   const modules = layers[name]?.modules;
   if (modules === undefined || !isShipped(file.path)) return [];
   const rankOf = (path: string): number =>
-    modules.findIndex(
-      (module) => path === `packages/${name}/src/${module}` || path.startsWith(`packages/${name}/src/${module}/`),
-    );
+    modules.findIndex((module) => `${pathInSource(path)}/`.startsWith(`${module}/`));
   const rank = rankOf(file.path);
   if (rank < 0)
     return [

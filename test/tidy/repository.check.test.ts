@@ -1,7 +1,8 @@
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { basename } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import layersFile from '../../infra/layers.json' with { type: 'json' };
+import { packageDirectories } from '../../infra/lib/packages.mjs';
 import { layerFindings, manifestFindings, layerGraphProblems, type Layers } from './layers.ts';
 import { cycleFindings, moduleFindings } from './modules.ts';
 import {
@@ -48,9 +49,7 @@ describe('repository rules:', () => {
   });
 
   test('the layer graph is valid and lists every package', () => {
-    const packages = readdirSync(join(repositoryRoot, 'packages')).filter((name) =>
-      existsSync(join(repositoryRoot, 'packages', name, 'package.json')),
-    );
+    const packages = packageDirectories().map((directory) => basename(directory));
     expect(layerGraphProblems(layers)).toEqual([]);
     expect(Object.keys(layers).toSorted()).toEqual(packages.toSorted());
   });
@@ -68,7 +67,7 @@ describe('repository rules:', () => {
   });
 
   test('dependencies in package.json follow the layers', () => {
-    const manifests = Object.keys(layers).map((name) => readSource(`packages/${name}/package.json`));
+    const manifests = readFiles('packages', ['/package.json']);
     expect(findingsOf((file) => manifestFindings(file, layers), manifests)).toBe('');
   });
 

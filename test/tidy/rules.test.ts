@@ -30,7 +30,7 @@ function linesOf(findings: readonly Finding[]): number[] {
 
 describe('modules', () => {
   const at = (path: string, ...imports: string[]): SourceFile =>
-    source(`packages/raft/src/${path}`, ...imports.map((to) => `import type { A } from '${to}';`));
+    source(`packages/store/raft/src/${path}`, ...imports.map((to) => `import type { A } from '${to}';`));
 
   test('an import cycle is reported, even through type imports, and two import paths to the same file are allowed', () => {
     const cycle = [at('a.ts', './b/c.ts'), at('b/c.ts', '../d.ts'), at('d.ts', './a.ts')];
@@ -39,9 +39,9 @@ describe('modules', () => {
   });
 
   test('a cycle through .tsx files and a dynamic import is found at the import that closes it', () => {
-    const app = source('packages/raft/src/app.tsx', "const view = import('./view.tsx');");
+    const app = source('packages/store/raft/src/app.tsx', "const view = import('./view.tsx');");
     expect(cycleFindings([app, at('view.tsx', './other.ts', './app.tsx')])).toEqual([
-      { path: 'packages/raft/src/view.tsx', line: 2, message: 'import cycle: app.tsx → view.tsx → app.tsx' },
+      { path: 'packages/store/raft/src/view.tsx', line: 2, message: 'import cycle: app.tsx → view.tsx → app.tsx' },
     ]);
   });
 
@@ -81,28 +81,28 @@ describe('the layer rules', () => {
     ['an undeclared Node.js module', "import { x } from 'node:fs';", 'raft may not import node:fs'],
     ['a type-only import of an undeclared dependency', "import type { x } from 'ws';", 'raft may not import ws'],
   ])('reject %s', (_, line, message) => {
-    expect(layerFindings(source('packages/raft/src/a.ts', line), layers)).toEqual([
-      { path: 'packages/raft/src/a.ts', line: 1, message: expect.stringContaining(message) as string },
+    expect(layerFindings(source('packages/store/raft/src/a.ts', line), layers)).toEqual([
+      { path: 'packages/store/raft/src/a.ts', line: 1, message: expect.stringContaining(message) as string },
     ]);
   });
 
   test('accept declared dependencies, and ignore tests', () => {
     const file = source(
-      'packages/client/src/deep/a.ts',
+      'packages/store/client/src/deep/a.ts',
       "import '@skerry/base';",
       "import '../b.ts';",
       "import '@scope/name/sub';",
     );
     expect(layerFindings(file, layers)).toEqual([]);
-    expect(layerFindings(source('packages/raft/src/a.test.ts', "import 'vitest';"), layers)).toEqual([]);
+    expect(layerFindings(source('packages/store/raft/src/a.test.ts', "import 'vitest';"), layers)).toEqual([]);
   });
 
   test('reject a package without a layer, and a dependency that the layer graph lacks', () => {
-    expect(layerFindings(source('packages/new/src/a.ts', ''), layers)[0]?.message).toContain(
+    expect(layerFindings(source('packages/store/new/src/a.ts', ''), layers)[0]?.message).toContain(
       'not in infra/layers.json',
     );
     const manifest = source(
-      'packages/raft/package.json',
+      'packages/store/raft/package.json',
       '{"dependencies":{"@skerry/base":"workspace:*","ws":"catalog:"}}',
     );
     expect(manifestFindings(manifest, layers).map(({ message }) => message)).toEqual([
@@ -133,7 +133,7 @@ describe('rules', () => {
       'process.exit();',
       'console.log(1);',
     ];
-    expect(linesOf(impureFindings(source('packages/raft/src/a.ts', ...bad), layers))).toEqual([1, 2, 3, 4, 5]);
+    expect(linesOf(impureFindings(source('packages/store/raft/src/a.ts', ...bad), layers))).toEqual([1, 2, 3, 4, 5]);
     const good = [
       '// Date',
       "const a = 'Date.now()';",
@@ -141,11 +141,11 @@ describe('rules', () => {
       'interface A { readonly process: string }',
       'now.Date',
     ];
-    expect(impureFindings(source('packages/raft/src/a.ts', ...good), layers)).toEqual([]);
-    expect(impureFindings(source('packages/client/src/a.ts', ...bad), layers)).toEqual([]);
+    expect(impureFindings(source('packages/store/raft/src/a.ts', ...good), layers)).toEqual([]);
+    expect(impureFindings(source('packages/store/client/src/a.ts', ...bad), layers)).toEqual([]);
   });
 
-  test('only packages/sockets may open sockets, except for browser code and tests', () => {
+  test('only packages/shared/sockets may open sockets, except for browser code and tests', () => {
     const bad = [
       'const a = createServer(handler);',
       'await fetch(url);',
@@ -153,7 +153,7 @@ describe('rules', () => {
       'tls.connect({});',
       "https.get('a');",
     ];
-    expect(linesOf(socketFindings(source('packages/server/src/a.ts', ...bad)))).toEqual([1, 2, 3, 4, 5]);
+    expect(linesOf(socketFindings(source('packages/apps/server/src/a.ts', ...bad)))).toEqual([1, 2, 3, 4, 5]);
     const good = [
       '// fetch(url)',
       'makeServer(handler);',
@@ -161,8 +161,8 @@ describe('rules', () => {
       'new WebSocketServer({});',
       'cache.get(a);',
     ];
-    expect(socketFindings(source('packages/server/src/a.ts', ...good))).toEqual([]);
-    for (const path of ['packages/sockets/src/a.ts', 'packages/client/src/socket-browser.ts', 'test/a.ts'])
+    expect(socketFindings(source('packages/apps/server/src/a.ts', ...good))).toEqual([]);
+    for (const path of ['packages/shared/sockets/src/a.ts', 'packages/store/client/src/socket-browser.ts', 'test/a.ts'])
       expect(socketFindings(source(path, ...bad))).toEqual([]);
   });
 
@@ -208,9 +208,9 @@ describe('rules', () => {
       'rmSync(file);',
       'cpSync(a, b, { recursive: true });',
     ];
-    for (const path of ['packages/a/src/b.test.ts', 'packages/a/src/testing/b.ts', 'test/faults/b.ts'])
+    for (const path of ['packages/store/a/src/b.test.ts', 'packages/store/a/src/testing/b.ts', 'test/faults/b.ts'])
       expect(linesOf(testDirectoryFindings(source(path, ...lines)))).toEqual([1, 2]);
-    expect(testDirectoryFindings(source('packages/a/src/b.ts', ...lines))).toEqual([]);
+    expect(testDirectoryFindings(source('packages/store/a/src/b.ts', ...lines))).toEqual([]);
   });
 
   test('a suppressed check needs a reason', () => {

@@ -16,7 +16,7 @@ export function impureFindings(file: SourceFile, layers: Layers): Finding[] {
 }
 
 /** Pages have the sockets of their browser. */
-const ofBrowsers = /^packages\/(?:console\/|client\/src\/socket-browser\.ts$)/;
+const ofBrowsers = /^packages\/\w+\/(?:console\/|client\/src\/socket-browser\.ts$)/;
 
 /** Who opens a socket elsewhere goes past TLS, and past what is checked of the other side. */
 export function socketFindings(file: SourceFile): Finding[] {

@@ -46,7 +46,7 @@ export function readSource(path: string): SourceFile {
 
 /** Code that ships, as against tests and what helps them. */
 export function isShipped(path: string): boolean {
-  return /^packages\/[^/]+\/src\//.test(path) && !isTest(path) && !path.includes('/testing/');
+  return /^packages\/[^/]+\/[^/]+\/src\//.test(path) && !isTest(path) && !path.includes('/testing/');
 }
 
 export function isTest(path: string): boolean {
@@ -54,7 +54,12 @@ export function isTest(path: string): boolean {
 }
 
 export function packageOf(path: string): string | null {
-  return /^packages\/([^/]+)\//.exec(path)?.[1] ?? null;
+  return /^packages\/[^/]+\/([^/]+)\//.exec(path)?.[1] ?? null;
+}
+
+/** The path of a source file, relative to the `src` directory of its package. */
+export function pathInSource(path: string): string {
+  return path.replace(/^packages\/[^/]+\/[^/]+\/src\//, '');
 }
 
 /** `text` with the insides of comments and strings blanked out, line breaks kept, so that lines still count. */

@@ -130,8 +130,16 @@ describe('wording', () => {
   });
 
   test('messages are checked in shipped source, monitoring files and the Helm chart, but not in tests', () => {
-    const shipped = ['packages/console/src/a.tsx', 'infra/monitoring/alerts.yaml', 'infra/helm/skerry/values.yaml'];
-    const others = ['packages/cli/src/a.test.ts', 'packages/cli/src/testing/a.ts', 'packages/simulator/src/a.ts'];
+    const shipped = [
+      'packages/apps/console/src/a.tsx',
+      'infra/monitoring/alerts.yaml',
+      'infra/helm/skerry/values.yaml',
+    ];
+    const others = [
+      'packages/apps/cli/src/a.test.ts',
+      'packages/apps/cli/src/testing/a.ts',
+      'packages/verification/simulator/src/a.ts',
+    ];
     expect([...shipped, ...others].filter(hasMessages)).toEqual(shipped);
   });
 });
@@ -146,7 +154,11 @@ describe('user pages', () => {
   });
 
   test('contain no source path', () => {
-    const lines = ['`packages/api/src/errors.ts`', '[a](../packages/cli/src)', '[a](../packages/client/README.md)'];
+    const lines = [
+      '`packages/store/api/src/errors.ts`',
+      '[a](../packages/apps/cli/src)',
+      '[a](../packages/store/client/README.md)',
+    ];
     expect(linesOf(sourcePathFindings(page('docs/a.md', ...lines)))).toEqual([1, 2]);
     expect(sourcePathFindings(page('ARCHITECTURE.md', ...lines))).toEqual([]);
   });

@@ -33,7 +33,7 @@ export function hasMessages(path: string): boolean {
   if (/^infra\/(?:monitoring|helm)\//.test(path)) return !path.endsWith('.md');
   // The simulator is a tool for contributors, and is in no published package.
   if (packageOf(path) === 'simulator') return false;
-  return isSource(path) && (isShipped(path) || /^packages\/[^/]+\/bin\//.test(path));
+  return isSource(path) && (isShipped(path) || /^packages\/[^/]+\/[^/]+\/bin\//.test(path));
 }
 
 /** The messages in a file. A one-word string is probably an identifier, and counts only if it names a page. */

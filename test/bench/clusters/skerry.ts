@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { RegionNode } from '../../harness/node.ts';
 import { Region } from '../../harness/region.ts';
 import type { RaftState, SystemUnderTest } from './cluster.ts';
+import { packagePath } from '../../lib/package-path.mjs';
 
 export interface SkerryOptions {
   readonly partitions: number | null;
@@ -20,14 +21,14 @@ export function skerrySystem(
   { partitions, settings: more = {}, goGenerator, clientDirectory = directory }: SkerryOptions,
 ): SystemUnderTest {
   const bundle = join(directory, 'dist', 'skerry', 'skerry.cjs');
-  const library = join(clientDirectory, 'packages', 'client', 'dist', 'index.js');
+  const library = packagePath(clientDirectory, 'client', 'dist/index.js');
   const absent = [bundle, library].find((file) => !existsSync(file));
   if (absent !== undefined)
     throw new Error(`${directory} is not a built checkout of Skerry: ${absent} is missing. Run npm run build there`);
   const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as { version: string };
   // Profiles name source files only when the nodes run unbundled.
   const binOf = (nodeArgs: readonly string[]): string =>
-    nodeArgs.length > 0 ? join(directory, 'packages', 'cli', 'bin', 'skerry.mjs') : bundle;
+    nodeArgs.length > 0 ? packagePath(directory, 'cli', 'bin/skerry.mjs') : bundle;
   return {
     id,
     label: 'Skerry',

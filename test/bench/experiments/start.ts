@@ -13,7 +13,7 @@ const value = 'x'.repeat(256);
 /** What nodes are started from. */
 const programs = {
   'the bundle': bundledSkerry,
-  'the packages, a file for each module': join(repositoryRoot, 'packages', 'cli', 'bin', 'skerry.mjs'),
+  'the packages, a file for each module': join(repositoryRoot, 'packages', 'apps', 'cli', 'bin', 'skerry.mjs'),
 } as const;
 
 export interface Start {

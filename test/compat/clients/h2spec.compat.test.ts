@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect } from 'vitest';
-import { Http2Connection } from '../../../packages/sockets/src/http2/connection.ts';
-import { encodeHeaders, type Http2Stream } from '../../../packages/sockets/src/index.ts';
+import { Http2Connection } from '../../../packages/shared/sockets/src/http2/connection.ts';
+import { encodeHeaders, type Http2Stream } from '../../../packages/shared/sockets/src/index.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';
 

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json, text } from 'node:stream/consumers';
 import { expect } from 'vitest';
-import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import type { CommandResult } from '../../harness/cli.ts';
 import { skerry } from '../../harness/in-process.ts';
 import { startApiServer } from '../lib/kube-apiserver.ts';

@@ -15,6 +15,7 @@ import { Network, resolvConf } from './cluster/network.ts';
 import { prioritize } from './cluster/processes.ts';
 import { rows } from './rows/index.ts';
 import { Trial, type Cluster, type Row } from './trial.ts';
+import { packagePath } from '../../lib/package-path.mjs';
 
 export interface BedOptions {
   readonly repository: string;
@@ -63,7 +64,10 @@ async function startCluster({ repository, checkouts, programs, logs }: BedOption
   const network = await Network.start(api, 30_000);
   const images = { [imageTagOf(repository)]: { directory: repository, command: relative(repository, skerryBin) } };
   for (const directory of Object.values(checkouts))
-    images[imageTagOf(directory)] = { directory, command: 'packages/cli/bin/skerry.mjs' };
+    images[imageTagOf(directory)] = {
+      directory,
+      command: relative(directory, packagePath(directory, 'cli', 'bin/skerry.mjs')),
+    };
   const kubelet = await Kubelet.start({ ...directories, api, network, images });
   await startCertManager(api, state);
   for (const kind of ['ServiceMonitor', 'PrometheusRule'])

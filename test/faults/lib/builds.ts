@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import type { connect } from '@skerry/client';
 import { skerryBin } from '../../harness/cli.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { packagePath } from '../../lib/package-path.mjs';
 
 /** The commit from which each release is built. */
 const commits = {
@@ -110,6 +111,6 @@ const compiledReleases = `export const resolve = (specifier, context, next) =>
 export async function clientOf(release: Release): Promise<typeof connect> {
   await checkoutOf(release);
   register(`data:text/javascript,${encodeURIComponent(compiledReleases)}`);
-  const library = pathToFileURL(join(directoryOf(release), 'packages', 'client', 'dist', 'index.js'));
+  const library = pathToFileURL(packagePath(directoryOf(release), 'client', 'dist/index.js'));
   return ((await import(library.href)) as { connect: typeof connect }).connect;
 }

@@ -3,16 +3,16 @@
  * A process of bindings with a connection each: `node bindings.mjs SPEC`, where SPEC is a `BindingsSpec` as JSON. It loads the
  * libraries of the checkout that SPEC names, and responds to each message with its `BindingsState`.
  */
-import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { countTraffic } from './traffic.mjs';
+import { packagePath } from '../../lib/package-path.mjs';
 
 /** @import { BindingsRequest, BindingsSpec, BindingsState } from './instances.ts' */
 
 /** @type {BindingsSpec} */
 const { checkout, endpoints, accessToken, prefix, startTimeoutMs } = JSON.parse(process.argv[2] ?? '{}');
 /** @param {string} name */
-const load = (name) => import(pathToFileURL(join(checkout, 'packages', name, 'dist', 'index.js')).href);
+const load = (name) => import(pathToFileURL(packagePath(checkout, name, 'dist/index.js')).href);
 /** @type {typeof import('@skerry/client')} */
 const { connect } = await load('client');
 /** @type {typeof import('@skerry/config')} */

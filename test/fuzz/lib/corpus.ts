@@ -1,9 +1,9 @@
-import { fromHex, utf8Encode } from '../../../packages/base/src/index.ts';
-import { Replica } from '../../../packages/replica/src/replica.ts';
-import { encodePeerFrame } from '../../../packages/replica/src/turn/peer-frame.ts';
-import type { Operation, ValueChange } from '../../../packages/api/src/index.ts';
-import { get, set } from '../../../packages/replica/src/testing/world.ts';
-import { RegionsWorld } from '../../../packages/replica/src/testing/regions-world.ts';
+import { fromHex, utf8Encode } from '../../../packages/shared/base/src/index.ts';
+import { Replica } from '../../../packages/store/replica/src/replica.ts';
+import { encodePeerFrame } from '../../../packages/store/replica/src/turn/peer-frame.ts';
+import type { Operation, ValueChange } from '../../../packages/store/api/src/index.ts';
+import { get, set } from '../../../packages/store/replica/src/testing/world.ts';
+import { RegionsWorld } from '../../../packages/store/replica/src/testing/regions-world.ts';
 
 /** Bytes that replicas really exchanged and kept. */
 export interface Corpus {

@@ -1,4 +1,4 @@
-import { SeededRandom } from '../../../packages/base/src/index.ts';
+import { SeededRandom } from '../../../packages/shared/base/src/index.ts';
 import { bounded, guarded } from './guard.ts';
 import type { Target } from './target.ts';
 

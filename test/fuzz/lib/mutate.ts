@@ -5,7 +5,7 @@ import {
   utf8Decode,
   utf8Encode,
   type Random,
-} from '../../../packages/base/src/index.ts';
+} from '../../../packages/shared/base/src/index.ts';
 
 /** Encodings of numbers that break what trusts them: zero, the ends of a byte, counts and lengths far beyond any input. */
 const numbers: readonly (readonly number[])[] = [

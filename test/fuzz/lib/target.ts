@@ -1,5 +1,5 @@
-import type { Random } from '../../../packages/base/src/index.ts';
-import { DecodeError } from '../../../packages/base/src/index.ts';
+import type { Random } from '../../../packages/shared/base/src/index.ts';
+import { DecodeError } from '../../../packages/shared/base/src/index.ts';
 import { mutateBytes, mutateText } from './mutate.ts';
 
 /** One decoder, what it is fed, and how it may refuse. */

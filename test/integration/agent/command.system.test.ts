@@ -2,9 +2,9 @@ import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, realpath
 import { basename, join } from 'node:path';
 import { rolloutKeys } from '@skerry/protocol';
 import { expect, test } from 'vitest';
-import { contentOrNull, systemDisk } from '../../../packages/cli/src/agent/disk.ts';
-import { RecordFile } from '../../../packages/cli/src/agent/stored-record.ts';
-import { identityOf } from '../../../packages/cli/src/lock/processes.ts';
+import { contentOrNull, systemDisk } from '../../../packages/apps/cli/src/agent/disk.ts';
+import { RecordFile } from '../../../packages/apps/cli/src/agent/stored-record.ts';
+import { identityOf } from '../../../packages/apps/cli/src/lock/processes.ts';
 import { cleanedUp } from '../../harness/cleanup.ts';
 import { checkoutRoot } from '../../harness/cli.ts';
 import { inThisProcess } from '../../harness/in-this-process.ts';

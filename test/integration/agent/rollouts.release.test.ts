@@ -7,7 +7,7 @@ import { Skerry } from '../../compat/lib/skerry.ts';
 import { outputOf, type Program } from '../../harness/program.ts';
 import { Fleet, type Host } from './fleet.ts';
 
-/* The cases in which an agent's process and its commands matter. The controller's decisions are tested in `packages/delivery`. */
+/* The cases in which an agent's process and its commands matter. The controller's decisions are tested in `packages/delivery/delivery`. */
 
 let skerry: Skerry;
 let db: Client;

@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import type { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import type { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 import { bind, commit, Host, patience } from './whole-versions.ts';
 

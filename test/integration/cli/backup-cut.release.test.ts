@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 import { accounts, expectBalancedBackups } from './backup-transfers.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryFolder } from '../../../packages/cli/src/testing/fake-node.ts';
+import { temporaryFolder } from '../../../packages/apps/cli/src/testing/fake-node.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 import { expectBalancedBackups } from './backup-transfers.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { KeyValue } from '@skerry/checkers';
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { DevProcess } from '../../harness/dev.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 import { freeBasePort } from '../../lib/ports.ts';

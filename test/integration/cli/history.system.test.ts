@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ciphertextPattern, sopsFile } from '../../../packages/cli/src/testing/encrypted-files.ts';
-import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
-import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { ciphertextPattern, sopsFile } from '../../../packages/apps/cli/src/testing/encrypted-files.ts';
+import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
+import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import type { CommandResult } from '../../harness/cli.ts';
 import { skerry } from '../../harness/in-process.ts';
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { loadConfig } from '../../../packages/server/src/index.ts';
+import { loadConfig } from '../../../packages/apps/server/src/index.ts';
 
 /** The directory of the deployment files. Each test checks a file with the program that consumes it. */
 const infra = fileURLToPath(new URL('../../../infra/', import.meta.url));

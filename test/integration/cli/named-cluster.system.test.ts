@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectDatabase } from '../../../packages/cli/src/client/client-database.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { connectDatabase } from '../../../packages/apps/cli/src/client/client-database.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 

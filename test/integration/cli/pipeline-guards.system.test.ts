@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { rolloutStatus } from '@skerry/delivery';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import type { CommandResult } from '../../harness/cli.ts';
 import { skerry } from '../../harness/in-process.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';

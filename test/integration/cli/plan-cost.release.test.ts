@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connectDatabase } from '../../../packages/cli/src/client/client-database.ts';
-import { runCli } from '../../../packages/cli/src/program.ts';
-import { testTerminal } from '../../../packages/cli/src/testing/test-terminal.ts';
-import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
-import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { connectDatabase } from '../../../packages/apps/cli/src/client/client-database.ts';
+import { runCli } from '../../../packages/apps/cli/src/program.ts';
+import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
+import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
+import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import type { Checkout } from './repository-checkout.ts';
 import { generateCheckout } from './repository-scale.ts';

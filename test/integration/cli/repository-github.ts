@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { parse } from 'yaml';
-import { KeyServer } from '../../../packages/server/src/testing/key-server.ts';
+import { KeyServer } from '../../../packages/apps/server/src/testing/key-server.ts';
 import { writeSkerryScript } from '../../harness/cli.ts';
 import { Program } from '../../harness/program.ts';
 import { commandsOf } from '../../tidy/documents.ts';

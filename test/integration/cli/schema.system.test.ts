@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { TestTerminalOptions } from '../../../packages/cli/src/testing/test-terminal.ts';
-import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import type { TestTerminalOptions } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
 
 const json = '{\n  "properties": { "timeoutMs": { "type": "integer" } }\n}\n';

@@ -3,7 +3,7 @@ import { promoteRollout, startRollout } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { ciphertextPattern, sopsFile } from '../../../packages/cli/src/testing/encrypted-files.ts';
+import { ciphertextPattern, sopsFile } from '../../../packages/apps/cli/src/testing/encrypted-files.ts';
 import { watchFor } from './browser.ts';
 import { planOf, settings } from './fleet.ts';
 import { putReports } from './records.ts';

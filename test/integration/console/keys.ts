@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import type { HttpSchemaBody } from '@skerry/protocol';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 
 /** Values that a careless page would run, turn around, or choke on; and what it has to show of each. */
 export const nasty = [

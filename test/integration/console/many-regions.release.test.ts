@@ -1,6 +1,6 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { type Faults, statusWith } from '../../../packages/console/src/testing/faults.ts';
+import { type Faults, statusWith } from '../../../packages/apps/console/src/testing/faults.ts';
 import { DevProcess } from '../../harness/dev.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { filesOf } from '../../../packages/cli/src/certs/files.ts';
-import { makeCertificates } from '../../../packages/cli/src/certs/folder.ts';
+import { filesOf } from '../../../packages/apps/cli/src/certs/files.ts';
+import { makeCertificates } from '../../../packages/apps/cli/src/certs/folder.ts';
 import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
 import { outputOf, Program } from '../../harness/program.ts';
 import { singleNode } from '../../harness/settings.ts';

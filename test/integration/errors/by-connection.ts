@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { randomBytes } from 'node:crypto';
 import { handshakeFeatures } from '@skerry/replica';
 import { WebSocket } from 'ws';
-import { encodeFrame, protocolVersion, type ErrorCode } from '../../../packages/protocol/src/index.ts';
-import { packWire } from '../../../packages/protocol/src/wire.ts';
-import { peerProtocolVersion } from '../../../packages/server/src/peers/handshake.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { encodeFrame, protocolVersion, type ErrorCode } from '../../../packages/store/protocol/src/index.ts';
+import { packWire } from '../../../packages/store/protocol/src/wire.ts';
+import { peerProtocolVersion } from '../../../packages/apps/server/src/peers/handshake.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import type { ErrorNode } from './node.ts';
 import { codeOf, goodbyeTo, problemOf, type Provocation } from './provocation.ts';
 

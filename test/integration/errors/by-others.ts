@@ -1,6 +1,6 @@
-import { connect } from '../../../packages/client/src/index.ts';
-import type { ErrorCode } from '../../../packages/protocol/src/index.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { connect } from '../../../packages/store/client/src/index.ts';
+import type { ErrorCode } from '../../../packages/store/protocol/src/index.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { Line } from '../../lib/line.ts';
 import { ask, problemOf, rejectionOf, type Provocation } from './provocation.ts';
 

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
-import { encodeFrame, type ErrorCode } from '../../../packages/protocol/src/index.ts';
-import { TestClient } from '../../../packages/server/src/testing/test-client.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { encodeFrame, type ErrorCode } from '../../../packages/store/protocol/src/index.ts';
+import { TestClient } from '../../../packages/apps/server/src/testing/test-client.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { newClientId, type NodeOptions } from './node.ts';
 import { ask, codeOf, problemOf, type Provocation } from './provocation.ts';
 

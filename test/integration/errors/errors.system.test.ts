@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
-import { errorCodes, type ErrorCode } from '../../../packages/protocol/src/index.ts';
+import { errorCodes, type ErrorCode } from '../../../packages/store/protocol/src/index.ts';
 import { byConnection } from './by-connection.ts';
 import { byClient, byHttp } from './by-others.ts';
 import { byReplica } from './by-replica.ts';

@@ -1,9 +1,9 @@
-import type { RunningServer } from '../../../packages/server/src/server.ts';
-import { silentLog } from '../../../packages/server/src/testing/logs.ts';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
-import { TestClient } from '../../../packages/server/src/testing/test-client.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
-import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
+import type { RunningServer } from '../../../packages/apps/server/src/server.ts';
+import { silentLog } from '../../../packages/apps/server/src/testing/logs.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
+import { TestClient } from '../../../packages/apps/server/src/testing/test-client.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
+import { openStorage } from '../../../packages/store/storage-lmdb/src/index.ts';
 
 /** Counters of the node, all by `code`. */
 export type ErrorMetric =

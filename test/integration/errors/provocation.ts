@@ -1,5 +1,5 @@
-import { isWrite, type RequestMessage } from '../../../packages/protocol/src/index.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { isWrite, type RequestMessage } from '../../../packages/store/protocol/src/index.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { newClientId, type ErrorMetric, type ErrorNode, type NodeOptions } from './node.ts';
 
 /** One way to get one error, over a real socket. */

@@ -4,8 +4,8 @@ import { createServer, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
-import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 
 const waitMs = 100_000;
 

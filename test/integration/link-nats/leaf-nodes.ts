@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { onTestFinished } from 'vitest';
-import { filesOf } from '../../../packages/cli/src/certs/files.ts';
-import { makeCertificates } from '../../../packages/cli/src/certs/folder.ts';
-import type { NatsTls } from '../../../packages/link-nats/src/server-address.ts';
+import { filesOf } from '../../../packages/apps/cli/src/certs/files.ts';
+import { makeCertificates } from '../../../packages/apps/cli/src/certs/folder.ts';
+import type { NatsTls } from '../../../packages/store/link-nats/src/server-address.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { freePorts } from '../../lib/ports.ts';
 import { NatsServer } from './nats-server.ts';

@@ -2,9 +2,9 @@ import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
-import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
+import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { putRecords } from '../../lib/reports.ts';
 
 let north: HttpRegion;

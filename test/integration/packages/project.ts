@@ -69,7 +69,7 @@ export class Project {
 /** TypeScript and vite of this repository; they look for packages where the project is. */
 export const tsc: string = join(repository, 'node_modules', 'typescript', 'bin', 'tsc');
 export const vite: string = join(
-  createRequire(join(repository, 'packages', 'console', 'package.json')).resolve('vite/package.json'),
+  createRequire(join(repository, 'packages', 'apps', 'console', 'package.json')).resolve('vite/package.json'),
   '..',
   'bin',
   'vite.js',

@@ -1,7 +1,7 @@
 import { connect, type WatchBatch } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 
 test('on a partitioned node, HTTP and client watches report behind, and a client that knows other nodes fails over', async () => {
   const region = await TestRegion.start(['a', 'b', 'c']);

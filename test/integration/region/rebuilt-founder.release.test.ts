@@ -1,7 +1,7 @@
 import { connect, type Client } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
 import { startCli } from '../../harness/cli.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
 

@@ -8,7 +8,7 @@ import {
   type ClientSocket,
   type ConnectionHost,
 } from '@skerry/server';
-import { FakeCluster, keyAnswer } from '../../../packages/client/src/testing/fake-cluster.ts';
+import { FakeCluster, keyAnswer } from '../../../packages/store/client/src/testing/fake-cluster.ts';
 import { Lane, type LineQuality } from '../../lib/lane.ts';
 
 export interface SlowLineOptions extends LineQuality {

@@ -1,6 +1,6 @@
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
 import { Line } from '../../lib/line.ts';
 
 test('a large value crosses a narrow link once, and its region stays up meanwhile (I29)', async () => {

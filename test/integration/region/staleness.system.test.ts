@@ -1,6 +1,6 @@
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
 import { endpointOf, skerry } from '../../harness/in-process.ts';
 
 test('local reads report their staleness, and maxStalenessMs rejects them on a partitioned node', async () => {

@@ -1,6 +1,6 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { vi } from 'vitest';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
 
 const partitions = 4;
 

@@ -2,10 +2,10 @@ import { connect, type Client, type Txn, type TxnAction, type TxnCompare } from 
 import { plan, promoteRollout, startRollout } from '@skerry/delivery';
 import { changeRuleKey, rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
-import { TestRegion } from '../../../packages/server/src/testing/region.ts';
-import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
+import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
+import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 
 /* I31 with access control, two regions and two partitions: who may change and bypass rules, and which promotions pass. */
 

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { temporaryDirectory } from '../../harness/cleanup.ts';
 import { skerry } from '../../harness/in-process.ts';
 

@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { encodeSchemaRecord, rolloutKeys, schemaKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { skerry } from '../../harness/in-process.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { ageSample, sopsYamlSample } from '../../lib/encrypted-samples.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { describeSops, encryptionProblem } from '../../../packages/schemas/src/encrypted/index.ts';
+import { describeSops, encryptionProblem } from '../../../packages/delivery/schemas/src/encrypted/index.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { ageEncrypt, createIdentity, hasSops, sopsDecrypt, sopsEncrypt, type Identity } from '../../lib/encryption.ts';
 

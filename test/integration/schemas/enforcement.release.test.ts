@@ -1,6 +1,6 @@
 import { partitionOf, schemaKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { schemaPrefix } from '../../../packages/server/src/access/records.ts';
+import { schemaPrefix } from '../../../packages/apps/server/src/access/records.ts';
 import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';
 import { skerry } from '../../harness/in-process.ts';
 import type { RegionNode } from '../../harness/node.ts';

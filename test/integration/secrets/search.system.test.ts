@@ -1,6 +1,6 @@
 import { deflateSync, gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { compress } from '../../../packages/storage-lmdb/src/compression.ts';
+import { compress } from '../../../packages/store/storage-lmdb/src/compression.ts';
 import { search } from './search.ts';
 
 const texts = { present: 'Xq7vLm2RtZp9Kc4WbN8sHd3F', absent: 'Jy6gTe1UaV5oMi0PwB2nCr8D' };

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { constants, inflateRawSync } from 'node:zlib';
-import { inflate } from '../../../packages/storage-lmdb/src/compression.ts';
+import { inflate } from '../../../packages/store/storage-lmdb/src/compression.ts';
 
 /** A backup can be gzip of JSON with base64 of a record that has base64 in it. */
 const nestingMax = 5;

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { bindConfig, type StandardSchema } from '../../../packages/config/src/index.ts';
-import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { bindConfig, type StandardSchema } from '../../../packages/delivery/config/src/index.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 const schema: StandardSchema<unknown> = {

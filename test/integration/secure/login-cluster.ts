@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { StoredLogin } from '../../../packages/cli/src/login/login-store.ts';
-import { runCli } from '../../../packages/cli/src/program.ts';
-import { testTerminal } from '../../../packages/cli/src/testing/test-terminal.ts';
-import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import type { StoredLogin } from '../../../packages/apps/cli/src/login/login-store.ts';
+import { runCli } from '../../../packages/apps/cli/src/program.ts';
+import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import type { CommandResult } from '../../harness/cli.ts';
 import { skerry } from '../../harness/in-process.ts';
 import { until } from '../../harness/until.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadConfig } from '@skerry/server';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { bootstrapToken, type SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { bootstrapToken, type SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { startCli } from '../../harness/cli.ts';
 import { DevProcess } from '../../harness/dev.ts';
 import { skerry } from '../../harness/in-process.ts';

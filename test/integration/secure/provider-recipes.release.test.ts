@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import type { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { until } from '../../harness/until.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { openPage } from '../console/browser.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import type { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { asAdmin, startCluster, User } from './login-cluster.ts';
 import { clientSecret, MockProvider } from './login-mocks.ts';
 import { followRecipe, trust } from './provider-recipes.ts';

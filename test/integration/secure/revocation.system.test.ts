@@ -1,8 +1,8 @@
 import { connect, type WatchBatch } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { bindConfig, type StandardSchema } from '../../../packages/config/src/index.ts';
-import { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
+import { bindConfig, type StandardSchema } from '../../../packages/delivery/config/src/index.ts';
+import { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { skerry } from '../../harness/in-process.ts';
 
 const schema: StandardSchema<unknown> = {

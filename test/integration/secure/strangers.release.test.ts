@@ -2,17 +2,17 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { connect, type Client, type ConnectOptions } from '../../../packages/client/src/index.ts';
-import { linkPath } from '../../../packages/link-direct/src/index.ts';
+import { connect, type Client, type ConnectOptions } from '../../../packages/store/client/src/index.ts';
+import { linkPath } from '../../../packages/store/link-direct/src/index.ts';
 import {
   helloHeader,
   linkProtocolVersion,
   refusalHeader,
   wantedHeader,
-} from '../../../packages/link-direct/src/hello.ts';
-import { peerProtocolVersion } from '../../../packages/server/src/peers/handshake.ts';
-import { until } from '../../../packages/server/src/testing/until.ts';
-import { dialNode, LiveCertificates, request, type CallerTls } from '../../../packages/sockets/src/index.ts';
+} from '../../../packages/store/link-direct/src/hello.ts';
+import { peerProtocolVersion } from '../../../packages/apps/server/src/peers/handshake.ts';
+import { until } from '../../../packages/apps/server/src/testing/until.ts';
+import { dialNode, LiveCertificates, request, type CallerTls } from '../../../packages/shared/sockets/src/index.ts';
 import type { CommandResult } from '../../harness/cli.ts';
 import { DevProcess } from '../../harness/dev.ts';
 import { skerry as inProcess } from '../../harness/in-process.ts';

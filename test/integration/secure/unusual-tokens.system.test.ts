@@ -2,8 +2,8 @@ import { connect } from '@skerry/client';
 import { decodeServerFrame, encodeFrame, protocolVersion } from '@skerry/protocol';
 import { WebSocket } from 'ws';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { socketOpener } from '../../../packages/client/src/socket-browser.ts';
-import { SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { socketOpener } from '../../../packages/store/client/src/socket-browser.ts';
+import { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { skerry } from '../../harness/in-process.ts';
 
 test.each(['base64/with+padding==, "quoted" and blanks', 'schlüssel-für-alles', '合言葉 は\t秘密 🔑 voilà voilà'])(

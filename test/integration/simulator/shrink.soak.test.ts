@@ -13,7 +13,7 @@ async function sim(
   folder: string,
   args: readonly string[],
 ): Promise<{ readonly code: number | null; readonly lines: string[] }> {
-  const { code, output } = await runChild([join(folder, 'packages/simulator/bin/sim.mjs'), ...args], {
+  const { code, output } = await runChild([join(folder, 'packages/verification/simulator/bin/sim.mjs'), ...args], {
     cwd: folder,
     silenceMsMax: 60_000,
   });

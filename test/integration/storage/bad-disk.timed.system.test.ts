@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import { expectTimeBelow } from '../../lib/timing.ts';
-import { openStorage } from '../../../packages/storage-lmdb/src/index.ts';
+import { openStorage } from '../../../packages/store/storage-lmdb/src/index.ts';
 import { HangingDisks } from '../../faults/lib/hanging-disk.ts';
 import { Child, childPath, hasCommand } from './processes.ts';
 

@@ -4,7 +4,7 @@
  * one line for each thing that its parent wants to know, at once.
  */
 import { existsSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
-import { openStorage } from '../../../packages/storage-lmdb/dist/index.js';
+import { openStorage } from '../../../packages/store/storage-lmdb/dist/index.js';
 
 const [mode, folder = ''] = process.argv.slice(2);
 /** @param {string} line */

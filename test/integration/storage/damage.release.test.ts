@@ -1,10 +1,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { equalBytes, randomInt, randomPick, SeededRandom, type Random } from '../../../packages/base/src/index.ts';
-import { StorageCorruptError } from '../../../packages/replica/src/index.ts';
-import { verifyFolder } from '../../../packages/storage-lmdb/src/index.ts';
-import { openTree } from '../../../packages/storage-lmdb/src/testing/trees.ts';
+import {
+  equalBytes,
+  randomInt,
+  randomPick,
+  SeededRandom,
+  type Random,
+} from '../../../packages/shared/base/src/index.ts';
+import { StorageCorruptError } from '../../../packages/store/replica/src/index.ts';
+import { verifyFolder } from '../../../packages/store/storage-lmdb/src/index.ts';
+import { openTree } from '../../../packages/store/storage-lmdb/src/testing/trees.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 
 const rounds = 40;

@@ -1,10 +1,14 @@
 import { closeSync, ftruncateSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { StorageFailedError, type StorageWrite } from '../../../packages/replica/src/index.ts';
-import { openStorage, type FolderStorage, type OpenStorageOptions } from '../../../packages/storage-lmdb/src/index.ts';
-import { FolderDisk } from '../../../packages/storage-lmdb/src/journal/disk.ts';
-import { openTree } from '../../../packages/storage-lmdb/src/testing/trees.ts';
+import { StorageFailedError, type StorageWrite } from '../../../packages/store/replica/src/index.ts';
+import {
+  openStorage,
+  type FolderStorage,
+  type OpenStorageOptions,
+} from '../../../packages/store/storage-lmdb/src/index.ts';
+import { FolderDisk } from '../../../packages/store/storage-lmdb/src/journal/disk.ts';
+import { openTree } from '../../../packages/store/storage-lmdb/src/testing/trees.ts';
 import { removeTestDirectory } from '../../lib/directories.mjs';
 import { Child, childPath, journalFileBytes, mountTmpfs } from './processes.ts';
 

@@ -3,11 +3,11 @@
 import { mkdirSync } from 'node:fs';
 import { regionId } from '@skerry/base';
 import { expect, test } from 'vitest';
-import type { After } from '../../../packages/api/src/index.ts';
-import { evict } from '../../../packages/replica/src/testing/evictions.ts';
-import { RegionsWorld } from '../../../packages/replica/src/testing/regions-world.ts';
-import { k1, k2, partitionCount, put, txn } from '../../../packages/replica/src/testing/spanning.ts';
-import { get, valueOf } from '../../../packages/replica/src/testing/world.ts';
+import type { After } from '../../../packages/store/api/src/index.ts';
+import { evict } from '../../../packages/store/replica/src/testing/evictions.ts';
+import { RegionsWorld } from '../../../packages/store/replica/src/testing/regions-world.ts';
+import { k1, k2, partitionCount, put, txn } from '../../../packages/store/replica/src/testing/spanning.ts';
+import { get, valueOf } from '../../../packages/store/replica/src/testing/world.ts';
 import { fixturePath, readJson, writeJson } from './folders.ts';
 
 const fixture = 'format-9-discarded';

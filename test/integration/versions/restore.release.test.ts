@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordKey } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
-import { TestKey } from '../../../packages/server/src/testing/test-issuers.ts';
+import { TestKey } from '../../../packages/apps/server/src/testing/test-issuers.ts';
 import { binOf, previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
 import { skerry } from '../../harness/in-process.ts';
 import type { Region } from '../../harness/region.ts';

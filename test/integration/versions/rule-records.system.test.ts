@@ -1,7 +1,7 @@
 import { connect, type ChangeRule } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
-import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
+import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { readJson } from './folders.ts';
 
 /** A freeze and a protection as 0.6 stores them, roles with the action `bypass`, and their lines in a backup. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { deliveryPrefix, encodeSchemaRecord, recordKey, schemaKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
+import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { skerry } from '../../harness/in-process.ts';
 import { fixturePath } from './folders.ts';
 

@@ -13,6 +13,7 @@ import { skerryBin, startAgent, startCli, type CliOptions } from '../../harness/
 import { outputOf, type Program } from '../../harness/program.ts';
 import type { Region } from '../../harness/region.ts';
 import { startRegion } from './regions.ts';
+import { packagePath } from '../../lib/package-path.mjs';
 
 export type Version = Release | typeof thisVersion;
 
@@ -32,7 +33,7 @@ interface Libraries {
 export async function librariesOf(version: Version): Promise<Libraries> {
   if (version === thisVersion) return { connect, bindConfig };
   const open = await clientOf(version);
-  const library = pathToFileURL(join(await checkoutOf(version), 'packages', 'config', 'dist', 'index.js'));
+  const library = pathToFileURL(packagePath(await checkoutOf(version), 'config', 'dist/index.js'));
   return { connect: open, bindConfig: ((await import(library.href)) as Libraries).bindConfig };
 }
 

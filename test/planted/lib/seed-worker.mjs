@@ -1,7 +1,7 @@
 // Runs seeds on the simulator of the working directory, for `Runner`.
 import { pathToFileURL } from 'node:url';
 
-const { adjustOfFlags, runSeed } = await import(pathToFileURL('packages/simulator/dist/index.js').href);
+const { adjustOfFlags, runSeed } = await import(pathToFileURL('packages/verification/simulator/dist/index.js').href);
 
 /** @param {import('./runner.ts').SeedRequest} request */
 async function serve({ seed, flags, mutation }) {

@@ -1,0 +1,53 @@
+import { createHash } from 'node:crypto';
+import { expect, it } from 'vitest';
+import { jsonSchemaOf } from './json-schema.ts';
+import { forEarlierClient } from './later-types.ts';
+import * as layouts from './layouts.ts';
+import { protocolVersion } from './messages.ts';
+import { operandLayout, stepLayout, stepResultLayout } from './program-layouts.ts';
+import { clientMessageSchema, serverMessageSchema } from './testing/message-schemas.ts';
+
+/**
+ * The hash of the messages and their layout, by protocol version. If this test fails, raise `protocolVersion`, add a
+ * line here, and describe the change in CHANGELOG and packages/store/protocol/README.md. The hash of an unreleased version
+ * may change. The hash of a released version may change only if the additions are never sent to a peer that does not
+ * know them (see `later-types.ts`).
+ */
+const released: Readonly<Record<number, string>> = {
+  1: '7c549400fe30773723092cde68dc5549',
+  // Version 2 may gain operations, which an older node rejects with UNKNOWN_OPERATION. It may also gain messages and
+  // fields that are sent only after the other side has announced them (`added-fields.ts`).
+  2: '6e1012d235d1b54aa7399b55daa8d071',
+};
+
+it('the message layouts match the recorded hash of this protocol version', () => {
+  const shape = JSON.stringify([
+    jsonSchemaOf(clientMessageSchema),
+    jsonSchemaOf(serverMessageSchema),
+    [
+      layouts.clientControlLayout,
+      layouts.operationLayout,
+      layouts.valueChangeLayout,
+      layouts.compareLayout,
+      layouts.txnOperationLayout,
+      layouts.serverControlLayout,
+      layouts.answerLayout,
+      layouts.valueViewLayout,
+      stepLayout,
+      operandLayout,
+      stepResultLayout,
+    ].map(({ alternatives }) => alternatives.map(({ kind, tag, fields }) => ({ kind, tag, fields }))),
+    layouts.recordLayouts.map(({ name, fields }) => [name, fields]),
+  ]);
+  const hash = createHash('sha256').update(shape).digest('hex').slice(0, 32);
+  expect(hash).toBe(released[protocolVersion]);
+});
+
+it('an older client receives OVERLOADED in place of RATE_LIMITED', () => {
+  const limited = {
+    kind: 'answer',
+    requestId: 1,
+    answer: { kind: 'error', code: 'RATE_LIMITED', detail: 'x' },
+  } as const;
+  expect(forEarlierClient(limited)).toEqual({ ...limited, answer: { ...limited.answer, code: 'OVERLOADED' } });
+});

@@ -1,0 +1,4 @@
+import { ciSeeds } from '../../../../test/lib/simulator-seeds.ts';
+import { testSeeds } from './testing/seeds.ts';
+
+testSeeds(ciSeeds.core);
