@@ -23,7 +23,7 @@ import {
   encodeConfigState,
 } from '../../packages/store/raft/src/index.ts';
 import { stateKeys } from '../../packages/store/replica/src/store/keys.ts';
-import { decodePeerFrame } from '../../packages/store/replica/src/turn/peer-frame.ts';
+import { decodePeerFrame } from '../../packages/store/replica/src/messages/peer-frame.ts';
 import { decodePending, encodePending } from '../../packages/store/replica/src/state/promotion/pending-write.ts';
 import { MemoryStorage } from '../../packages/store/replica/src/store/memory-storage.ts';
 import { decodeLinkFrame, partitionOfFrame } from '../../packages/store/replica/src/regions/link-message.ts';

@@ -1,7 +1,7 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 const gate = 'packages/store/client/src/operations/transaction-gate.ts';
-const storedVersions = 'packages/delivery/config/src/stored-versions.ts';
+const storedVersions = 'packages/delivery/config/src/values/stored-versions.ts';
 
 /** Bugs that break I24. */
 export const instanceBugs: readonly PlantedBug[] = [
@@ -31,7 +31,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'A restarted instance ignores its memory, and takes the values of a lagging region.',
     edits: [
       {
-        file: 'packages/delivery/config/src/follow-prefix.ts',
+        file: 'packages/delivery/config/src/binding/follow-prefix.ts',
         find: 'this.#layers.memory = decodeMemory(memory, values);',
         replace: '',
       },
@@ -42,10 +42,14 @@ export const instanceBugs: readonly PlantedBug[] = [
     name: 'instance-forgets-deletes',
     what: 'An instance revives a deleted key that a lagging region still has.',
     edits: [
-      { file: 'packages/delivery/config/src/store-state.ts', find: 'deleted.set(key, theirs.version);', replace: '' },
+      {
+        file: 'packages/delivery/config/src/values/store-state.ts',
+        find: 'deleted.set(key, theirs.version);',
+        replace: '',
+      },
     ],
     caughtBy: test(
-      'packages/delivery/config/src/stored-versions.test.ts',
+      'packages/delivery/config/src/values/stored-versions.test.ts',
       "keeps all writes of a transaction that a lagging region lacks, reports those keys, and still applies that region's newer changes",
     ),
   },
@@ -54,7 +58,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'Under a candidate, the version to return to does not follow the stored values.',
     edits: [
       {
-        file: 'packages/delivery/config/src/next-step.ts',
+        file: 'packages/delivery/config/src/state/next-step.ts',
         find: 'stepToStandby(state, situation) ??',
         replace: '',
       },
@@ -66,7 +70,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'An instance merges the values of a restored cluster into its own.',
     edits: [
       {
-        file: 'packages/delivery/config/src/store-state.ts',
+        file: 'packages/delivery/config/src/values/store-state.ts',
         find: '      // The versions of another cluster say nothing about ours.\n      return false;',
         replace: '      return order > 0;',
       },
@@ -80,7 +84,7 @@ export const instanceBugs: readonly PlantedBug[] = [
       { file: storedVersions, find: '(hasValues || !this.#holdsValues)', replace: '(hasValues || this.#holdsValues)' },
     ],
     caughtBy: test(
-      'packages/delivery/config/src/stored-versions.test.ts',
+      'packages/delivery/config/src/values/stored-versions.test.ts',
       'ignores the data of a recreated cluster until that cluster has values and acceptReplacement() is called',
     ),
   },
@@ -107,7 +111,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     what: 'An instance takes no changes while any partition has no quorum.',
     edits: [
       {
-        file: 'packages/delivery/config/src/follow-prefix.ts',
+        file: 'packages/delivery/config/src/binding/follow-prefix.ts',
         find: 'if (isDoubted) return;',
         replace: 'if (isDoubted || isBehind) return;',
       },

@@ -197,7 +197,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region that is told of its backup goes on with the log of that.',
     edits: [
       {
-        file: 'packages/store/replica/src/turn/restored.ts',
+        file: 'packages/store/replica/src/node-records/restored.ts',
         find: 'return origin !== 0;',
         replace: 'return origin === -1;',
       },
@@ -212,7 +212,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A node that is told of its backup numbers its quorum-less writes on from there.',
     edits: [
       {
-        file: 'packages/store/replica/src/turn/restored.ts',
+        file: 'packages/store/replica/src/node-records/restored.ts',
         find: '    this.writer = writer;\n',
         replace: '    writer = this.writer;\n',
       },

@@ -9,7 +9,7 @@ export const repositoryBugs: readonly PlantedBug[] = [
     what: 'A change is applied directly while all instances are restarting.',
     edits: [
       {
-        file: `${controller}/headcount.ts`,
+        file: `${controller}/decisions/headcount.ts`,
         find: 'expected: minInstances ?? Number(isSeen)',
         replace: 'expected: minInstances ?? 0',
       },
@@ -21,7 +21,7 @@ export const repositoryBugs: readonly PlantedBug[] = [
     what: 'A change is applied directly while its instances are registered in a partitioned region.',
     edits: [
       {
-        file: `${controller}/admission.ts`,
+        file: `${controller}/starting/admission.ts`,
         find: 'if (unreachable.length > 0 && expected > 0 && !isAffected && !settings.hold)',
         replace: 'if (unreachable.length < 0)',
       },
@@ -33,7 +33,7 @@ export const repositoryBugs: readonly PlantedBug[] = [
     what: 'The next commit rolls out a change again that an operator has aborted.',
     edits: [
       {
-        file: `${controller}/verdicts.ts`,
+        file: `${controller}/starting/verdicts.ts`,
         find: 'if (verdict === undefined || retry === true) return;',
         replace: 'if (verdict === undefined || retry !== null) return;',
       },

@@ -1,7 +1,7 @@
 import { seed, type PlantedBug } from './lib/bug.ts';
 
-const claims = 'packages/delivery/config/src/slot-claim.ts';
-const restarts = 'packages/delivery/config/src/restarts.ts';
+const claims = 'packages/delivery/config/src/restarts/slot-claim.ts';
+const restarts = 'packages/delivery/config/src/restarts/restarts.ts';
 
 /** Too many applications that restart at a time, and stages that do not wait for them (I32). */
 export const restartBugs: readonly PlantedBug[] = [
@@ -40,7 +40,7 @@ export const restartBugs: readonly PlantedBug[] = [
     what: "An instance's wait for a slot uses up its deadline.",
     edits: [
       {
-        file: 'packages/delivery/delivery/src/rollout/deadlines.ts',
+        file: 'packages/delivery/delivery/src/rollout/decisions/deadlines.ts',
         find: '    if (hasBegun && clock !== undefined) clock.sinceMs = nowMs;',
         replace: '    if (hasBegun && clock !== undefined) clock.sinceMs += 0;',
       },

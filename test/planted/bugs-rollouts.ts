@@ -1,7 +1,7 @@
 import { seed, test, type PlantedBug } from './lib/bug.ts';
 
 const controller = 'packages/delivery/delivery/src/rollout';
-const candidates = 'packages/delivery/config/src/candidates.ts';
+const candidates = 'packages/delivery/config/src/values/candidates.ts';
 
 /** Bugs in staged rollouts: one for each check of the simulator's mode. Tests catch those that few seeds reach. */
 export const rolloutBugs: readonly PlantedBug[] = [
@@ -34,7 +34,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'The start writes the keys, so every reader sees the candidate.',
     edits: [
       {
-        file: `${controller}/start.ts`,
+        file: `${controller}/starting/start.ts`,
         find: '    { set: keys.undo(id), value: JSON.stringify(undo) },',
         replace:
           '    ...changes.flatMap(({ key, value }) => (value ? [{ set: key, value }] : [])),\n    { set: keys.undo(id), value: JSON.stringify(undo) },',
@@ -47,18 +47,18 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'A healthy report counts, and needs no confirmation, although it is about the stored values.',
     edits: [
       {
-        file: `${controller}/members.ts`,
+        file: `${controller}/decisions/members.ts`,
         find: "report.rollout === id ? report.state : 'baking'",
         replace: 'report.state',
       },
       {
-        file: `${controller}/evidence.ts`,
+        file: `${controller}/decisions/evidence.ts`,
         find: 'return report.confirms?.includes(nonce) !== true;',
         replace: 'return report.rollout !== null && report.confirms?.includes(nonce) !== true;',
       },
     ],
     caughtBy: test(
-      `${controller}/evidence.test.ts`,
+      `${controller}/decisions/evidence.test.ts`,
       'replaces an instance that reports being unaffected with an instance that reads other layers',
     ),
   },
@@ -115,7 +115,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'The controller credits a selected instance with all changes, whichever of them it reports.',
     edits: [
       {
-        file: `${controller}/effects.ts`,
+        file: `${controller}/decisions/effects.ts`,
         find: 'decodeIndexes(runs, this.#changes.length)',
         replace: 'decodeIndexes(undefined, this.#changes.length)',
       },
@@ -127,7 +127,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'A healthy report counts until its lease expires, although its process has died.',
     edits: [
       {
-        file: `${controller}/evidence.ts`,
+        file: `${controller}/decisions/evidence.ts`,
         find: 'return report.confirms?.includes(nonce) !== true;',
         replace: 'return false;',
       },
@@ -139,7 +139,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'The keys that only the instances of an unreachable region would run are not named.',
     edits: [
       {
-        file: `${controller}/gaps.ts`,
+        file: `${controller}/decisions/gaps.ts`,
         find: '    const { name, region, state, reads } = report;\n',
         replace:
           '    if (!isReachable(report, reachable)) continue;\n    const { name, region, state, reads } = report;\n',
@@ -152,7 +152,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An instance that has failed over does not register through the region that serves it.',
     edits: [
       {
-        file: 'packages/delivery/config/src/registration.ts',
+        file: 'packages/delivery/config/src/reports/registration.ts',
         find: 'return client.connection?.region ?? null;',
         replace: 'return client.home;',
       },
@@ -162,7 +162,9 @@ export const rolloutBugs: readonly PlantedBug[] = [
   {
     name: 'rollout-omits-longer-prefix',
     what: 'Instances under a longer prefix are not named.',
-    edits: [{ file: `${controller}/gaps.ts`, find: 'of outsiders) {', replace: 'of outsiders.slice(0, 0)) {' }],
+    edits: [
+      { file: `${controller}/decisions/gaps.ts`, find: 'of outsiders) {', replace: 'of outsiders.slice(0, 0)) {' },
+    ],
     caughtBy: seed(19, '--rollouts'),
   },
   {
@@ -170,19 +172,19 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'The setting `refuse` does not stop a rollout with untested keys.',
     edits: [
       {
-        file: `${controller}/gaps.ts`,
+        file: `${controller}/decisions/gaps.ts`,
         find: "if (setting !== 'refuse' || !hasGaps(gaps)) return null;",
         replace: "if (setting !== 'refuse' || !hasGaps(gaps) || gaps.keys.length > 0) return null;",
       },
     ],
-    caughtBy: test(`${controller}/evidence.test.ts`, 'stops a rollout whose setting is `refuse`'),
+    caughtBy: test(`${controller}/decisions/evidence.test.ts`, 'stops a rollout whose setting is `refuse`'),
   },
   {
     name: 'rollout-bakes-while-sick',
     what: 'The bake of a sick instance begins before it has recovered.',
     edits: [
       {
-        file: 'packages/delivery/config/src/bake.ts',
+        file: 'packages/delivery/config/src/state/bake.ts',
         find: 'if (this.isRecovering) this.#bakedMs = nowMs + this.trial.bakeMs;',
         replace: 'if (this.isRecovering) this.#bakedMs = (this.#appliedMs ?? nowMs) + this.trial.bakeMs;',
       },
@@ -194,7 +196,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An instance that stops cleanly counts as disappeared.',
     edits: [
       {
-        file: `${controller}/members.ts`,
+        file: `${controller}/decisions/members.ts`,
         find: 'notice !== undefined || selection?.stopped === true;',
         replace: 'selection?.stopped === true;',
       },
@@ -206,7 +208,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An instance is reported as back although it is unhealthy.',
     edits: [
       {
-        file: `${controller}/outcome.ts`,
+        file: `${controller}/status/outcome.ts`,
         find: "if (state === 'healthy') return { name, kind: 'returned', isFinal: true };",
         replace: "if (rollout === null) return { name, kind: 'returned', isFinal: true };",
       },
@@ -218,13 +220,13 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An instance keeps running a candidate that has failed on another instance.',
     edits: [
       {
-        file: 'packages/delivery/config/src/record-watches.ts',
+        file: 'packages/delivery/config/src/reports/record-watches.ts',
         find: "statesOf(keys.failure(id, ''), true, watch)",
         replace: "statesOf(keys.failure(id, 'nobody'), true, watch)",
       },
     ],
     caughtBy: test(
-      'packages/delivery/config/src/evidence.test.ts',
+      'packages/delivery/config/src/instance/evidence.test.ts',
       'declines a rollout after %s, whether or not the candidate has begun',
     ),
   },
@@ -233,19 +235,19 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An apply aborts a rollout as unattended although its controller is running.',
     edits: [
       {
-        file: `${controller}/status.ts`,
+        file: `${controller}/status/status.ts`,
         find: 'hasHeartbeat: records.hasHeartbeat(id),',
         replace: 'hasHeartbeat: false,',
       },
     ],
-    caughtBy: test(`${controller}/evidence.test.ts`, 'spares a rollout that %s, until an instance fails'),
+    caughtBy: test(`${controller}/decisions/evidence.test.ts`, 'spares a rollout that %s, until an instance fails'),
   },
   {
     name: 'rollout-keeps-stop-notices',
     what: 'The cleanup leaves stop notices behind.',
     edits: [
       {
-        file: `${controller}/records.ts`,
+        file: `${controller}/records/records.ts`,
         find: "if (kind === 'stopped') return this.notices.get(id ?? '')?.rollout ?? null;",
         replace: "if (kind === 'stopped') return null;",
       },
@@ -257,7 +259,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     what: 'An undo without an ID reverts a rollout that a later apply has followed.',
     edits: [
       {
-        file: `${controller}/undo.ts`,
+        file: `${controller}/control/undo.ts`,
         find: 'if (hasLaterApply && named === undefined)',
         replace: "if (hasLaterApply && named === '')",
       },

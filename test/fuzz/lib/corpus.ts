@@ -1,6 +1,6 @@
 import { fromHex, utf8Encode } from '../../../packages/shared/base/src/index.ts';
 import { Replica } from '../../../packages/store/replica/src/replica.ts';
-import { encodePeerFrame } from '../../../packages/store/replica/src/turn/peer-frame.ts';
+import { encodePeerFrame } from '../../../packages/store/replica/src/messages/peer-frame.ts';
 import type { Operation, ValueChange } from '../../../packages/store/api/src/index.ts';
 import { get, set } from '../../../packages/store/replica/src/testing/world.ts';
 import { RegionsWorld } from '../../../packages/store/replica/src/testing/regions-world.ts';

@@ -5,11 +5,11 @@ export {
   type ConfigProblem,
   type ConfigSource,
   type ConfigVersion,
-} from './config-types.ts';
-export { bindConfig, type Config } from './config.ts';
-export type { Decrypt, EncryptedValue } from './secrets.ts';
-export type { Format } from './entries.ts';
-export { followPrefix } from './follow-prefix.ts';
+} from './binding/config-types.ts';
+export { bindConfig, type Config } from './binding/config.ts';
+export type { Decrypt, EncryptedValue } from './values/secrets.ts';
+export type { Format } from './values/entries.ts';
+export { followPrefix } from './binding/follow-prefix.ts';
 export type * from './instance-types.ts';
-export { clusterOfMemory } from './memory.ts';
-export type { ConfigIssue, SchemaIssue, SchemaResult, StandardSchema } from './schema.ts';
+export { clusterOfMemory } from './values/memory.ts';
+export type { ConfigIssue, SchemaIssue, SchemaResult, StandardSchema } from './values/schema.ts';

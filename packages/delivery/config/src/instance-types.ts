@@ -1,6 +1,6 @@
 import type { Client, Runtime, SkerryError } from '@skerry/client';
 import type { EncryptionFormat, WaitReason } from '@skerry/protocol';
-import type { Decrypt } from './secrets.ts';
+import type { Decrypt } from './values/secrets.ts';
 
 /** The parts of a client that an instance uses. */
 export type InstanceClient = Pick<

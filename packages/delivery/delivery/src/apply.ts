@@ -11,9 +11,9 @@ import {
 import { DeliveryError } from './errors.ts';
 import type { Plan } from './plan-types.ts';
 import { applyRecordKey } from './record.ts';
-import { makeWay, restoredKeys, tidyUp, type TakeoverOptions } from './rollout/abandoned.ts';
-import { requireNoRollout } from './rollout/guard.ts';
-import { forgetInstances } from './rollout/seen.ts';
+import { makeWay, restoredKeys, tidyUp, type TakeoverOptions } from './rollout/starting/abandoned.ts';
+import { requireNoRollout } from './rollout/records/guard.ts';
+import { forgetInstances } from './rollout/records/seen-marker.ts';
 import { bypassFor, requireDirectWrite, type RuleDecisions } from './rules.ts';
 import { readRecord } from './snapshot.ts';
 import { bypassOptionOf, callOptionsOf, explainForbidden, limitsOf, type Store } from './store.ts';

@@ -3,7 +3,7 @@ import { nodeFs, nodePath } from './node-modules.ts';
 import type { Files, Plan } from './plan-types.ts';
 import { plan, type PlanOptions } from './plan.ts';
 import { unusableFiles, walkDirectory, type DirectoryOptions } from './read-directory.ts';
-import { listText } from './rollout/reasons.ts';
+import { listText } from './rollout/records/reasons.ts';
 import type { Store } from './store.ts';
 import { findIgnoredIn, markGoneGenerated } from './worktree/generated.ts';
 import { coverOf, Inspection, type Findings } from './worktree/inspection.ts';

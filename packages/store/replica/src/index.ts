@@ -8,7 +8,7 @@ export {
   unversionedRelease,
   type Release,
 } from './state/cluster-version.ts';
-export { handshakeFeatures, releaseField, releaseOf } from './turn/announcement.ts';
+export { handshakeFeatures, releaseField, releaseOf } from './messages/announcement.ts';
 export { features, causalMergeFeature } from './state/features.ts';
 export { decodeCommand } from './state/command.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
@@ -61,7 +61,7 @@ export {
   type ReplicaTiming,
   type RequestHandle,
   type TimeSlice,
-} from './turn/replica-api.ts';
+} from './replica-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
 export { answerQuery } from './reads/history-queries.ts';
 export type { Narrowed } from './reads/narrowed.ts';
@@ -81,10 +81,10 @@ export {
   type StoredEntry,
   type StoredPartition,
 } from './stored-values.ts';
-export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
-export type { PeerMessage } from './turn/peer-message.ts';
+export { decodePeerFrame, encodePeerFrame } from './messages/peer-frame.ts';
+export type { PeerMessage } from './messages/peer-message.ts';
 export { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
-export { CongestionWindow, type Flow } from './turn/congestion-window.ts';
+export { CongestionWindow, type Flow } from './traffic/congestion-window.ts';
 export type { CatchUp } from './regions/anti-entropy.ts';
 export type { HousekeepingStall, HousekeepingTask } from './writes/housekeeping-monitor.ts';
 export { orderNumberOf } from './state/leases/lease-order.ts';
@@ -99,4 +99,4 @@ export {
 } from './writes/lease-keys.ts';
 export { dropCoveredMarks } from './offline/session-marks.ts';
 export type { ClockStatus } from './admin/clock-status.ts';
-export { storedOutdatedBy } from './turn/outdated.ts';
+export { storedOutdatedBy } from './node-records/outdated.ts';

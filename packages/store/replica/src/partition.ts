@@ -17,7 +17,7 @@ import { LocalViews } from './offline/local-views.ts';
 import { isJoining, isMajorityConnected, Membership, successorOf } from './group/membership.ts';
 import type { OfflineCore } from './offline/core.ts';
 import { openGroup } from './group/open-group.ts';
-import type { PartitionMessage } from './turn/peer-message.ts';
+import type { PartitionMessage } from './messages/peer-message.ts';
 import { PendingWrites } from './offline/pending.ts';
 import { Promotions } from './offline/promotions.ts';
 import { Proposals } from './writes/proposals.ts';

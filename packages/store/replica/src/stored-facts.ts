@@ -2,7 +2,7 @@ import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
 import { logStart } from './group/open-group.ts';
 import type { StorageReader } from './ports/storage.ts';
 import { isPlacedElsewhere } from './state/cluster/placement.ts';
-import { storedInitialPartitionCount } from './turn/hash-ranges.ts';
+import { storedInitialPartitionCount } from './node-records/hash-ranges.ts';
 import { storedHeaders } from './state/stored.ts';
 
 /** A node's setup, as derived from its stored records. */

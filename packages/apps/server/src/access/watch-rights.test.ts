@@ -1,8 +1,8 @@
 import type { ClientRequest, NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import { describe, expect, it } from 'vitest';
 import { OpenRequests } from '../requests/requests.ts';
-import { RulesFeed } from '../rules/feed.ts';
-import { RulesCache } from '../rules/rules-cache.ts';
+import { RulesFeed } from '../policies/feed.ts';
+import { RulesCache } from '../policies/rules-cache.ts';
 import { accessPrefix, roleKey } from './records.ts';
 import { Rights } from './rights.ts';
 import { AccessTable, anyone } from './table.ts';

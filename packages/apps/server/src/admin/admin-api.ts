@@ -7,7 +7,7 @@ import type { Logger } from 'pino';
 import { z } from 'zod';
 import { auditRoutes, markAudited } from '../http/audit-routes.ts';
 import { callerOf, requireOperate, rightsOf } from '../http/callers.ts';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { NotReadyReason } from '../lifecycle/not-ready-reason.ts';
 import { expectAnswer } from '../http/bodies.ts';

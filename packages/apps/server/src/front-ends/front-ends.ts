@@ -2,7 +2,7 @@ import { regionId, type NodeId } from '@skerry/base';
 import type { FrontEndHost, FrontEndRaft, RegionStatus, RunningFrontEnd } from '@skerry/protocol';
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import type { NotReadyReason } from '../lifecycle/not-ready-reason.ts';
 import type { ClientApi } from '../lifecycle/readiness.ts';
 import type { NodeServerParts } from '../lifecycle/node-parts.ts';

@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import { auditRoutes, auditUnauthenticated } from './audit-routes.ts';
 import { callerOf } from './callers.ts';
 import { needsFinalization } from '../access/guard.ts';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import {
   newToken,
   roleKey,

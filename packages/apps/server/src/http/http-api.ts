@@ -10,7 +10,7 @@ import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import type { ClientLimits } from '../config/limits.ts';
 import { Origins } from '../network/origins.ts';
 import { pollUntil, untilDrained } from '../runtime/poll.ts';

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { needsFinalization } from '../access/guard.ts';
 import { explain } from '../access/jwt/explain.ts';
 import { bindingSchema, issuerSchema, type IssuerRecord } from '../access/jwt/records.ts';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import { bindingKey, issuerKey } from '../access/records.ts';
 import { bindingWarnings } from '../access/warnings.ts';
 import type { AccessAdmin } from './access-admin.ts';

@@ -17,7 +17,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { auditRoutes } from './audit-routes.ts';
 import { requireOperate, rightsOf, setCaller } from './callers.ts';
 import { needsFinalization } from '../access/guard.ts';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import { schemaPrefix } from '../access/records.ts';
 import { type Rights } from '../access/rights.ts';
 import { pollUntil } from '../runtime/poll.ts';

@@ -1,6 +1,6 @@
 import type { ErrorCode } from '@skerry/protocol';
 import type { NodeStatus, RegionStatus } from '@skerry/replica';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import { keyWarnings } from '../access/warnings.ts';
 import { Metrics } from '../admin/metrics.ts';
 import { takeCensus, type StatedInstances } from '../admin/rollout-census.ts';

@@ -12,7 +12,7 @@ import { listenBacklog, queueConnections, type ServerTls } from '@skerry/sockets
 import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from '../admin/admin-api.ts';
 import { tokenOf } from '../http/callers.ts';
-import { NodeAccess } from '../rules/node-access.ts';
+import { NodeAccess } from '../policies/node-access.ts';
 import { configuredRegions, unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { addRelay } from '../admin/relay.ts';
 import { statusSnapshotOf, logStatusChanges } from '../admin/reporter.ts';

@@ -1,5 +1,5 @@
 import type { UpgradeStatus } from '@skerry/replica';
-import type { NodeAccess } from '../rules/node-access.ts';
+import type { NodeAccess } from '../policies/node-access.ts';
 import { keyWarnings } from '../access/warnings.ts';
 import { clockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';

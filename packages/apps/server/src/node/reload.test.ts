@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { NodeAccess } from '../rules/node-access.ts';
+import { NodeAccess } from '../policies/node-access.ts';
 import { ConfigError, loadConfig, type ServerConfig } from '../config/config.ts';
 import { Origins } from '../network/origins.ts';
 import { reload, applyReloadable, type ReloadTargets } from './reload.ts';

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { SkerryError, type View, type WatchBatch, type WatchedChange } from '@skerry/client';
-import type { ConfigClient } from '../config-types.ts';
+import type { ConfigClient } from '../binding/config-types.ts';
 
 type Stored = string | View<Uint8Array>;
 

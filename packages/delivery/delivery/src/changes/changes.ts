@@ -1,6 +1,6 @@
-import { summariesMax } from '../rollout/cleanup.ts';
-import { listText } from '../rollout/reasons.ts';
-import { sleep, type RolloutCallOptions } from '../rollout/store.ts';
+import { summariesMax } from '../rollout/ending/cleanup.ts';
+import { listText } from '../rollout/records/reasons.ts';
+import { sleep, type RolloutCallOptions } from '../rollout/records/store.ts';
 import { decodeCursor, encodeCursor, requireOrigin, type Cursor } from './cursor.ts';
 import { gapLine, type ChangeLine } from './lines.ts';
 import { readHistory, type HistoryRead } from './read-history.ts';

@@ -1,4 +1,4 @@
-import { listText } from '../rollout/reasons.ts';
+import { listText } from '../rollout/records/reasons.ts';
 
 /* The model that `skerry changes` and the console show. Names and messages in it are untrusted text. It never has a value. */
 

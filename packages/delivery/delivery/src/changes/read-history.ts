@@ -1,7 +1,7 @@
 import { SkerryError, type HistoryOptions, type HistoryPage, type RegionIdentity } from '@skerry/client';
 import type { HistoryStatus } from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
-import { sleep } from '../rollout/store.ts';
+import { sleep } from '../rollout/records/store.ts';
 import { gapLine, type ChangeLine } from './lines.ts';
 import type { Source } from './source.ts';
 import { completeRevision, inherit, writeLines, type HistoryPosition, type Write, type WriteLine } from './writes.ts';

@@ -1,5 +1,5 @@
 import { timeOfVersion } from '@skerry/protocol';
-import type { RolloutCallOptions } from '../rollout/store.ts';
+import type { RolloutCallOptions } from '../rollout/records/store.ts';
 import { gapLine, type ChangeLine } from './lines.ts';
 import { historyOffLine, historyStartMs, withRestarts, writesOf } from './read-history.ts';
 import { RolloutReader } from './rollout-reader.ts';

@@ -2,7 +2,13 @@ import { compareText, utf8Encode } from '@skerry/base';
 import { SkerryError, type Page } from '@skerry/client';
 import { parseRecordKey, prefixesAbove, recordKey, recordsUnder, timeOfVersion } from '@skerry/protocol';
 import { hashOf } from '../record.ts';
-import { controllerKeys, readAbort, readPromotion, readSummary, type SummaryRecord } from '../rollout/formats.ts';
+import {
+  controllerKeys,
+  readAbort,
+  readPromotion,
+  readSummary,
+  type SummaryRecord,
+} from '../rollout/records/formats.ts';
 import { commitIn, emptyLine, type ChangeLine } from './lines.ts';
 import type { PossibleAbort, RolloutEvent } from './rollout-position.ts';
 import type { Source } from './source.ts';

@@ -1,5 +1,5 @@
 import type { CallOptions, Client } from '@skerry/client';
-import type { RolloutCallOptions } from '../rollout/store.ts';
+import type { RolloutCallOptions } from '../rollout/records/store.ts';
 
 /** The calls of a client that the list of changes uses. */
 export type ChangesClient = Pick<

@@ -1,5 +1,5 @@
 import type { ValueFormat } from '@skerry/protocol';
-import type { Amount, Stage } from '../rollout/settings.ts';
+import type { Amount, Stage } from '../rollout/records/settings.ts';
 import type { Section } from './sections.ts';
 import type { Template } from './templates.ts';
 

@@ -1,7 +1,7 @@
 import { isWellFormed, parseQuantity } from '@skerry/base';
 import { patternProblem } from '@skerry/protocol';
 import { alternatives, isRecord, quoted } from '@skerry/schemas';
-import { parseAmount, parseStage, type Amount, type Stage } from '../rollout/settings.ts';
+import { parseAmount, parseStage, type Amount, type Stage } from '../rollout/records/settings.ts';
 import type { Place } from './mistakes.ts';
 import { parseTemplate, type Template } from './templates.ts';
 

@@ -1,6 +1,6 @@
 import { isRecord } from '@skerry/schemas';
 import type { RolloutChoices } from '../repository/repository-types.ts';
-import { bakeMsDefault, deadlineMarginMs, settingsProblem } from '../rollout/settings.ts';
+import { bakeMsDefault, deadlineMarginMs, settingsProblem } from '../rollout/records/settings.ts';
 import type { Mistakes } from './mistakes.ts';
 import type { Manifest, RolloutSection, SharedSection } from './manifest-types.ts';
 

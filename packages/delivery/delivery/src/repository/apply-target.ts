@@ -3,19 +3,25 @@ import { isRuleRefusal } from '@skerry/protocol';
 import { apply, type ApplyOptions, type ApplyResult } from '../apply.ts';
 import type { ChangeSet } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
-import { abortReverted, restoredKeys, takeOver } from '../rollout/abandoned.ts';
-import { admit, awaitInstances, needsRollout, type Admission, type AdmissionOptions } from '../rollout/admission.ts';
-import { runRollout } from '../rollout/controller.ts';
-import { conclude } from '../rollout/outcome.ts';
-import type { StagedChange } from '../rollout/reach.ts';
-import { shellWord } from '../rollout/reasons.ts';
-import { awaitUnattended, findOwnRollout, type OwnRollout } from '../rollout/resume.ts';
-import { addedSafeguards, combineSettings } from '../rollout/safeguards.ts';
-import { rememberInstances } from '../rollout/seen.ts';
-import type { RolloutSettings } from '../rollout/settings.ts';
-import { startAdmitted } from '../rollout/start.ts';
-import { RolloutStore } from '../rollout/store.ts';
-import { unreachableText } from '../rollout/unreachable.ts';
+import { abortReverted, restoredKeys, takeOver } from '../rollout/starting/abandoned.ts';
+import {
+  admit,
+  awaitInstances,
+  needsRollout,
+  type Admission,
+  type AdmissionOptions,
+} from '../rollout/starting/admission.ts';
+import { runRollout } from '../rollout/control/controller.ts';
+import { conclude } from '../rollout/status/outcome.ts';
+import type { StagedChange } from '../rollout/fleet/affected-instances.ts';
+import { shellWord } from '../rollout/records/reasons.ts';
+import { awaitUnattended, findOwnRollout, type OwnRollout } from '../rollout/starting/resume.ts';
+import { addedSafeguards, combineSettings } from '../rollout/decisions/safeguards.ts';
+import { rememberInstances } from '../rollout/records/seen-marker.ts';
+import type { RolloutSettings } from '../rollout/records/settings.ts';
+import { startAdmitted } from '../rollout/starting/start.ts';
+import { RolloutStore } from '../rollout/records/store.ts';
+import { unreachableText } from '../rollout/records/unreachable.ts';
 import { bypassFor } from '../rules.ts';
 import { olderCommitText, optionsFor, prepareTarget, reasonOf, settingsOf, skipOf } from './decisions.ts';
 import type { RepositoryClient } from './plan-repository.ts';

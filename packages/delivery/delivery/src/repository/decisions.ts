@@ -4,17 +4,17 @@ import { findClashes } from '../clashes.ts';
 import { DeliveryError } from '../errors.ts';
 import type { Plan } from '../plan-types.ts';
 import type { Commit } from '../record.ts';
-import type { Head } from '../rollout/abandoned.ts';
-import { listText, RolloutRefusal } from '../rollout/reasons.ts';
+import type { Head } from '../rollout/starting/abandoned.ts';
+import { listText, RolloutRefusal } from '../rollout/records/reasons.ts';
 import {
   bakeMsDefault,
   deadlineMarginMs,
   protectedStages,
   type RolloutSettings,
   type Stage,
-} from '../rollout/settings.ts';
-import { requireRulesAllowRollout } from '../rollout/start.ts';
-import { rejection } from '../rollout/verdicts.ts';
+} from '../rollout/records/settings.ts';
+import { requireRulesAllowRollout } from '../rollout/starting/start.ts';
+import { rejection } from '../rollout/starting/verdicts.ts';
 import { bypassFor, findProtection, type RuleDecisions } from '../rules.ts';
 import type { Store } from '../store.ts';
 import { commitText } from './checkout.ts';

@@ -1,7 +1,7 @@
 import type { Origin } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
 import type { Plan } from '../plan-types.ts';
-import { listText } from '../rollout/reasons.ts';
+import { listText } from '../rollout/records/reasons.ts';
 import { commitText, type Checkout, type CommitOrder } from './checkout.ts';
 import type { SoughtValue } from './history-search.ts';
 import type { Target } from './repository-types.ts';

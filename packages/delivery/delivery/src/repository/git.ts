@@ -1,7 +1,7 @@
 import { DeliveryError } from '../errors.ts';
 import { nodeChildProcess, nodeEnvironment, nodeFs, nodePath } from '../node-modules.ts';
 import type { Commit } from '../record.ts';
-import type { Head } from '../rollout/abandoned.ts';
+import type { Head } from '../rollout/starting/abandoned.ts';
 import { checkoutAround } from '../worktree/work-tree.ts';
 
 export interface GitResult {

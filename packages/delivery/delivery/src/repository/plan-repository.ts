@@ -10,8 +10,8 @@ import {
 } from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
 import { sharedSignal } from '../node-modules.ts';
-import type { RolloutClient, RolloutOptions } from '../rollout/store.ts';
-import { unreachableRegions } from '../rollout/unreachable.ts';
+import type { RolloutClient, RolloutOptions } from '../rollout/records/store.ts';
+import { unreachableRegions } from '../rollout/records/unreachable.ts';
 import { readRules } from '../rules.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { markGoneGenerated } from '../worktree/generated.ts';

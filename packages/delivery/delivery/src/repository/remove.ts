@@ -4,12 +4,12 @@ import { apply, forget, type ApplyOptions, type ApplyResult } from '../apply.ts'
 import { DeliveryError } from '../errors.ts';
 import { plan } from '../plan.ts';
 import type { Plan, PlanEntry } from '../plan-types.ts';
-import { dropValues } from '../rollout/cleanup.ts';
-import { headcountOf } from '../rollout/headcount.ts';
-import { listText, RolloutRefusal } from '../rollout/reasons.ts';
-import { RolloutStore } from '../rollout/store.ts';
-import { readOutsiders } from '../rollout/survey.ts';
-import { catchUpWithRegions, unreachableText } from '../rollout/unreachable.ts';
+import { dropValues } from '../rollout/ending/cleanup.ts';
+import { headcountOf } from '../rollout/decisions/headcount.ts';
+import { listText, RolloutRefusal } from '../rollout/records/reasons.ts';
+import { RolloutStore } from '../rollout/records/store.ts';
+import { readOutsiders } from '../rollout/fleet/read-instances.ts';
+import { catchUpWithRegions, unreachableText } from '../rollout/records/unreachable.ts';
 import { callOptionsOf } from '../store.ts';
 import { hidePrivateKeys } from '../worktree/generated.ts';
 import { commitText, readCheckout } from './checkout.ts';

@@ -1,6 +1,6 @@
 import type { PlainFormat, PrefixSchema, Violation } from '@skerry/protocol';
 import type { Files, Problem } from '../plan-types.ts';
-import type { Amount, Stage } from '../rollout/settings.ts';
+import type { Amount, Stage } from '../rollout/records/settings.ts';
 
 /** The rollout options of a manifest or of the command line. An absent option has its default. */
 export interface RolloutChoices {

@@ -1,5 +1,5 @@
 import { parseRecordKey, recordsUnder, rolloutKeys } from '@skerry/protocol';
-import type { RolloutClient } from '../rollout/store.ts';
+import type { RolloutClient } from '../rollout/records/store.ts';
 
 type Read = (key: string, options?: object) => Promise<unknown>;
 

@@ -1,5 +1,5 @@
-import { listText } from '../rollout/reasons.ts';
-import { unreachableWarning } from '../rollout/unreachable.ts';
+import { listText } from '../rollout/records/reasons.ts';
+import { unreachableWarning } from '../rollout/records/unreachable.ts';
 import { commitText, type Checkout } from './checkout.ts';
 import type { RepositoryPlan } from './run-types.ts';
 

@@ -1,13 +1,13 @@
 import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { by, keys, Scene } from '../testing/scene.ts';
-import { obsoleteKeys } from './cleanup.ts';
-import { writeAbort } from './endings.ts';
-import type { AbortReason } from './reasons.ts';
-import { addedSafeguards, combineSettings } from './safeguards.ts';
-import type { RolloutSettings } from './settings.ts';
-import type { RolloutStore } from './store.ts';
-import { findVerdicts, hashesOf } from './verdicts.ts';
+import { obsoleteKeys } from './ending/cleanup.ts';
+import { writeAbort } from './ending/endings.ts';
+import type { AbortReason } from './records/reasons.ts';
+import { addedSafeguards, combineSettings } from './decisions/safeguards.ts';
+import type { RolloutSettings } from './records/settings.ts';
+import type { RolloutStore } from './records/store.ts';
+import { findVerdicts, hashesOf } from './starting/verdicts.ts';
 
 it('a report replaces only an earlier process of its own instance', () => {
   const scene = new Scene().report('a', { name: 'web-1' }).report('b', { name: 'web-2' });

@@ -1,23 +1,30 @@
-export { checkWay, restoredKeys, type Head, type TakeoverOptions } from './abandoned.ts';
-export type { AdmissionOptions } from './admission.ts';
-export { backlogOf, backlogText, groupsText, type Backlog, type BacklogGroup, type BacklogReason } from './backlog.ts';
-export { abortRollout, promoteRollout, type CommandOptions, type PromoteOptions } from './commands.ts';
-export { runRollout, type Gate, type RolloutProgress, type RunOptions } from './controller.ts';
-export type { Tally } from './evidence.ts';
-export type { FailedInstance } from './formats.ts';
-export { describeGaps, type Gaps, type UntestedInstance } from './gaps.ts';
-export { requireNoRollout } from './guard.ts';
-export { headcountText, missingCount, type Headcount } from './headcount.ts';
-export * from './overview.ts';
-export type { Aftermath, RolloutOutcome } from './outcome.ts';
-export type { Proof } from './proof.ts';
+export { checkWay, restoredKeys, type Head, type TakeoverOptions } from './starting/abandoned.ts';
+export type { AdmissionOptions } from './starting/admission.ts';
+export {
+  backlogOf,
+  backlogText,
+  groupsText,
+  type Backlog,
+  type BacklogGroup,
+  type BacklogReason,
+} from './decisions/backlog.ts';
+export { abortRollout, promoteRollout, type CommandOptions, type PromoteOptions } from './control/commands.ts';
+export { runRollout, type Gate, type RolloutProgress, type RunOptions } from './control/controller.ts';
+export type { Tally } from './decisions/evidence.ts';
+export type { FailedInstance } from './records/formats.ts';
+export { describeGaps, type Gaps, type UntestedInstance } from './decisions/gaps.ts';
+export { requireNoRollout } from './records/guard.ts';
+export { headcountText, missingCount, type Headcount } from './decisions/headcount.ts';
+export * from './status/overview.ts';
+export type { Aftermath, RolloutOutcome } from './status/outcome.ts';
+export type { Proof } from './fleet/promotion-evidence.ts';
 export {
   followRolloutStatus,
   rolloutChanges,
   rolloutPrefixes,
   rolloutStatus,
   type StatusOptions,
-} from './read-status.ts';
+} from './status/read-status.ts';
 export {
   listText,
   RolloutRefusal,
@@ -25,11 +32,11 @@ export {
   type AbortReason,
   type EndReason,
   type RefusalReason,
-} from './reasons.ts';
-export * from './settings.ts';
-export { requireRulesAllowRollout, startRollout, type StartOptions } from './start.ts';
-export type * from './status.ts';
-export type { RolloutClient, RolloutOptions } from './store.ts';
-export { planUndo, undoRollout, type UndoOptions, type UndoPlan, type UndoResult } from './undo.ts';
-export { unreachableRegions, unreachableWarning } from './unreachable.ts';
-export { earlierVerdicts, verdictWarning, type EarlierVerdict } from './verdicts.ts';
+} from './records/reasons.ts';
+export * from './records/settings.ts';
+export { requireRulesAllowRollout, startRollout, type StartOptions } from './starting/start.ts';
+export type * from './status/status.ts';
+export type { RolloutClient, RolloutOptions } from './records/store.ts';
+export { planUndo, undoRollout, type UndoOptions, type UndoPlan, type UndoResult } from './control/undo.ts';
+export { unreachableRegions, unreachableWarning } from './records/unreachable.ts';
+export { earlierVerdicts, verdictWarning, type EarlierVerdict } from './starting/verdicts.ts';

@@ -1,10 +1,10 @@
 import type { InstanceReport } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
 import { by, keys, Scene } from '../testing/scene.ts';
-import { backlogOf, backlogText } from './backlog.ts';
-import { Deadlines } from './deadlines.ts';
-import { weighEvidence } from './evidence.ts';
-import { aftermathOf } from './outcome.ts';
+import { backlogOf, backlogText } from './decisions/backlog.ts';
+import { Deadlines } from './decisions/deadlines.ts';
+import { weighEvidence } from './decisions/evidence.ts';
+import { aftermathOf } from './status/outcome.ts';
 
 type Fields = Partial<InstanceReport>;
 

@@ -1,11 +1,11 @@
 import { utf8Encode } from '@skerry/base';
 import type { InstanceReport } from '@skerry/protocol';
-import { Effects } from '../rollout/effects.ts';
-import { weighEvidence, type Verdict } from '../rollout/evidence.ts';
-import { controllerKeys, type ControllerKeys, type StageRecord, type StartRecord } from '../rollout/formats.ts';
-import { situationOf, type Situation } from '../rollout/members.ts';
-import { RolloutRecords, type Stored } from '../rollout/records.ts';
-import { chooseAdditions, chooseStage } from '../rollout/selection.ts';
+import { Effects } from '../rollout/decisions/effects.ts';
+import { weighEvidence, type Verdict } from '../rollout/decisions/evidence.ts';
+import { controllerKeys, type ControllerKeys, type StageRecord, type StartRecord } from '../rollout/records/formats.ts';
+import { situationOf, type Situation } from '../rollout/decisions/members.ts';
+import { RolloutRecords, type Stored } from '../rollout/records/records.ts';
+import { chooseAdditions, chooseStage } from '../rollout/decisions/selection.ts';
 
 export const keys: ControllerKeys = controllerKeys('shop/');
 export const by = { author: null, timeMs: 1 } as const;

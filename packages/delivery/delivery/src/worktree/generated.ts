@@ -1,6 +1,6 @@
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Plan, PlanEntry } from '../plan-types.ts';
-import { listText } from '../rollout/reasons.ts';
+import { listText } from '../rollout/records/reasons.ts';
 import { withGit } from './inspection.ts';
 import { isPlainPrivateKey } from './stray-secrets.ts';
 import type { WorkTree } from './work-tree.ts';

@@ -2,7 +2,7 @@ import { recognize } from '../encrypted/findings.ts';
 import { DeliveryError } from '../errors.ts';
 import { nodePath } from '../node-modules.ts';
 import type { ProblemReason } from '../plan-types.ts';
-import { listText } from '../rollout/reasons.ts';
+import { listText } from '../rollout/records/reasons.ts';
 import { examineContents, placeholderOf, type ContentFinding } from './contents.ts';
 import type { Gap, Refusal } from './gaps.ts';
 import type { GitRepository } from './git-repository.ts';

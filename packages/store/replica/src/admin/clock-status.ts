@@ -1,6 +1,6 @@
 import type { Partition } from '../partition.ts';
-import type { Clocks } from '../turn/clocks.ts';
-import type { ClockJump } from '../turn/steady-clock.ts';
+import type { Clocks } from '../timing/clocks.ts';
+import type { ClockJump } from '../timing/steady-clock.ts';
 
 export interface ClockStatus {
   /** The time that the node gives to new timestamps. */

@@ -1,7 +1,7 @@
 import type { Answer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 import type { Admin } from './admin.ts';
 import { frontEndIn } from './lock-regions.ts';
 

@@ -6,7 +6,7 @@ import { lockRegionRules } from '../state/lock-regions/status.ts';
 import { frontEndsOf, hasUnsavedLockState, readLockState } from '../state/lock-regions/stored.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 import { errorAnswer, writeAnswer } from '../writes/answers.ts';
 import { ProxyWaiter } from '../writes/proxy-waiter.ts';
 import { newInternalClientId } from '../writes/internal-client.ts';

@@ -2,7 +2,7 @@ import type { RegionStatus } from '@skerry/api';
 import type { PartitionId, RegionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import type { ProgressMessage, RegionProgress } from '../turn/progress-message.ts';
+import type { ProgressMessage, RegionProgress } from '../messages/progress-message.ts';
 import type { Turn } from '../turn/turn.ts';
 
 type Report = Extract<ProgressMessage, { kind: 'progress' }>;

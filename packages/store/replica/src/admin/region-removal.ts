@@ -4,7 +4,7 @@ import { isAtLeast } from '../state/cluster-version.ts';
 import { readLockState } from '../state/lock-regions/stored.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { Admin } from './admin.ts';
 

@@ -3,7 +3,7 @@ import type { Partition } from '../partition.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
 import { compareRoles, orderedRole, roleOf } from '../state/regions/region-roles.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 
 /** An operator's decision whether a region votes. */
 export interface RoleChoice {

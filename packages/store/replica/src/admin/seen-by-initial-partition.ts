@@ -12,7 +12,7 @@ import {
   type Position,
   type Slice,
 } from '../state/slice.ts';
-import type { Seen } from '../turn/replica-api.ts';
+import type { Seen } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 
 interface Parts {

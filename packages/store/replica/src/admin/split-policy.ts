@@ -5,7 +5,7 @@ import { encodeLinkFrame } from '../regions/link-message.ts';
 import { sliceNumberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { Admin } from './admin.ts';
 import { PartitionLoadMeter } from './partition-load-meter.ts';

@@ -2,7 +2,7 @@ import type { NodeId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { synchronizedKey } from '../store/keys.ts';
-import type { Effects } from '../turn/replica-api.ts';
+import type { Effects } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { markBehind } from '../writes/answers.ts';
 import type { ReplicationProgress } from './progress.ts';

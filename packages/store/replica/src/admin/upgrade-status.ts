@@ -2,8 +2,8 @@ import type { RegionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
 import { currentRelease, isAtLeast, releaseText, unversionedRelease } from '../state/cluster-version.ts';
-import type { MemberRelease } from '../turn/announcement.ts';
-import { rosterAgeMsMax } from '../turn/region-versions.ts';
+import type { MemberRelease } from '../messages/announcement.ts';
+import { rosterAgeMsMax } from '../versions/region-versions.ts';
 
 /** Returns the versions of all regions and nodes, as far as this node knows them. `first` is partition 0. */
 export function upgradeStatus(first: PartitionCore): UpgradeStatus {

@@ -10,9 +10,9 @@ import {
   unversionedRelease,
   type ClusterVersion,
 } from '../state/cluster-version.ts';
-import type { Announcement } from '../turn/announcement.ts';
+import type { Announcement } from '../messages/announcement.ts';
 import type { Responder } from '../turn/responder.ts';
-import { rosterAgeMsMax } from '../turn/region-versions.ts';
+import { rosterAgeMsMax } from '../versions/region-versions.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { obstaclesOf, upgradeStatus } from './upgrade-status.ts';

@@ -4,7 +4,7 @@ import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { RegionTime, type TimedPartition } from './region-time.ts';
-import type { MemberRelease } from '../turn/announcement.ts';
+import type { MemberRelease } from '../messages/announcement.ts';
 
 /** The state of the whole region, as this node has applied it. Partition 0 records it, and the other partitions follow. */
 export class RegionState {

@@ -2,7 +2,7 @@ import type { NodeId, PartitionId } from '@skerry/base';
 import { decoded, encoded, record } from '../state/record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { timesKey } from '../store/keys.ts';
-import { timeReportFields, type TimeReport } from '../turn/time-report.ts';
+import { timeReportFields, type TimeReport } from '../messages/time-report.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { ClusterTime, TimeReading } from './cluster-time.ts';
 

@@ -3,7 +3,7 @@ import { logIndex, membersOf, type Message } from '@skerry/raft';
 import { decoded, encoded, count } from '../state/record.ts';
 import { isJoining } from './membership.ts';
 import { raftKeys } from '../store/keys.ts';
-import type { PeerMessage } from '../turn/peer-message.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import type { PartitionCore } from './core.ts';
 
 type Leave = Extract<PeerMessage, { kind: 'leave' }>;

@@ -3,7 +3,7 @@ import { logIndex, simpleConfig, term } from '@skerry/raft';
 import { expect, it } from 'vitest';
 import { stateKeys } from '../store/keys.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
-import { defaultLimits, defaultTiming } from '../turn/replica-api.ts';
+import { defaultLimits, defaultTiming } from '../replica-api.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { StagedStore } from '../store/staged-store.ts';
 import { Turn } from '../turn/turn.ts';

@@ -1,7 +1,7 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { term, type SnapshotMessage } from '@skerry/raft';
 import { stateKeys } from '../store/keys.ts';
-import type { PeerMessage } from '../turn/peer-message.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import type { Turn } from '../turn/turn.ts';
 
 type Chunk = Extract<PeerMessage, { kind: 'chunk' }>;

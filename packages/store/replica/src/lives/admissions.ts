@@ -1,9 +1,9 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { noLife } from '../state/regions/removed-lives.ts';
-import type { AdmittedLife } from '../turn/admitted-life.ts';
-import type { RegionLiveness } from '../turn/region-liveness.ts';
-import { regionDownAfterMs } from '../turn/region-timing.ts';
-import type { Now } from '../turn/replica-api.ts';
+import type { AdmittedLife } from '../messages/admitted-life.ts';
+import type { RegionLiveness } from '../traffic/region-liveness.ts';
+import { regionDownAfterMs } from '../traffic/region-timing.ts';
+import type { Now } from '../replica-api.ts';
 
 interface Admission {
   readonly life: ReplicaId;

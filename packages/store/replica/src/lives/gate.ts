@@ -2,7 +2,7 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import { anyAddress, type LinkRefusal, type RegionCaller } from '../ports/link.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { noLife } from '../state/regions/removed-lives.ts';
-import { regionDownAfterMs } from '../turn/region-timing.ts';
+import { regionDownAfterMs } from '../traffic/region-timing.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import type { Admissions } from './admissions.ts';
 import { tryDecodeIntroduction, type Introduction } from './introduction.ts';

@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkRefusal, RefusalReason, RefusedRegion } from '../ports/link.ts';
-import { regionDownAfterMs } from '../turn/region-timing.ts';
-import type { Now } from '../turn/replica-api.ts';
+import { regionDownAfterMs } from '../traffic/region-timing.ts';
+import type { Now } from '../replica-api.ts';
 
 /** What the other side's link logs. A WebSocket close reason leaves about 100 bytes. */
 export const refusals: Readonly<

@@ -4,7 +4,7 @@ import type { LinkedLives, LinkVerdict, RegionCaller } from '../ports/link.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
 import { hasNewRemovedLives, noLife, removedLivesOf } from '../state/regions/removed-lives.ts';
-import type { Announcement } from '../turn/announcement.ts';
+import type { Announcement } from '../messages/announcement.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import { Admissions } from './admissions.ts';

@@ -1,6 +1,6 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { rankOf, writerIdForRank } from '../state/slice.ts';
-import type { Announcement } from '../turn/announcement.ts';
+import type { Announcement } from '../messages/announcement.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { OfflineCore } from './core.ts';
 

@@ -2,7 +2,7 @@ import type { Value } from '@skerry/crdt';
 import { encoded, keyValue } from '../state/record.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
-import type { ReplicaValue } from '../turn/peer-message.ts';
+import type { ReplicaValue } from '../messages/peer-message.ts';
 
 interface SizedValue extends ReplicaValue {
   readonly bytes: number;

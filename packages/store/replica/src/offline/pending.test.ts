@@ -3,7 +3,7 @@ import type { Dot } from '@skerry/crdt';
 import { expect, it } from 'vitest';
 import { PendingWrites, type Acknowledgement, type HeldWrite, type PackWritten } from './pending.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
-import { defaultLimits, defaultTiming, type ReplicaOptions } from '../turn/replica-api.ts';
+import { defaultLimits, defaultTiming, type ReplicaOptions } from '../replica-api.ts';
 import { StagedStore } from '../store/staged-store.ts';
 import { Turn } from '../turn/turn.ts';
 

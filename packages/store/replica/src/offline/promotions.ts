@@ -6,7 +6,7 @@ import type { OfflineCore } from './core.ts';
 import { ReplicationWaits, type ReplicationWait } from './replication-waits.ts';
 import type { HeldWrite } from './pending.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
-import type { PeerMessage } from '../turn/peer-message.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import { RefusedPushes } from './refused-pushes.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 

@@ -1,8 +1,8 @@
 import { nodeId, partitionId, type NodeId } from '@skerry/base';
 import { expect, test } from 'vitest';
 import type { GossipMessage } from '../gossip/message.ts';
-import type { GroupMembership } from '../turn/placement-message.ts';
-import { defaultTiming } from '../turn/replica-api.ts';
+import type { GroupMembership } from '../messages/placement-message.ts';
+import { defaultTiming } from '../replica-api.ts';
 import { GossipMembership } from './gossip-membership.ts';
 
 const [a, b, c] = ['a', 'b', 'c'].map(nodeId) as [NodeId, NodeId, NodeId];

@@ -4,7 +4,7 @@ import { Swim } from '../gossip/swim.ts';
 
 import { readNode } from '../state/fields.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
-import { groupsLayout, type GroupMembership } from '../turn/placement-message.ts';
+import { groupsLayout, type GroupMembership } from '../messages/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Places } from './places.ts';
 

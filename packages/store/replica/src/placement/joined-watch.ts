@@ -3,7 +3,7 @@ import { noProgress, type StatePart, type WholeProgress } from '@skerry/api';
 import { formatCursor, isFromOtherEpoch, parseCursor, withEpoch, type CursorPositions } from '../reads/cursors.ts';
 import { behindAfterMs } from '../reads/leader-contact.ts';
 import { stateBroken, type WatchOperation } from '../reads/feed-watcher.ts';
-import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
+import type { RequestHandle, WatchPage } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { RequestForwarder } from './request-forwarder.ts';
 import type { SubRequests, SentSubRequest } from './sub-requests.ts';

@@ -5,8 +5,8 @@ import type { Partition } from '../partition.ts';
 
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
-import type { PeerMessage } from '../turn/peer-message.ts';
-import type { GroupMembership } from '../turn/placement-message.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
+import type { GroupMembership } from '../messages/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
 import { eligibleMembers, placeMembers } from './traits.ts';
 import { sliceNumberOf, sliceOf, type Slice } from '../state/slice.ts';

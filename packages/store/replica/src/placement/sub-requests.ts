@@ -1,9 +1,9 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/api';
-import type { PeerMessage } from '../turn/peer-message.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
-import type { PlacementMessage } from '../turn/placement-message.ts';
-import type { NodeAnswer, RequestHandle, Seen } from '../turn/replica-api.ts';
+import type { PlacementMessage } from '../messages/placement-message.ts';
+import type { NodeAnswer, RequestHandle, Seen } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { partitionsSeenBy } from './scope.ts';
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { MemberPlacement, PlacementTable } from '../state/cluster/placement.ts';
-import type { ReplicaOptions } from '../turn/replica-api.ts';
+import type { ReplicaOptions } from '../replica-api.ts';
 import type { PlaceMember } from './place.ts';
 
 /** The placement table stores weights as integers, in hundredths. */

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { parentOf, splitFactorMax } from '../state/slice.ts';
-import type { HashRanges } from '../turn/hash-ranges.ts';
+import type { HashRanges } from '../node-records/hash-ranges.ts';
 import type { Turn } from '../turn/turn.ts';
 
 /*

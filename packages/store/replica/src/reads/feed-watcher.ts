@@ -10,7 +10,7 @@ import {
 } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { parentOf } from '../state/slice.ts';
-import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
+import type { RequestHandle, WatchPage } from '../replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { CursorPositions, CursorFormatter } from './cursors.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';

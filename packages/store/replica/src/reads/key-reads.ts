@@ -2,7 +2,7 @@ import type { NodeId } from '@skerry/base';
 import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Partition } from '../partition.ts';
-import type { PeerMessage, ReadMessage } from '../turn/peer-message.ts';
+import type { PeerMessage, ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
 import type { Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';

@@ -14,7 +14,7 @@ import { isAtLeast } from '../state/cluster-version.ts';
 import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { Responder } from '../turn/responder.ts';
-import type { ReplicaValue, PeerMessage } from '../turn/peer-message.ts';
+import type { ReplicaValue, PeerMessage } from '../messages/peer-message.ts';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { Turn } from '../turn/turn.ts';
 import { timedOutRead } from '../writes/answers.ts';

@@ -13,7 +13,7 @@ import { stateOf } from '../state/history/interval-reader.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { replayPage, type ReplayPage, type RevisionEvent } from '../state/history/replay.ts';
 import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
-import type { RequestHandle } from '../turn/replica-api.ts';
+import type { RequestHandle } from '../replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
 import { isWithin } from './narrowed.ts';

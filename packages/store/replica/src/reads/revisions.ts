@@ -1,6 +1,6 @@
 import type { ClientRequest } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 import { historyDisabled } from './history-queries.ts';
 
 /** True for the operations that order all keys of the region by revision. */

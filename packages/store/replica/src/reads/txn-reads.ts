@@ -1,10 +1,10 @@
 import { registerValue } from '@skerry/crdt';
-import type { ReplicaLimits } from '../turn/replica-api.ts';
+import type { ReplicaLimits } from '../replica-api.ts';
 import type { TxnOperation, WriteOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { isReadOnly, txnCommands, type TxnCommand } from '../state/commands/txn.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import { limitExceededMessage, type Refusal } from '../turn/validate.ts';
+import { limitExceededMessage, type Refusal } from '../validation/validate.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 
 /**

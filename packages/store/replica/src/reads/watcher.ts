@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import { shareList, type Answer, type ChangesAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
+import type { RequestHandle, WatchPage } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { ReadCache } from './read-cache.ts';
 import type { PageRoom } from './watch-state.ts';

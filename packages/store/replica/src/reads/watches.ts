@@ -4,7 +4,7 @@ import type { Partition } from '../partition.ts';
 import { eventSize, latestEvents, type RevisionEvent } from '../state/history/replay.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import { writesOf } from '../state/transactions/cross-partition-txn.ts';
-import type { RequestHandle } from '../turn/replica-api.ts';
+import type { RequestHandle } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { CursorFormatter, isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';

@@ -3,7 +3,7 @@ import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast, previousRelease } from '../state/cluster-version.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { featuresPull, readsAnnouncements } from '../state/legacy/features-log.ts';
-import type { Announcement } from '../turn/announcement.ts';
+import type { Announcement } from '../messages/announcement.ts';
 import type { Beats } from './beats.ts';
 import { tryDecodeLinkFrame, type LinkMessage } from './link-message.ts';
 

@@ -4,7 +4,7 @@ import type { OriginPosition } from '../state/regions/region-log.ts';
 import { readKeys } from './anti-entropy-keys.ts';
 import type { ExchangeRequest } from './anti-entropy-requests.ts';
 import type { LinkMessage, PageFields } from './link-message.ts';
-import type { Flow } from '../turn/congestion-window.ts';
+import type { Flow } from '../traffic/congestion-window.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { encodeAttributedValue } from '../state/values/attributes.ts';
 

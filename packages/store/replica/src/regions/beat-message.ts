@@ -24,9 +24,9 @@ import { removedLivesByNameLayout } from '../state/regions/removed-lives.ts';
 import { regionRolesLayout, type RegionRoles } from '../state/regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { tagged, type Tags } from '../state/tagged.ts';
-import { admittedLivesLayout, type AdmittedLife } from '../turn/admitted-life.ts';
-import { announcementLayout, type Announcement } from '../turn/announcement.ts';
-import type { SlowLinks } from '../turn/region-liveness.ts';
+import { admittedLivesLayout, type AdmittedLife } from '../messages/admitted-life.ts';
+import { announcementLayout, type Announcement } from '../messages/announcement.ts';
+import type { SlowLinks } from '../traffic/region-liveness.ts';
 
 /** The sender's record of a region, as carried in its heartbeats. */
 export interface ReportedRegion {

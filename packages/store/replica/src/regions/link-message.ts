@@ -37,8 +37,8 @@ import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-reco
 import { unseenRemovalsLayout, type UnseenRemovals } from '../state/values/unseen-removals.ts';
 import { featuresLog } from '../state/legacy/features-log.ts';
 import { flag, tagged } from '../state/tagged.ts';
-import { announcementLayout, type Announcement } from '../turn/announcement.ts';
-import { linkFrameVersion as version, parcelsCode, parcelsLayout, type Parcel } from '../turn/parcel.ts';
+import { announcementLayout, type Announcement } from '../messages/announcement.ts';
+import { linkFrameVersion as version, parcelsCode, parcelsLayout, type Parcel } from '../messages/parcel.ts';
 import {
   beatFields,
   digestLayout as digest,

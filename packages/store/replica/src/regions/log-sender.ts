@@ -2,7 +2,7 @@ import { crc32, emptyBytes, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { LinkMessage } from './link-message.ts';
-import type { Flow } from '../turn/congestion-window.ts';
+import type { Flow } from '../traffic/congestion-window.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { placeOf } from './reassembly.ts';
 

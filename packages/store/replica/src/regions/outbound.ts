@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
-import type { RegionProgress } from '../turn/progress-message.ts';
+import type { RegionProgress } from '../messages/progress-message.ts';
 import type { Beat } from './beat-message.ts';
 import type { Beats } from './beats.ts';
 import { ClockOffsets } from './clock-offsets.ts';

@@ -1,7 +1,7 @@
 import { emptyBytes, equalBytes, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import type { Flow } from '../turn/congestion-window.ts';
-import { randomWriter } from '../turn/restored.ts';
+import type { Flow } from '../traffic/congestion-window.ts';
+import { randomWriter } from '../node-records/restored.ts';
 import type { LinkMessage } from './link-message.ts';
 import { Reassembly } from './reassembly.ts';
 

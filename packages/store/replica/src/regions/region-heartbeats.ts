@@ -1,8 +1,8 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { takenPositions } from '../state/regions/region-log.ts';
 import { covers } from '../state/regions/region-record.ts';
-import type { RegionLiveness } from '../turn/region-liveness.ts';
-import type { Now } from '../turn/replica-api.ts';
+import type { RegionLiveness } from '../traffic/region-liveness.ts';
+import type { Now } from '../replica-api.ts';
 import type { Heartbeat } from './link-message.ts';
 
 /** A region's latest heartbeat, which arrived at `atMs`. */

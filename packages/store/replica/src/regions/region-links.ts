@@ -36,7 +36,7 @@ import { LogRetirement } from './log-retirement.ts';
 import { RemovedRegions } from './removed-regions.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
-import { idleBeatMs } from '../turn/region-timing.ts';
+import { idleBeatMs } from '../traffic/region-timing.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 
 const reconcileEveryMs = 200;

@@ -7,7 +7,7 @@ import { commandIdOf } from '../state/command-id.ts';
 import { readProgram, severalPartitionsRejection, historyDisabledRejection } from '../state/commands/program.ts';
 import { needsScan } from '../state/program/shape.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { withNote } from '../writes/to-command.ts';
 import type { OpenRequest } from './open-request.ts';

@@ -25,7 +25,7 @@ import type { KeyRecord } from '../state/values/key-record.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';

@@ -1,7 +1,7 @@
 import { utf8Decode, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
-import { defaultLimits } from '../turn/replica-api.ts';
+import { defaultLimits } from '../replica-api.ts';
 import type { Operation } from '@skerry/api';
 import { get, set, valueOf, World } from '../testing/world.ts';
 

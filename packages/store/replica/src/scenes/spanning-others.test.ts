@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
 import { utf8Encode } from '@skerry/base';
-import type { PeerMessage } from '../turn/peer-message.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import { k0, k1, k2, put, read, region, txn, valuesOf } from '../testing/spanning.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { get, set, valueOf, type Call, type World } from '../testing/world.ts';

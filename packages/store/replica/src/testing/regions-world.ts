@@ -1,11 +1,11 @@
 import { regionId, SeededRandom, type NodeId, type RegionId } from '@skerry/base';
 import type { LogBatch } from '../ports/link.ts';
-import type { LinkEffects, ReplicaLimits, ReplicaTiming } from '../turn/replica-api.ts';
+import type { LinkEffects, ReplicaLimits, ReplicaTiming } from '../replica-api.ts';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
 import { currentRelease, unversionedRelease, type Release } from '../state/cluster-version.ts';
-import { handshakeFeatures } from '../turn/announcement.ts';
-import { encodeParcels } from '../turn/parcel.ts';
+import { handshakeFeatures } from '../messages/announcement.ts';
+import { encodeParcels } from '../messages/parcel.ts';
 import { World, type Call } from './world.ts';
 
 export interface RegionsOptions {

@@ -8,10 +8,10 @@ import {
   type ClientId,
   type NodeId,
 } from '@skerry/base';
-import { decodePeerFrame, encodePeerFrame } from '../turn/peer-frame.ts';
-import type { PeerMessage } from '../turn/peer-message.ts';
+import { decodePeerFrame, encodePeerFrame } from '../messages/peer-frame.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import { currentRelease, type Release } from '../state/cluster-version.ts';
-import { handshakeFeatures } from '../turn/announcement.ts';
+import { handshakeFeatures } from '../messages/announcement.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import type { RegionContacts } from '../ports/link.ts';
 import type { StorageRecord } from '../ports/storage.ts';
@@ -24,7 +24,7 @@ import {
   type ReplicaLimits,
   type ReplicaOptions,
   type ReplicaTiming,
-} from '../turn/replica-api.ts';
+} from '../replica-api.ts';
 import { awaitsReady } from '../reads/watcher.ts';
 import { Replica } from '../replica.ts';
 import { isStreamed } from '@skerry/api';

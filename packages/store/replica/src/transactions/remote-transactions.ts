@@ -8,7 +8,7 @@ import type { TxnWriteSet } from '../state/regions/write-set.ts';
 import { InternalCommandIds } from '../writes/internal-client.ts';
 import type { TransactionRelay, PartitionLocator } from './transaction-relay.ts';
 import type { Participant } from './cross-partition-calls.ts';
-import type { HashRanges } from '../turn/hash-ranges.ts';
+import type { HashRanges } from '../node-records/hash-ranges.ts';
 
 /**
  * The interval of a full check, which catches changes without a notification, such as a new leader or values from

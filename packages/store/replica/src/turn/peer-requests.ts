@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import { firstRequestNumber } from './responder.ts';
-import type { PeerMessage } from './peer-message.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import type { Turn } from './turn.ts';
 
 export type PeerResponse = Extract<PeerMessage, { kind: 'told' | 'replicaView' | 'repaired' | 'read' }>;

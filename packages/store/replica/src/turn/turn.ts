@@ -1,25 +1,25 @@
 import { assert, Latency, type NodeId } from '@skerry/base';
-import { Clocks } from './clocks.ts';
-import { DiskHealth } from './disk-health.ts';
-import { Epoch } from './epoch.ts';
-import { isRaftGroupMessage, type PeerMessage } from './peer-message.ts';
-import type { Now, ReplicaOptions, RequestHandle, TimeSlice } from './replica-api.ts';
+import { Clocks } from '../timing/clocks.ts';
+import { DiskHealth } from '../timing/disk-health.ts';
+import { Epoch } from '../node-records/epoch.ts';
+import { isRaftGroupMessage, type PeerMessage } from '../messages/peer-message.ts';
+import type { Now, ReplicaOptions, RequestHandle, TimeSlice } from '../replica-api.ts';
 import type { Answer } from '@skerry/api';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
-import { HistoryDefault } from './history-default.ts';
-import { LinkOutbox } from './link-outbox.ts';
+import { HistoryDefault } from '../node-records/history-default.ts';
+import { LinkOutbox } from '../traffic/link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
-import { OtherWriters } from './other-writers.ts';
-import { Outdated } from './outdated.ts';
-import { RecoveryRecord } from './restored.ts';
-import { RoundTrips } from './round-trips.ts';
-import { RunningTime } from './running-time.ts';
+import { OtherWriters } from '../timing/other-writers.ts';
+import { Outdated } from '../node-records/outdated.ts';
+import { RecoveryRecord } from '../node-records/restored.ts';
+import { RoundTrips } from '../timing/round-trips.ts';
+import { RunningTime } from '../timing/running-time.ts';
 import { Schedule } from './schedule.ts';
-import { HashRanges } from './hash-ranges.ts';
-import { RegionLiveness } from './region-liveness.ts';
-import { RegionRoutes } from './region-routes.ts';
-import { RegionVersions } from './region-versions.ts';
-import { Versions } from './versions.ts';
+import { HashRanges } from '../node-records/hash-ranges.ts';
+import { RegionLiveness } from '../traffic/region-liveness.ts';
+import { RegionRoutes } from '../traffic/region-routes.ts';
+import { RegionVersions } from '../versions/region-versions.ts';
+import { Versions } from '../versions/versions.ts';
 
 /**
  * Limits the response bytes per turn, because a cached result is free to read but still takes time to send. Each

@@ -14,7 +14,7 @@ import { PositionReports } from './position-reports.ts';
 import { PositionRounds } from './rounds.ts';
 import { VoterChanges } from './voter-changes.ts';
 import { VoterView } from './voter-view.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 
 type VotersOperation = Extract<ControlOperation, { kind: 'voters' | 'forceVoters' }>;
 type ForcedChange = Extract<VotersOperation, { kind: 'forceVoters' }>;

@@ -10,7 +10,7 @@ import type {
   WriteOperation,
 } from '@skerry/api';
 import { resultKeyOf } from '../state/result.ts';
-import type { KeyedAnswer } from '../turn/replica-api.ts';
+import type { KeyedAnswer } from '../replica-api.ts';
 import { viewOf } from '../state/values/view.ts';
 import type { WriteOutcome } from './waiting-writes.ts';
 

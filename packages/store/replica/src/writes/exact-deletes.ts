@@ -2,7 +2,7 @@ import { replicaId, type ReplicaId } from '@skerry/base';
 import { prepareOperation, stampAfter, valueStamp, type Value } from '@skerry/crdt';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes } from '../state/command.ts';
-import { randomWriter } from '../turn/restored.ts';
+import { randomWriter } from '../node-records/restored.ts';
 import { InternalCommandIds, type IdSource } from './internal-client.ts';
 
 /**

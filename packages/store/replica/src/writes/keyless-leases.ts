@@ -1,6 +1,6 @@
 import { noKey, type ClientRequest } from '@skerry/api';
 import type { Turn } from '../turn/turn.ts';
-import type { Refusal } from '../turn/validate.ts';
+import type { Refusal } from '../validation/validate.ts';
 
 /** The reason why this region cannot serve a keyless lease operation. Null if it can, and for all other operations. */
 export function refusalOfKeyless(operation: ClientRequest['operation'], turn: Turn): Refusal | null {

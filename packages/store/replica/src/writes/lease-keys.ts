@@ -5,7 +5,7 @@ import type { PartitionCore } from '../group/core.ts';
 import type { WaitingRead } from '../group/reads.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Responder } from '../turn/responder.ts';
-import { refusalOfLease } from '../turn/validate.ts';
+import { refusalOfLease } from '../validation/validate.ts';
 import { ProxyWaiter } from './proxy-waiter.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from './waiting-writes.ts';
 import type { Writes } from './writes.ts';

@@ -1,6 +1,6 @@
 import { defaultLimits, LimitError, prepareOperation, stampZero, type Value } from '@skerry/crdt';
-import type { Refusal } from '../turn/refusals.ts';
-import type { ReplicaLimits, ReplicaOptions } from '../turn/replica-api.ts';
+import type { Refusal } from '../validation/refusals.ts';
+import type { ReplicaLimits, ReplicaOptions } from '../replica-api.ts';
 import type { Answer, WriteOperation } from '@skerry/api';
 import { updateRequestOf } from '../state/values/write-request.ts';
 

@@ -2,7 +2,7 @@ import { nodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import { k1, region } from '../../testing/spanning.ts';
 import { set, type World } from '../../testing/world.ts';
-import type { PeerMessage } from '../../turn/peer-message.ts';
+import type { PeerMessage } from '../../messages/peer-message.ts';
 
 const partition = 1;
 

@@ -1,7 +1,7 @@
 import { nodeId, type NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { partitionOf, type Answer, type MemberSpec } from '@skerry/api';
-import type { PeerMessage } from '../../turn/peer-message.ts';
+import type { PeerMessage } from '../../messages/peer-message.ts';
 import { get, set, valueOf, World, type Call, type WorldOptions } from '../../testing/world.ts';
 
 const partitionCount = 8;

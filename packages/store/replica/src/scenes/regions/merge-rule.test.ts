@@ -5,7 +5,7 @@ import { del, evict, hasRecord, header, healed, connectOnly, started } from '../
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { filled, goes, isSplit, split, stays } from '../../testing/splits.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
-import { handshakeFeatures } from '../../turn/announcement.ts';
+import { handshakeFeatures } from '../../messages/announcement.ts';
 
 /** A region stays on the legacy rule while its nodes announce only these features. */
 const withoutCausalMerge = handshakeFeatures.filter((feature) => feature !== causalMergeFeature);

@@ -18,7 +18,7 @@ import {
 } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, versionIn } from '../../testing/world.ts';
-import { handshakeFeatures } from '../../turn/announcement.ts';
+import { handshakeFeatures } from '../../messages/announcement.ts';
 
 // A returning region uses causal-context merge: dots determine which writes were deleted, and timestamps choose among
 // the rest.

@@ -7,7 +7,7 @@ import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { finalize, rebuild, started, statusOf, untilFinalized, versionsIn } from '../../testing/upgrades.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
-import { handshakeFeatures } from '../../turn/announcement.ts';
+import { handshakeFeatures } from '../../messages/announcement.ts';
 
 const all = ['r1', 'r2', 'r3'];
 const handshakeOf05 = [...features, 'release=0.5'];

@@ -11,7 +11,7 @@ import { evict } from '../../testing/evictions.ts';
 import type { RegionsOptions, RegionsWorld } from '../../testing/regions-world.ts';
 import { finalize, rebuild, started, statusOf, untilFinalized, versionsIn } from '../../testing/upgrades.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
-import { announcementLayout, handshakeFeatures } from '../../turn/announcement.ts';
+import { announcementLayout, handshakeFeatures } from '../../messages/announcement.ts';
 
 const handshakeOf04 = [...features, 'release=0.4'];
 const handshakeOf05 = [...features, 'release=0.5'];

@@ -1,0 +1,117 @@
+import type { Lease, Runtime } from '@skerry/client';
+import { farewellMs, revokeWithin } from './farewell.ts';
+import type { Session } from './session.ts';
+import { aborted, backoffMs, passed, Wakeup } from '../timing.ts';
+
+/** A record with a lease of its own. A lease covers one partition, and the key decides the partition. */
+export interface Leased {
+  readonly lease: Lease;
+  readonly session: Session;
+}
+
+/** One try of a task. Its signal also aborts when the registration ends. */
+export type Attempt<T> = (session: Session, signal: AbortSignal) => Promise<T>;
+
+const orphansMax = 16;
+
+/** Writes and removes an instance's claims and failure marks, across its registrations. */
+export class LeasedRecords {
+  readonly #runtime: Runtime;
+  readonly #onError: (error: unknown) => void;
+  readonly #attached = new Wakeup();
+  #session: Session | null = null;
+  /** The keys of records whose revoke was not confirmed. A region without a quorum lets no lease expire, so the next registration deletes them. */
+  #orphans: string[] = [];
+  readonly #revoking = new Set<Promise<void>>();
+
+  constructor(runtime: Runtime, onError: (error: unknown) => void) {
+    this.#runtime = runtime;
+    this.#onError = onError;
+  }
+
+  /** Null while the instance is not registered. */
+  get session(): Session | null {
+    return this.#session?.signal.aborted === false ? this.#session : null;
+  }
+
+  attach(session: Session): void {
+    this.#session = session;
+    this.#deleteOrphans();
+    this.#attached.wake();
+  }
+
+  /** Resolves when the revokes that have begun are confirmed or have timed out. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#revoking);
+  }
+
+  async create(
+    session: Session,
+    record: { readonly key: string; readonly value: object },
+    signal: AbortSignal,
+  ): Promise<Leased> {
+    const lease = await session.lease(record.key, signal);
+    try {
+      await session.set(lease, record.value, { signal });
+      return { lease, session };
+    } catch (error) {
+      this.drop({ lease, session });
+      throw error;
+    }
+  }
+
+  drop({ lease }: Leased): void {
+    const revoking = revokeWithin(lease, this.#runtime, farewellMs).then((isRevoked) => {
+      this.#revoking.delete(revoking);
+      if (isRevoked) return;
+      this.#orphans = [...this.#orphans, lease.key].slice(-orphansMax);
+      this.#deleteOrphans();
+    });
+    this.#revoking.add(revoking);
+  }
+
+  /**
+   * Repeats a task with a backoff until it succeeds, and resolves with null if `signal` aborts first. `onStall` is called when a try
+   * has failed, or must wait for a registration.
+   */
+  async insist<T>(attempt: Attempt<T>, signal: AbortSignal, onStall: () => void = () => {}): Promise<T | null> {
+    for (let retries = 0; !signal.aborted;) {
+      const { session } = this;
+      if (session === null) {
+        onStall();
+        await this.#attached.wait(this.#runtime, Infinity, signal);
+        continue;
+      }
+      const either = AbortSignal.any([signal, session.signal]);
+      try {
+        return await attempt(session, either);
+      } catch (error) {
+        if (either.aborted) continue;
+        this.#onError(error);
+        onStall();
+        await passed(this.#runtime, backoffMs(retries++), either);
+      }
+    }
+    return null;
+  }
+
+  /** Keeps a record stored until `signal` aborts. It is written again after the loss of its lease, and for each new registration. */
+  async maintain(first: Leased | null, write: Attempt<Leased>, signal: AbortSignal): Promise<void> {
+    let record = first;
+    while (!signal.aborted) {
+      if (record !== null) await aborted(AbortSignal.any([signal, record.lease.lost, record.session.signal]));
+      // The earlier record may still be valid, so it stays until its replacement is stored.
+      const next = await this.insist(write, signal);
+      if (record !== null) this.drop(record);
+      record = next;
+    }
+    if (record !== null) this.drop(record);
+  }
+
+  #deleteOrphans(): void {
+    const { session } = this;
+    if (session === null) return;
+    for (const key of this.#orphans.splice(0))
+      session.delete(key).catch(() => (this.#orphans = [...this.#orphans, key].slice(-orphansMax)));
+  }
+}

@@ -1,0 +1,124 @@
+import type { Runtime } from '@skerry/client';
+import { readFailureMark, type FailureMark, type RolloutKeys } from '@skerry/protocol';
+import type { Attempt, Leased, LeasedRecords } from '../reports/leased-records.ts';
+import type { Listing, Session } from '../reports/session.ts';
+import type { Refusal } from '../state/start.ts';
+import { backoffMs, passed } from '../timing.ts';
+
+export interface StoredMark extends FailureMark {
+  readonly key: string;
+}
+
+export interface MarksOwner {
+  readonly name: string;
+  readonly keys: RolloutKeys;
+  readonly runtime: Runtime;
+  readonly records: LeasedRecords;
+  readonly onChange: () => void;
+}
+
+/** The key of a mark has this number minus its failures, so that a listing begins with the latest failure. */
+const failuresMax = 999_999;
+/** JSON takes up to 6 bytes for a character, and a report is limited in size. */
+const reasonLengthMax = 300;
+
+/** Reads the mark of a version that has the most failures. A malformed mark counts too, because its meaning is in its key. */
+export async function latestMark(session: Session, prefix: string, listing: Listing): Promise<StoredMark | null> {
+  const [entry] = await session.list(prefix, { ...listing, limit: 1 });
+  if (entry === undefined) return null;
+  return { name: 'another instance', reason: 'unknown', failures: 1, ...readFailureMark(entry.value), key: entry.key };
+}
+
+/** Sets the instance's own failure mark, watches for those of others, and removes the marks of a version that has started. */
+export class FailureMarks {
+  readonly #owner: MarksOwner;
+  #watch: { readonly digest: string; readonly stop: AbortController; mark: StoredMark | null } | null = null;
+  #own: { readonly refusal: Refusal; readonly stop: AbortController; isStored: boolean } | null = null;
+  #clearing = new AbortController();
+
+  constructor(owner: MarksOwner) {
+    this.#owner = owner;
+  }
+
+  /** A mark of the watched version. While the instance is not registered, this is the last one that it knew of. */
+  get mark(): StoredMark | null {
+    return this.#watch?.mark ?? null;
+  }
+
+  /** The instance's own failure is not stored yet. */
+  get isStoring(): boolean {
+    return this.#own?.isStored === false;
+  }
+
+  /** Watches the marks of one version, or of none. An instance watches one mark at a time, however many there are. */
+  watch(digest: string | null): void {
+    if (digest === (this.#watch?.digest ?? null)) return;
+    this.#watch?.stop.abort();
+    this.#watch = null;
+    if (digest === null) return;
+    const { keys, runtime, records, onChange } = this.#owner;
+    const watch = { digest, stop: new AbortController(), mark: null as StoredMark | null };
+    this.#watch = watch;
+    const prefix = keys.mark(digest, '');
+    const follow: Attempt<void> = async (session, signal) => {
+      for (let repeats = 0; ;) {
+        const mark = await latestMark(session, prefix, { signal });
+        // A lagging watch can contradict the listing.
+        repeats = mark?.key === watch.mark?.key ? repeats + 1 : 0;
+        watch.mark = mark;
+        if (repeats === 0) onChange();
+        if (repeats > 1) await passed(runtime, backoffMs(repeats), signal);
+        if (mark === null) await session.watchUntil(prefix, { prefix: true, signal }, ({ size }) => size > 0);
+        else await session.watchUntil(mark.key, { prefix: false, signal }, ({ size }) => size === 0);
+      }
+    };
+    void records.insist(follow, watch.stop.signal);
+  }
+
+  /** Keeps a mark stored for the instance's latest failure, or removes it. */
+  set(refusal: Refusal | null): void {
+    const earlier = this.#own;
+    if (refusal === (earlier?.refusal ?? null)) return;
+    if (refusal === null) {
+      this.#own = null;
+      return earlier?.stop.abort();
+    }
+    const { name, keys, records, onChange } = this.#owner;
+    const own = { refusal, stop: new AbortController(), isStored: false };
+    this.#own = own;
+    const write: Attempt<Leased> = async (session, signal) => {
+      const latest = await latestMark(session, keys.mark(refusal.digest, ''), { signal });
+      const counted = (latest?.failures ?? 0) + (own.isStored ? 0 : 1);
+      const failures = Math.min(failuresMax, Math.max(Math.floor(counted), refusal.tries));
+      const key = keys.mark(refusal.digest, `${String(failuresMax - failures).padStart(6, '0')}:${session.nextId()}`);
+      const value: FailureMark = { name, reason: refusal.reason.slice(0, reasonLengthMax), failures };
+      const record = await records.create(session, { key, value }, signal);
+      own.isStored = true;
+      // The earlier mark may be the only one, so it stays until this one is stored.
+      earlier?.stop.abort();
+      onChange();
+      return record;
+    };
+    void records.maintain(null, write, own.stop.signal).then(() => earlier?.stop.abort());
+  }
+
+  /** Removes all marks of a version that has started here, which ends the wait of the other instances. */
+  clear(digest: string): void {
+    const { keys, records } = this.#owner;
+    this.#clearing.abort();
+    this.#clearing = new AbortController();
+    const clear: Attempt<void> = async (session, signal) => {
+      const [latest, ...others] = await session.list(keys.mark(digest, ''), { signal });
+      // An instance whose watched mark disappears watches the latest one next, so that one goes last.
+      await Promise.all(others.map(({ key }) => session.delete(key)));
+      if (latest !== undefined) await session.delete(latest.key);
+    };
+    void records.insist(clear, this.#clearing.signal);
+  }
+
+  close(): void {
+    this.watch(null);
+    this.set(null);
+    this.#clearing.abort();
+  }
+}

@@ -1,0 +1,298 @@
+import type { Runtime } from '@skerry/client';
+import type { RolloutKeys, WaitReason } from '@skerry/protocol';
+import { admissionOf, avoidedDigest, isUp } from './admission.ts';
+import { FailureMarks } from './failure-marks.ts';
+import type { Health } from '../state/health.ts';
+import { activeOf, isSettled, mayRunCandidate, type Checked, type InstanceState } from '../state/instance-state.ts';
+import { waitNoteOf, type RestartFacts } from '../state/instance-status.ts';
+import type { InstanceEvent } from '../state/instance-transition.ts';
+import type { InstanceProblem } from '../instance-types.ts';
+import { LeasedRecords } from '../reports/leased-records.ts';
+import type { Goal, NextStep, Situation } from '../state/next-step.ts';
+import type { Budget } from '../state/restart-limits.ts';
+import { Slot } from './slot.ts';
+import { causeOf } from '../source.ts';
+import { flappingFailure, isInProgress, type Start, type StartFailure } from '../state/start.ts';
+
+export interface RestartsOwner<T> {
+  readonly name: string;
+  readonly keys: RolloutKeys;
+  readonly runtime: Runtime;
+  readonly health: Health;
+  readonly state: () => InstanceState<T>;
+  readonly apply: (event: InstanceEvent<T>) => void;
+  readonly update: () => void;
+  /** The rollout of the open trial. */
+  readonly trial: () => string | null;
+  /** The active candidate may recover until its stage's deadline, because the instance was unhealthy before. */
+  readonly isRecovering: () => boolean;
+  /** Why the wanted version is not active. */
+  readonly failure: () => string | null;
+  readonly restarts: (target: Checked<T>) => boolean;
+  readonly onTrialFailure: (reason: string) => void;
+  readonly onProblem: (problem: InstanceProblem) => void;
+}
+
+/** The part of an instance that exists only with a budget. It follows each start, and holds back switches until they may begin (I32). */
+export class Restarts<T> {
+  readonly records: LeasedRecords;
+  readonly #budget: Budget;
+  readonly #owner: RestartsOwner<T>;
+  readonly #slot: Slot;
+  readonly #marks: FailureMarks;
+  /** Until this time, the first start of a command waits for the stored values. */
+  readonly #fallbackMs: number;
+  /** The digest of the first stored version. A restarted agent tries it despite failure marks, until it is replaced. */
+  #forced: string | null | undefined;
+  #avoided: string | null = null;
+  /** The digest of the version whose activation may begin. */
+  #admitted: string | null = null;
+  #waiting: WaitReason | null = null;
+  #isWithoutSlot = false;
+  /** Whether a switch to the version restarts the application. The result holds until the next activation or damage. */
+  #restarts: { readonly digest: string; readonly result: boolean } | null = null;
+  /** What the running activation has found: whether the application stays up, and why its new process has already exited. */
+  #switch: { readonly staysUp: boolean; exit: string | null } = { staysUp: false, exit: null };
+  #lastError = '';
+  /** The command is not running, and the instance will not start it again. */
+  hasEnded = false;
+
+  constructor(budget: Budget, owner: RestartsOwner<T>) {
+    const { name, keys, runtime, update } = owner;
+    this.#budget = budget;
+    this.#owner = owner;
+    this.#fallbackMs = runtime.nowMs() + (budget.command?.waitMs ?? 0);
+    const records = new LeasedRecords(runtime, (error) => this.#onError(error));
+    this.records = records;
+    this.#slot = new Slot({ name, keys, runtime, budget, records }, update);
+    this.#marks = new FailureMarks({ name, keys, runtime, records, onChange: update });
+    owner.apply({ kind: 'budgeted' });
+  }
+
+  /** What the choice of the next step must respect. */
+  get situation(): NonNullable<Situation['budget']> {
+    const { command } = this.#budget;
+    const isEarly = this.#owner.runtime.nowMs() < this.#fallbackMs;
+    return { avoided: this.#avoided, admitted: this.#admitted, command: command === undefined ? null : { isEarly } };
+  }
+
+  /** When {@link review} must run again even if nothing changes. */
+  get dueMs(): number {
+    const nowMs = this.#owner.runtime.nowMs();
+    return Math.min(...[this.#fallbackMs, this.#slot.bypassMs].filter((ms) => ms > nowMs));
+  }
+
+  get isSlotInUse(): boolean {
+    return this.#slot.isInUse;
+  }
+
+  get facts(): RestartFacts {
+    const { application, refusal } = this.#owner.state();
+    const start = this.#start;
+    const waiting = this.#waiting;
+    return {
+      flags: {
+        ...(waiting !== null && { waiting }),
+        ...(this.#slot.isHeld && { hasSlot: true }),
+        ...((!isSettled(application) || isInProgress(start)) && { starting: true }),
+        ...(this.#isWithoutSlot && { withoutSlot: true }),
+      },
+      start,
+      note: waiting && waitNoteOf(waiting, refusal, this.#marks.mark),
+    };
+  }
+
+  /** Follows the failure marks of the stored version. This precedes the choice of a step. */
+  see(goal: Goal | null): void {
+    const { state, apply } = this.#owner;
+    if (goal === null || state().lifecycle !== 'open') return;
+    const { digest } = goal.hidden ?? goal.wanted;
+    this.#forced = this.#forced === undefined || this.#forced === digest ? digest : null;
+    apply({ kind: 'storedSeen', digest });
+    const { good, refusal } = state();
+    this.#marks.watch(good === null || good.version.digest === digest ? null : digest);
+    this.#marks.set(refusal);
+    this.#avoided = avoidedDigest(state(), digest, this.#marks.mark !== null && this.#forced !== digest);
+  }
+
+  /** Takes, keeps or releases the slot. `due` is the step toward the wanted version, if the budget did not exist. */
+  review(due: NextStep<T> | null, goal: Goal | null): void {
+    const { application, lifecycle } = this.#owner.state();
+    this.#admitted = null;
+    if (lifecycle !== 'open' || !isSettled(application)) return;
+    const start = this.#start;
+    // If the return has failed too, the next try of the avoided version is due, which needs a slot of its own.
+    const isNextTry = due?.kind === 'activate' && due.target.version.digest === this.#avoided;
+    const isReturning = start.kind === 'down' && due !== null && !isNextTry;
+    // The next instance must find the failure mark when it gets the slot.
+    if (this.#slot.isInUse && !isInProgress(start) && !isReturning && !this.#marks.isStoring) this.#slot.release();
+    // The instance keeps its place in the queue while it checks a newer version.
+    if (due?.kind === 'check') return;
+    this.#waiting = due?.kind === 'activate' ? this.#waitFor(due.target, goal) : null;
+    if (due?.kind !== 'activate' && !this.#slot.isInUse) this.#slot.release();
+    if (due?.kind === 'activate' && this.#waiting === null) this.#admitted = due.target.version.digest;
+    const { command } = this.situation;
+    if (start.kind !== 'down' || command === null || (goal === null && command.isEarly)) return;
+    // A reload takes no slot, so its failure would otherwise stop the commands of all instances together.
+    if (isUp(start, this.#owner.health.reason !== null)) return;
+    if (due === null || this.#waiting !== null)
+      this.#end(this.#owner.failure() ?? `Skerry did not respond within ${this.#budget.command?.waitMs} ms`);
+  }
+
+  /** Called before an activation begins. */
+  onSwitch(target: Checked<T>): void {
+    const { state, health, onProblem } = this.#owner;
+    const start = this.#start;
+    // An agent without a command takes over an application that runs already.
+    const isTakeover = start.kind === 'down' && start.failure === null && state().good === target;
+    const staysUp = isTakeover
+      ? !this.#budget.command
+      : isUp(start, health.reason !== null) && !this.#doesRestart(target);
+    this.#switch = { staysUp, exit: null };
+    this.#isWithoutSlot = this.#slot.isBypassed;
+    if (this.#slot.isBypassed && !this.#slot.isInUse)
+      onProblem({ kind: 'slot', message: 'switching without a slot, because there is no connection or no quorum' });
+    this.#slot.use();
+    this.#restarts = this.#waiting = this.#admitted = null;
+  }
+
+  onSwitched(): void {
+    const { staysUp, exit } = this.#switch;
+    this.#owner.apply({ kind: 'startBegan', nowMs: this.#owner.runtime.nowMs(), wasUp: staysUp });
+    if (exit !== null) this.#onExit(exit);
+  }
+
+  /** Returns true if the instance returns to the last good version, which takes the place of a retry. */
+  onSwitchFailed({ version }: Checked<T>, reason: string, isStored: boolean): boolean {
+    const isRunning = this.#budget.command?.isRunning?.() === true;
+    // The switch has stopped the health checks.
+    if (isRunning) this.#owner.health.hurry();
+    return this.#refuse({ digest: version.digest, reason, isStored, isRunning });
+  }
+
+  onDamage(): void {
+    this.#restarts = null;
+  }
+
+  /** Takes the result of a health check, and returns true if the start has changed. */
+  onHealth(): boolean {
+    const { runtime, health, state, apply } = this.#owner;
+    const start = this.#start;
+    if (start.kind !== 'starting' || !isSettled(state().application)) return false;
+    const nowMs = runtime.nowMs();
+    apply({ kind: 'probed', isPass: !health.hasMissed, nowMs, minHealthyMs: this.#budget.minHealthyMs });
+    if (this.#start.kind === 'started' && !mayRunCandidate(state().application))
+      this.#marks.clear(start.version.digest);
+    const failure = health.hasMissed ? (health.reason ?? flappingFailure(start, this.#budget, nowMs)) : null;
+    if (failure !== null && !start.isOverdue) {
+      if (this.#owner.isRecovering() || !this.#canReturnFrom(start.version.digest)) apply({ kind: 'startOverdue' });
+      else this.#fail(start.version.digest, failure);
+    }
+    return this.#start !== start;
+  }
+
+  /** The command has exited by itself. */
+  exited(reason: string): void {
+    const { state, update } = this.#owner;
+    if (state().lifecycle !== 'open') return;
+    if (isSettled(state().application)) this.#onExit(reason);
+    else this.#switch.exit = reason;
+    update();
+  }
+
+  close(): void {
+    this.#waiting = null;
+    this.#slot.release();
+    this.#marks.close();
+  }
+
+  get #start(): Start {
+    return this.#owner.state().start ?? { kind: 'down', failure: null };
+  }
+
+  /** Returns why the switch must wait, or null if it may begin. */
+  #waitFor(target: Checked<T>, goal: Goal | null): WaitReason | null {
+    const { runtime, health, state, trial } = this.#owner;
+    const { digest } = target.version;
+    const { good, refusal } = state();
+    const admission = admissionOf(state(), target.version, {
+      avoided: this.#avoided,
+      trial: trial(),
+      isUnhealthy: health.reason !== null,
+      restarts: () => this.#doesRestart(target),
+    });
+    const isAvoided = digest === this.#avoided;
+    const isMarked = isAvoided && this.#marks.mark !== null;
+    if (admission === 'now') return null;
+    if (admission === 'start' || (isAvoided && (this.#marks.isStoring || this.#slot.isInUse))) {
+      if (!this.#slot.isInUse) this.#slot.release();
+      return isAvoided ? 'failure' : 'start';
+    }
+    const isNewStored = digest === (goal?.hidden ?? goal?.wanted)?.digest && digest !== good?.version.digest;
+    const obeysMarks = isAvoided || (isNewStored && digest !== this.#forced);
+    const tries = refusal?.digest === digest ? refusal.tries : 0;
+    if (this.#slot.request({ digest, tries, obeysMarks, isMarked })) return null;
+    // The lack of a quorum is no reason to run a version that is known to fail.
+    if (isMarked || (isAvoided && this.#slot.bypassMs < Infinity)) return 'failure';
+    if (runtime.nowMs() < this.#slot.bypassMs) return this.#slot.bypassMs < Infinity ? 'quorum' : 'slot';
+    this.#slot.bypass();
+    return null;
+  }
+
+  #doesRestart(target: Checked<T>): boolean {
+    const { digest } = target.version;
+    if (this.#restarts?.digest !== digest) this.#restarts = { digest, result: this.#owner.restarts(target) };
+    return this.#restarts.result;
+  }
+
+  #onExit(reason: string): void {
+    const start = this.#start;
+    if (start.kind === 'down') return this.#owner.apply({ kind: 'exited', reason });
+    const isOnCandidate = mayRunCandidate(this.#owner.state().application);
+    if (isOnCandidate || (start.kind === 'starting' && this.#canReturnFrom(start.version.digest)))
+      this.#fail(start.version.digest, reason);
+    else this.#end(reason);
+  }
+
+  #canReturnFrom(digest: string): boolean {
+    const { application, good } = this.#owner.state();
+    return mayRunCandidate(application) || (good !== null && good.version.digest !== digest);
+  }
+
+  /** The version that the application last switched to has failed here. */
+  #fail(digest: string, reason: string): void {
+    const { state, trial, onTrialFailure } = this.#owner;
+    const [start, id] = [this.#start, trial()];
+    const version = activeOf(state().application)?.version ?? (start.kind === 'down' ? null : start.version);
+    const isOnTrial = id !== null && version?.rollout === id;
+    const isStored = !mayRunCandidate(state().application);
+    this.#refuse({ digest, reason, isStored });
+    if (!isStored && isOnTrial) onTrialFailure(reason);
+  }
+
+  /** Records that the application is down. Returns true if the failure stops a stored version. */
+  #refuse(failure: StartFailure): boolean {
+    const { digest, reason } = failure;
+    const { state, apply, onProblem } = this.#owner;
+    const before = state().refusal;
+    apply({ kind: 'startFailed', ...failure });
+    if (state().refusal === before) return false;
+    const message = `stored version ${digest} did not start: ${reason}; returning to the last good version`;
+    onProblem({ kind: 'start', message });
+    return true;
+  }
+
+  #end(reason: string): void {
+    this.hasEnded = true;
+    this.#owner.apply({ kind: 'ended', reason });
+    this.close();
+    queueMicrotask(() => this.#budget.command?.onEnd(reason));
+  }
+
+  #onError(error: unknown): void {
+    const cause = causeOf(error);
+    if (cause.message !== this.#lastError)
+      this.#owner.onProblem({ kind: 'slot', ...cause, message: `cannot coordinate restarts: ${cause.message}` });
+    this.#lastError = cause.message;
+  }
+}

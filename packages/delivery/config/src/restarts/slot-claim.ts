@@ -1,0 +1,258 @@
+import { randomFloat } from '@skerry/base';
+import { SkerryError, type RegionCount, type Runtime } from '@skerry/client';
+import { readSlotClaim, type RolloutKeys, type SlotClaim } from '@skerry/protocol';
+import { latestMark } from './failure-marks.ts';
+import type { Leased, LeasedRecords } from '../reports/leased-records.ts';
+import { tryBackoffMs, type Budget } from '../state/restart-limits.ts';
+import type { Session } from '../reports/session.ts';
+import { aborted, backoffMs, passed, Wakeup } from '../timing.ts';
+
+/*
+ * Takes one of the slots of a budget (I32), in three steps:
+ *
+ * 1. The instance joins its region's queue, and watches only its predecessor, as in ZooKeeper's lock recipe. The cost of a rolling restart
+ *    therefore grows linearly with the fleet, and a region that is down blocks no other region's queue.
+ * 2. The first instance of each queue writes a claim, and watches all claims until a slot looks free and no earlier claim wants it.
+ * 3. It marks its claim as held, and then reads the claims of all reachable regions. Of two instances that do so concurrently, at least
+ *    one sees the other. It withdraws the mark if the held claims exceed its budget.
+ *
+ * Only the third step decides safety. The others, with their timestamps and timeouts, only avoid collisions and starvation.
+ */
+
+/** The switch that needs a slot. */
+export interface SlotRequest {
+  readonly digest: string;
+  /** How often the version did not start on this instance. */
+  readonly tries: number;
+  /** False for a candidate, a return, and the stored version of a restarted agent. */
+  readonly obeysMarks: boolean;
+  /** The instance obeys a failure mark of the version. Such instances have their own queue, so that their backoff delays no other switch. */
+  readonly isMarked: boolean;
+}
+
+export interface Claimant {
+  readonly name: string;
+  readonly keys: RolloutKeys;
+  readonly runtime: Runtime;
+  readonly budget: Budget;
+  readonly records: LeasedRecords;
+}
+
+export interface Wait {
+  /** The digest can change during the wait. */
+  readonly request: () => SlotRequest;
+  /** The store's time at which the wait began. */
+  readonly sinceMs: number;
+  /** Called when the region has responded, and other instances are in the way. */
+  readonly onBlocked: () => void;
+}
+
+/** A slot that is held for a switch to the version with this digest. */
+export interface Grant extends Leased {
+  readonly digest: string;
+}
+
+/** No event tells a client that a region is down, so an instance that waits for claims looks this often. */
+const regionsPollMs = 5_000;
+const probeMsMax = 3_600_000;
+const timeMsMax = 2 ** 48 - 1;
+const triesMax = 9;
+
+export function claimOf(
+  { name, region }: Pick<SlotClaim, 'name' | 'region'>,
+  { digest, tries, isMarked }: SlotRequest,
+  state: Pick<SlotClaim, 'held' | 'sinceMs'>,
+): SlotClaim {
+  return { name, region, version: digest, tries: Math.min(tries, triesMax), marked: isMarked, ...state };
+}
+
+/** One attempt to take a slot, within one registration. */
+export class SlotAttempt {
+  readonly #claimant: Claimant;
+  readonly #session: Session;
+  readonly #wait: Wait;
+  readonly #over = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #changed = new Wakeup();
+  /** The claims as the watch shows them, and how often they have changed. */
+  #claims: ReadonlyMap<string, Uint8Array> | null = null;
+  #changes = 0;
+  /** Since when a slot has been free for an earlier claim, without any change of the claims. */
+  #freeSinceMs: number | null = null;
+  /** The latest failure mark, and when its backoff ends. */
+  #pause: { readonly key: string; readonly untilMs: number } | null = null;
+
+  constructor(claimant: Claimant, wait: Wait, { session, signal }: { session: Session; signal: AbortSignal }) {
+    this.#claimant = claimant;
+    this.#session = session;
+    this.#wait = wait;
+    this.#signal = AbortSignal.any([signal, this.#over.signal]);
+  }
+
+  /** Rejects if a call fails, a lease is lost, or the signal aborts. */
+  async run(): Promise<Grant> {
+    const { keys, records } = this.#claimant;
+    const session = this.#session;
+    const { version, marked, tries, sinceMs } = this.#claim(false);
+    const queue = keys.queue(session.region, marked ? version : 'any', '');
+    // Listings run upward, so an earlier place has a greater key.
+    const rank = `${triesMax - tries}${(timeMsMax - sinceMs).toString(16).padStart(12, '0')}`;
+    let [place, claim]: (Leased | null)[] = [null, null];
+    try {
+      place = await this.#create(`${queue}${rank}:${session.nextId()}`, {});
+      this.#failOn(this.#probeQuorum(queue));
+      await this.#reachFront(queue, place.lease.key);
+      claim = await this.#create(keys.claim(session.nextId()), this.#claim(false));
+      return { ...claim, digest: await this.#compete(claim) };
+    } catch (error) {
+      if (claim) records.drop(claim);
+      throw this.#over.signal.aborted ? this.#over.signal.reason : error;
+    } finally {
+      this.#over.abort();
+      if (place) records.drop(place);
+    }
+  }
+
+  async #create(key: string, value: object): Promise<Leased> {
+    const record = await this.#claimant.records.create(this.#session, { key, value }, this.#signal);
+    const { lost } = record.lease;
+    void aborted(lost).then(() => this.#over.abort(lost.reason));
+    return record;
+  }
+
+  #failOn(task: Promise<void>): void {
+    task.catch((error: unknown) => this.#over.abort(error));
+  }
+
+  /**
+   * A watch is silent while the partition of its key has no quorum, but a listing fails. The interval grows, so that the long waits
+   * of a large fleet add few requests.
+   */
+  async #probeQuorum(queue: string): Promise<void> {
+    const { runtime, budget } = this.#claimant;
+    for (let delayMs = 2 * budget.patienceMs; ; delayMs = Math.min(4 * delayMs, probeMsMax)) {
+      await passed(runtime, delayMs, this.#signal);
+      if (this.#signal.aborted) return;
+      await this.#session.list(queue, { limit: 1, signal: this.#signal });
+    }
+  }
+
+  async #reachFront(queue: string, own: string): Promise<void> {
+    const signal = this.#signal;
+    for (let last = '', repeats = 0; ;) {
+      const [before] = await this.#session.list(queue, { after: own, limit: 1, signal });
+      if (before === undefined) return;
+      this.#wait.onBlocked();
+      // A lagging watch can contradict the listing.
+      if (before.key === last) await passed(this.#claimant.runtime, backoffMs(repeats++), signal);
+      last = before.key;
+      await this.#session.watchUntil(before.key, { prefix: false, signal }, ({ size }) => size === 0);
+    }
+  }
+
+  /** Resolves with the digest of the version for which the claim is held. */
+  async #compete({ lease }: Leased): Promise<string> {
+    const { keys, runtime } = this.#claimant;
+    const signal = this.#signal;
+    const onClaims = (claims: ReadonlyMap<string, Uint8Array>): boolean => {
+      [this.#claims, this.#freeSinceMs] = [claims, null];
+      this.#changes++;
+      this.#changed.wake();
+      return false;
+    };
+    this.#failOn(this.#session.watchUntil(keys.claim(''), { prefix: true, signal }, onClaims));
+    for (let collisions = 0; ;) {
+      signal.throwIfAborted();
+      const changes = this.#changes;
+      const delayMs = await this.#delayMs(lease.key);
+      if (delayMs > 0) {
+        this.#wait.onBlocked();
+        if (changes === this.#changes) await this.#changed.wait(runtime, Math.min(delayMs, regionsPollMs), signal);
+        continue;
+      }
+      const claim = this.#claim(true);
+      if (await this.#tryToHold(lease, claim)) return claim.version;
+      await this.#session.set(lease, this.#claim(false), { signal });
+      this.#wait.onBlocked();
+      await passed(runtime, backoffMs(collisions++) * randomFloat(runtime.random), signal);
+    }
+  }
+
+  /** How long to wait before trying to hold the claim, unless the claims change. */
+  async #delayMs(ownKey: string): Promise<number> {
+    if (this.#claims === null) return Infinity;
+    const { keys, runtime, budget } = this.#claimant;
+    const own = this.#claim(false);
+    const others = await this.#liveClaims([...this.#claims], ownKey);
+    const held = others.filter((other) => other.held);
+    if (!this.#fits(own, held)) return Infinity;
+    const mark = own.marked
+      ? await latestMark(this.#session, keys.mark(own.version, ''), { signal: this.#signal })
+      : null;
+    const nowMs = runtime.nowMs();
+    if (mark !== null && mark.key !== this.#pause?.key)
+      this.#pause = { key: mark.key, untilMs: nowMs + tryBackoffMs(budget, mark.failures) };
+    if (this.#pause !== null && nowMs < this.#pause.untilMs) return this.#pause.untilMs - nowMs;
+    const earlier = others.filter((other) => !other.held && precedes(other, own));
+    if (this.#fits(own, [...held, ...earlier])) return 0;
+    // An earlier claim may have a smaller budget, or belong to a process that has died.
+    this.#freeSinceMs ??= nowMs;
+    return this.#freeSinceMs + budget.patienceMs / 3 - nowMs;
+  }
+
+  /** Marks the claim as held, and returns false if the mark must be withdrawn. */
+  async #tryToHold(lease: Leased['lease'], claim: SlotClaim): Promise<boolean> {
+    const { keys } = this.#claimant;
+    const [session, signal] = [this.#session, this.#signal];
+    const { obeysMarks } = this.#wait.request();
+    const regions = await this.#markAsHeld(lease, claim);
+    const entries = await session.list(keys.claim(''), { regions, signal });
+    const others = await this.#liveClaims(
+      entries.map(({ key, value }) => [key, value]),
+      lease.key,
+    );
+    const held = others.filter((other) => other.held);
+    if (!this.#fits(claim, held)) return false;
+    // An instance stores its failure mark before it releases its slot, so the marks are read after the claims.
+    const mark = obeysMarks ? await latestMark(session, keys.mark(claim.version, ''), { regions, signal }) : null;
+    return mark === null || mark.key === this.#pause?.key;
+  }
+
+  /** Resolves with the regions to read from. The regions that have confirmed the write see it, even if another one does not respond. */
+  async #markAsHeld(lease: Leased['lease'], claim: SlotClaim): Promise<RegionCount> {
+    const [session, signal] = [this.#session, this.#signal];
+    const write = async (regions: RegionCount): Promise<RegionCount> =>
+      (await session.set(lease, claim, { regions, signal })) ? regions : 1;
+    const { size } = await session.regionsUp(signal);
+    try {
+      return await write(size === 1 ? 1 : 'reachable');
+    } catch (error) {
+      // Before cluster version 0.5, a call can wait only for a number of regions.
+      if (error instanceof SkerryError && error.code === 'UPGRADE_FIRST') return write(size);
+      throw error;
+    }
+  }
+
+  /** The claims of other instances, without those of regions that are down, where leases do not expire. */
+  async #liveClaims(records: readonly (readonly [string, Uint8Array | null])[], ownKey: string): Promise<SlotClaim[]> {
+    const claims = records.flatMap(([key, value]) => (key === ownKey ? [] : (readSlotClaim(value) ?? [])));
+    if (claims.every(({ region }) => region === this.#session.region)) return claims;
+    const up = await this.#session.regionsUp(this.#signal);
+    return claims.filter(({ region }) => up.has(region));
+  }
+
+  #fits(own: SlotClaim, others: readonly SlotClaim[]): boolean {
+    if (own.marked && others.some(({ version }) => version === own.version)) return false;
+    return others.length < this.#claimant.budget.maxUnavailable;
+  }
+
+  #claim(held: boolean): SlotClaim {
+    const { request, sinceMs } = this.#wait;
+    return claimOf({ name: this.#claimant.name, region: this.#session.region }, request(), { held, sinceMs });
+  }
+}
+
+function precedes(other: SlotClaim, own: SlotClaim): boolean {
+  if (other.marked && other.version !== own.version) return false;
+  return (other.tries - own.tries || other.sinceMs - own.sinceMs || (other.name < own.name ? -1 : 1)) < 0;
+}

@@ -1,0 +1,50 @@
+import { isWellFormed, utf8Length } from '@skerry/base';
+import type { ErrorDetails, ReplicaErrorCode } from '@skerry/api';
+import type { ReplicaLimits } from '../replica-api.ts';
+
+/** The error with which validation rejects a request. */
+export interface Refusal {
+  readonly code: ReplicaErrorCode;
+  readonly detail: string;
+  readonly details?: ErrorDetails;
+}
+
+export function badRequest(detail: string | null): Refusal | null {
+  return detail === null ? null : { code: 'BAD_REQUEST', detail };
+}
+
+export function refusalOfKey(key: string, limits: ReplicaLimits): Refusal | null {
+  if (key.length === 0) return { code: 'KEY_EMPTY', detail: 'a key must have at least 1 byte' };
+  const bytes = key.length * 3 <= limits.keyBytesMax ? key.length : utf8Length(key);
+  if (bytes > limits.keyBytesMax)
+    return { code: 'KEY_TOO_LONG', ...sizeExceeded(`the key has ${bytes} bytes`, 'keyBytesMax', limits) };
+  return isWellFormed(key) ? null : { code: 'KEY_NOT_UTF8', detail: 'the key contains a lone surrogate' };
+}
+
+export function refusalOfValue(value: Uint8Array | null, limits: ReplicaLimits): Refusal | null {
+  if (value === null || value.length <= limits.valueBytesMax) return null;
+  return { code: 'VALUE_TOO_LARGE', ...sizeExceeded(`the value has ${value.length} bytes`, 'valueBytesMax', limits) };
+}
+
+function sizeExceeded(
+  what: string,
+  limit: 'keyBytesMax' | 'valueBytesMax',
+  limits: ReplicaLimits,
+): Omit<Refusal, 'code'> {
+  const details = { bytesMax: limits[limit], setting: `limits.${limit}` };
+  return { detail: limitExceededMessage(what, limit, limits), details };
+}
+
+/** Formats the message for an exceeded limit: the actual value, the limit, and the node setting that raises it. */
+export function limitExceededMessage<Limit extends keyof ReplicaLimits>(
+  what: string,
+  limit: Limit,
+  limits: Pick<ReplicaLimits, Limit>,
+): string {
+  return `${what}, the limit is ${limits[limit]}; to allow more, raise limits.${limit} on the nodes`;
+}
+
+export function refusalOfLease(lease: string | null | undefined): Refusal | null {
+  if (lease === undefined || lease === null || /^[A-Za-z0-9._-]{1,64}$/.test(lease)) return null;
+  return { code: 'BAD_REQUEST', detail: 'a lease ID must be 1 to 64 characters from A-Z a-z 0-9 . _ -' };
+}
