@@ -1,6 +1,6 @@
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { compiledModules, compiledSources } from './test/setup/compiled-sources.ts';
-import { ReportWriter } from './test/setup/report-writer.ts';
+import { compiledModules, compiledSources } from './test/support/vitest/compiled-sources.ts';
+import { ReportWriter } from './test/support/vitest/report-writer.ts';
 
 /*
  * A test file's name states its kind. CONTRIBUTING.md has the rule, and `infra/lib/test-files.mjs` selects `npm test`.
@@ -59,9 +59,9 @@ function project(
       hookTimeout: timeoutMs,
       exclude: [...defaultExclude, '**/dist/**', '.cache/**', ...exclude],
       setupFiles: [
-        './test/setup/no-stray-output.ts',
-        './test/setup/seeded-properties.ts',
-        './test/setup/byte-equality.ts',
+        './test/support/vitest/no-stray-output.ts',
+        './test/support/vitest/seeded-properties.ts',
+        './test/support/vitest/byte-equality.ts',
         ...[setupFiles].flat(),
       ],
       ...options,
@@ -73,21 +73,21 @@ const all = (suffix: string): string[] => [`{packages,test,infra}/**/*${suffix}.
 const serially = (groupOrder: number): Options => ({ maxWorkers: 1, sequence: { groupOrder } });
 
 const virtual: Options = {
-  setupFiles: './test/setup/no-io.ts',
+  setupFiles: './test/support/vitest/no-io.ts',
   // Files share a process, because loading and optimizing the modules for each would double the time.
   isolate: false,
   // Each test discards its nodes. V8 would then forget the shapes of their classes, and compile their code again for the next test.
   execArgv: [...workerFlags, '--retain-maps-for-n-gc=1000000', '--no-flush-bytecode', '--heap-growing-percent=200'],
 };
 const system: Options = {
-  setupFiles: ['./test/setup/system.ts', ...(isBuilt ? ['./test/setup/bundled-workers.ts'] : [])],
+  setupFiles: ['./test/support/vitest/system.ts', ...(isBuilt ? ['./test/support/vitest/bundled-workers.ts'] : [])],
 };
 /** Loading and optimizing the server and the CLI takes longer than most of these files, so they share their processes. */
 const sharing = [
   'packages/apps/server/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
   'packages/apps/cli/src/{{agent,backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
-  'test/integration/{agent,chart,cli,deploy,errors,faults,http,link-nats,monitoring,region,schemas,secure,storage,versions}/!(login).system.test.ts',
+  'test/integration/{agent,chart,cli,deploy,errors,http,link-nats,monitoring,region,scenarios,schemas,secure,storage,versions}/!(login).system.test.ts',
   'packages/store/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
 ];
 

@@ -1,7 +1,7 @@
 // Runs the commands of CI, and adds up their summary lines.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../test/support/directories.mjs';
 import { addCounts, noTests, summaryLine } from './counts.mjs';
 import { failureLines, slowestLines } from './report.mjs';
 import { countsOf, runCounted } from './steps.mjs';

@@ -24,7 +24,7 @@ const commands = {
   'test:release': releaseTier,
   compat,
   soak: testProgram('soak'),
-  faults: testProgram('faults'),
+  faults: testProgram('scenarios'),
   planted: testProgram('planted'),
   bench: testProgram('bench'),
   sim,

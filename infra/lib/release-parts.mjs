@@ -25,7 +25,7 @@ import { vitestReport } from './vitest.mjs';
  * These files fill two cores, or have calls that must not time out, so nothing runs beside them. The processes of the
  * aging scenario read a file whenever they read a clock.
  */
-const needsWholeMachine = /^test\/integration\/(?:containers\/|fleet\/|versions\/|faults\/(?:age|failover)\.)/;
+const needsWholeMachine = /^test\/integration\/(?:containers\/|fleet\/|versions\/|scenarios\/(?:age|failover)\.)/;
 
 /** The seed of CI is 1. */
 const propertySeeds = ['2', '3'];
@@ -67,7 +67,7 @@ export function releaseParts() {
       ...ofFiles(/^test\/integration\/versions\//, 'programs, nodes and data of the earlier releases'),
       prepare: () => buildReleases([]),
     },
-    faults: ofFiles(/^test\/integration\/faults\//, 'the fault scenarios that CI does not run'),
+    faults: ofFiles(/^test\/integration\/scenarios\//, 'the fault scenarios that CI does not run'),
     fleet: ofFiles(
       /^test\/integration\/fleet\//,
       'thousands of instances, 24 regions and 200 prefixes, with time limits',
@@ -127,5 +127,5 @@ async function onNewestNode() {
 }
 
 async function onKubernetes() {
-  return runCounted([process.execPath, await compileTestProgram('faults'), 'kubernetes', '--only', '1.34']);
+  return runCounted([process.execPath, await compileTestProgram('scenarios'), 'kubernetes', '--only', '1.34']);
 }

@@ -1,4 +1,4 @@
-// Reads the report of a vitest run, which `test/setup/report-writer.ts` writes.
+// Reads the report of a vitest run, which `test/support/vitest/report-writer.ts` writes.
 import { noTests, oneFailure } from './counts.mjs';
 
 /**

@@ -114,7 +114,7 @@ function systemSteps({ needsPrograms }) {
  * @returns {Promise<Counts>}
  */
 export async function buildReleases(names, { isRequired = false } = {}) {
-  const program = await compileTestProgram('faults', 'build-releases');
+  const program = await compileTestProgram('scenarios', 'build-releases');
   const code = await run(process.execPath, [program, ...(isRequired ? ['--required'] : []), ...names]);
   return { ...noTests, failed: code === 0 ? 0 : 1 };
 }

@@ -1,7 +1,7 @@
 // Runs vitest, and reads its report.
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createTestDirectory, removeTestDirectory } from '../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../test/support/directories.mjs';
 import { runTool } from './process.mjs';
 import { countsOfReport, skippedLines } from './report.mjs';
 

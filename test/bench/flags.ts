@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import type { LinkKind } from '../harness/cluster.ts';
+import type { LinkKind } from '../support/harness/cluster.ts';
 import { scenarioNames, scenarios, type ScenarioName } from './fleet/scenarios.ts';
 import type { Distribution } from './lib/keys.ts';
 import { quickParts, type QuickPart } from './quick/part.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../support/directories.mjs';
 import { readFlags, usage, type Flags } from './flags.ts';
 import { installPeers } from './lib/install-peers.ts';
 import { circumstances, isBusy, whyNotPublishable, type Circumstances } from './lib/machine.ts';

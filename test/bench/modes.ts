@@ -1,4 +1,4 @@
-import { hasNatsServer } from '../harness/nats-broker.ts';
+import { hasNatsServer } from '../support/harness/nats-broker.ts';
 import type { SystemUnderTest } from './clusters/cluster.ts';
 import { measureAllocations, type Allocation } from './experiments/allocation.ts';
 import { measureElections } from './experiments/election.ts';

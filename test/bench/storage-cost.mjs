@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../support/directories.mjs';
 
 const packages = join(dirname(fileURLToPath(import.meta.url)), '..', '..', 'packages');
 const { openStorage } = await import(join(packages, 'store', 'storage-lmdb', 'dist', 'index.js'));

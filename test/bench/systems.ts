@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { checkoutOf, previousRelease, whyNoBuilds } from '../faults/lib/builds.ts';
+import { checkoutOf, previousRelease, whyNoBuilds } from '../support/harness/builds.ts';
 import type { SystemUnderTest } from './clusters/cluster.ts';
 import { etcdSystem } from './clusters/etcd.ts';
 import { knowsSyncAlways, natsSystem } from './clusters/nats.ts';

@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { alone } from '../../infra/lib/alone.mjs';
-import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../support/directories.mjs';
 
 test('the build lock admits one build at a time, and recovers from a killed build', async () => {
   const folder = createTestDirectory('alone');

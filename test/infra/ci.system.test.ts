@@ -4,7 +4,7 @@ import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { root } from '../../infra/lib/process.mjs';
-import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../support/directories.mjs';
 
 const lib = `const lib = (name) => import(${JSON.stringify(join(root, 'infra', 'lib'))} + '/' + name);`;
 
@@ -61,7 +61,7 @@ test('an expected failure counts as skipped, skipped tests are listed with their
   onTestFinished(() => removeTestDirectory(directory));
   writeFileSync(
     join(directory, 'vitest.config.mjs'),
-    `import { ReportWriter } from ${JSON.stringify(join(root, 'test', 'setup', 'report-writer.ts'))};
+    `import { ReportWriter } from ${JSON.stringify(join(root, 'test', 'support', 'vitest', 'report-writer.ts'))};
     export ${'default'} { test: { globals: true, reporters: [new ReportWriter(process.env.SKERRY_TEST_REPORT)] } };`,
   );
   const tests = [

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ReleaseProgress } from '../../infra/lib/release-progress.mjs';
-import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../support/directories.mjs';
 
 const passed = { passed: 2, failed: 0, skipped: 0 };
 const failed = { passed: 1, failed: 1, skipped: 0 };

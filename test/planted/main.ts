@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { isCiSeed } from '../lib/simulator-seeds.ts';
+import { isCiSeed } from '../support/simulator-seeds.ts';
 import { plantedBugs } from './bugs.ts';
 import { detectorText, type PlantedBug } from './lib/bug.ts';
 import { findDetector, type Search } from './lib/find.ts';
@@ -122,7 +122,7 @@ async function find(mutation: PlantedBug, search: Search, runner: Runner): Promi
     const caughtBy = await findDetector(mutation, search, runner);
     if (caughtBy === null) return { kind: 'survived' };
     const result = await tester.test({ ...mutation, caughtBy }, runner);
-    const note = caughtBy.kind === 'seed' && !isCiSeed(caughtBy) ? ' (add it to test/lib/simulator-seeds.ts)' : '';
+    const note = caughtBy.kind === 'seed' && !isCiSeed(caughtBy) ? ' (add it to test/support/simulator-seeds.ts)' : '';
     if (result.kind === 'caught') print(`${mutation.name}: caughtBy: ${detectorText(caughtBy)}${note}`);
     return result;
   } catch (error) {

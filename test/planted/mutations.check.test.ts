@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { modeNames } from '../../packages/verification/simulator/src/modes.ts';
-import { allCiSeeds, ciSeeds, isCiSeed } from '../lib/simulator-seeds.ts';
+import { allCiSeeds, ciSeeds, isCiSeed } from '../support/simulator-seeds.ts';
 import { plantedBugs } from './bugs.ts';
 import { plant, type TestDetector } from './lib/bug.ts';
 import { isDeterministicCiFile, testTitles } from './lib/test-titles.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../support/directories.mjs';
 import { test, type PlantedBug } from './lib/bug.ts';
 import { MutationTester } from './lib/mutation-tester.ts';
 import { describeResult } from './lib/report.ts';

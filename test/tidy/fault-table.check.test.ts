@@ -1,14 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { faultTable } from '../faults/lib/fault-table.ts';
-import { scenarios } from '../faults/scenarios.ts';
+import { faultTable } from '../scenarios/lib/fault-table.ts';
+import { scenarios } from '../scenarios/scenarios.ts';
 import { importsOf } from './layers.ts';
 import { readFiles, readSource } from './source.ts';
 
 const rows = new Map(
-  [...readSource('test/faults/README.md').text.matchAll(/^\| (F\d+) \| (.*) \|$/gm)].map(([, row = '', rest = '']) => {
-    const named = [...(rest.split(' | ')[1] ?? '').matchAll(/`([\w-]+)` \((\d+)\)/g)];
-    return [row, named.map(([, name = '', trials]) => ({ name, trials: Number(trials) }))] as const;
-  }),
+  [...readSource('test/scenarios/README.md').text.matchAll(/^\| (F\d+) \| (.*) \|$/gm)].map(
+    ([, row = '', rest = '']) => {
+      const named = [...(rest.split(' | ')[1] ?? '').matchAll(/`([\w-]+)` \((\d+)\)/g)];
+      return [row, named.map(([, name = '', trials]) => ({ name, trials: Number(trials) }))] as const;
+    },
+  ),
 );
 
 describe('the table of faults', () => {
@@ -46,7 +48,10 @@ describe('the fault scenarios', () => {
   const importedBy = (suffix: string): string[] =>
     readFiles('test/integration', [suffix])
       .flatMap(({ text }) => importsOf(text))
-      .flatMap(({ specifier }) => /\.\.\/\.\.\/faults\/([\w-]+)(?:\/scenario)?\.ts$/.exec(specifier)?.[1] ?? []);
+      .flatMap(
+        ({ specifier }) =>
+          /\.\.\/\.\.\/scenarios\/(?!lib\/)\w+\/([\w-]+)(?:\/scenario)?\.ts$/.exec(specifier)?.[1] ?? [],
+      );
 
   it('all run in CI or in the release tier', () => {
     // The release tier runs `kubernetes` as a part of its own.

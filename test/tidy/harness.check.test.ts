@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isTest, readFiles, report, sourceExtensions, type Finding, type SourceFile } from './source.ts';
 
-const harness = /^test\/harness\/|^packages\/apps\/server\/src\/testing\/region\.ts$/;
+const harness = /^test\/support\/harness\/|^packages\/apps\/server\/src\/testing\/region\.ts$/;
 
 /** The files that start a node, an agent or a dev cluster without the harness, and why. */
 const exceptions: Readonly<Record<string, string>> = {
@@ -36,7 +36,7 @@ function startsIn({ path, text }: SourceFile): Finding[] {
     .map(({ index }) => ({
       path,
       line: text.slice(0, index).split('\n').length,
-      message: 'use Region, Cluster, TestRegion, DevProcess, startAgent or startNodeProgram of test/harness',
+      message: 'use Region, Cluster, TestRegion, DevProcess, startAgent or startNodeProgram of test/support/harness',
     }));
 }
 

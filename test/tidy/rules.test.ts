@@ -208,7 +208,7 @@ describe('rules', () => {
       'rmSync(file);',
       'cpSync(a, b, { recursive: true });',
     ];
-    for (const path of ['packages/store/a/src/b.test.ts', 'packages/store/a/src/testing/b.ts', 'test/faults/b.ts'])
+    for (const path of ['packages/store/a/src/b.test.ts', 'packages/store/a/src/testing/b.ts', 'test/scenarios/b.ts'])
       expect(linesOf(testDirectoryFindings(source(path, ...lines)))).toEqual([1, 2]);
     expect(testDirectoryFindings(source('packages/store/a/src/b.ts', ...lines))).toEqual([]);
   });

@@ -86,7 +86,7 @@ export function suppressionFindings(file: SourceFile): Finding[] {
   );
 }
 
-const directoryHelper = 'test/lib/directories.mjs';
+const directoryHelper = 'test/support/directories.mjs';
 
 /** Test code that creates a temporary directory, or removes a directory tree, without the helper that guards the removal. */
 export function testDirectoryFindings(file: SourceFile): Finding[] {

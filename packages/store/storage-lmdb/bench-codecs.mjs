@@ -13,7 +13,7 @@ import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import * as zlib from 'node:zlib';
 import { open } from 'lmdb';
-import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../test/support/directories.mjs';
 
 /** The bytes per kind and size of value. The values differ, so that the CPU's branch predictor cannot learn them. */
 const bytesPerTrial = 4 * 2 ** 20;

@@ -5,7 +5,7 @@
  */
 import { tmpdir } from 'node:os';
 import { openStorage, verifyFolder } from '@skerry/storage-lmdb';
-import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../test/support/directories.mjs';
 
 const parent = process.argv[2] ?? tmpdir();
 const recordCount = Number(process.argv[3] ?? 1_000_000);

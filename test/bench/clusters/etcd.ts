@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { Program } from '../../harness/program.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { Program } from '../../support/harness/program.ts';
+import { freePorts } from '../../support/ports.ts';
 import type { RaftState, SystemUnderTest } from './cluster.ts';
 
 /** Its history of revisions grows with every write of a run; the default of 2 GiB would end a long one. */

@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
-import { Program } from '../../harness/program.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { Program } from '../../support/harness/program.ts';
+import { freePorts } from '../../support/ports.ts';
 import type { SystemUnderTest } from './cluster.ts';
 
 /** A single server, because Redis has no quorum. With `always`, it syncs before it responds. */

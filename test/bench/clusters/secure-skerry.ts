@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { skerryBin, startCli } from '../../harness/cli.ts';
-import { outputOf } from '../../harness/program.ts';
-import { Region } from '../../harness/region.ts';
-import { until } from '../../harness/until.ts';
+import { skerryBin, startCli } from '../../support/harness/cli.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import { Region } from '../../support/harness/region.ts';
+import { until } from '../../support/harness/until.ts';
 import { openSession } from '../sessions/open.ts';
 import type { Target } from '../sessions/session.ts';
 import type { StartOptions, SystemUnderTest } from './cluster.ts';

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RegionNode } from '../../harness/node.ts';
-import { Region } from '../../harness/region.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { Region } from '../../support/harness/region.ts';
 import type { RaftState, SystemUnderTest } from './cluster.ts';
-import { packagePath } from '../../lib/package-path.mjs';
+import { packagePath } from '../../support/package-path.mjs';
 
 export interface SkerryOptions {
   readonly partitions: number | null;

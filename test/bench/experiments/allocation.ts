@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../../harness/until.ts';
-import { createTestDirectory } from '../../lib/directories.mjs';
+import { until } from '../../support/harness/until.ts';
+import { createTestDirectory } from '../../support/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import type { ClosedRun } from '../generator.ts';
 import { MeasuredSystem, type Measurement } from '../lib/measured-system.ts';

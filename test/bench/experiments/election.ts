@@ -1,6 +1,6 @@
-import type { RegionNode } from '../../harness/node.ts';
-import { Region } from '../../harness/region.ts';
-import { until } from '../../harness/until.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { Region } from '../../support/harness/region.ts';
+import { until } from '../../support/harness/until.ts';
 import { spreadOf, type Spread } from '../lib/statistics.ts';
 import { electionTrial, type ElectionSettings } from './election-trial.ts';
 

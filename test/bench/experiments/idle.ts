@@ -1,5 +1,5 @@
-import { processorMs } from '../../faults/lib/processor-time.ts';
-import { pause } from '../../harness/until.ts';
+import { processorMs } from '../../scenarios/lib/processor-time.ts';
+import { pause } from '../../support/harness/until.ts';
 import type { MeasuredSystem } from '../lib/measured-system.ts';
 
 /** V8 gives back what a load needed in two collections, some 20 and 40 s after it. */

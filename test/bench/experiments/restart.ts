@@ -1,6 +1,6 @@
-import type { RegionNode } from '../../harness/node.ts';
-import { Region } from '../../harness/region.ts';
-import { pause, until } from '../../harness/until.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { Region } from '../../support/harness/region.ts';
+import { pause, until } from '../../support/harness/until.ts';
 import { spreadOf } from '../lib/statistics.ts';
 
 const inFlight = 256;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
-import { processorMs } from '../../faults/lib/processor-time.ts';
-import { Region } from '../../harness/region.ts';
+import { processorMs } from '../../scenarios/lib/processor-time.ts';
+import { Region } from '../../support/harness/region.ts';
 import { bundledSkerry, repositoryRoot } from '../lib/programs.ts';
 import { spreadOf } from '../lib/statistics.ts';
 import { textTable } from '../lib/table.ts';

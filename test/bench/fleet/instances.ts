@@ -1,5 +1,5 @@
-import { inParallel } from '../../faults/lib/in-parallel.ts';
-import { pause } from '../../harness/until.ts';
+import { inParallel } from '../../scenarios/lib/in-parallel.ts';
+import { pause } from '../../support/harness/until.ts';
 import { keyOf } from '../lib/keys.ts';
 import { valuesOf } from '../lib/workloads.ts';
 import type { FleetLoad, JoinOutcome, PublishOutcome } from './orders.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { pause } from '../../harness/until.ts';
+import { pause } from '../../support/harness/until.ts';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { ownMemoryMiB } from '../experiments/memory.ts';
 import type { Flags } from '../flags.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pause } from '../../harness/until.ts';
-import { createTestDirectory } from '../../lib/directories.mjs';
+import { pause } from '../../support/harness/until.ts';
+import { createTestDirectory } from '../../support/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import type { Flags } from '../flags.ts';
 import type { Circumstances } from '../lib/machine.ts';

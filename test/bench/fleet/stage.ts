@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { CpuLimit } from '../../faults/lib/cpu-limits.ts';
-import { pause } from '../../harness/until.ts';
+import { CpuLimit } from '../../scenarios/lib/cpu-limits.ts';
+import { pause } from '../../support/harness/until.ts';
 import type { RaftState, SystemUnderTest } from '../clusters/cluster.ts';
 import type { GeneratorProcess } from '../lib/generator-process.ts';
 import { MeasuredSystem } from '../lib/measured-system.ts';

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { pause } from '../../harness/until.ts';
+import { pause } from '../../support/harness/until.ts';
 import type { RaftState } from '../clusters/cluster.ts';
 import type { ClosedRun } from '../generator.ts';
 import { warmUp } from '../lib/warm-up.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { processorMs } from '../../faults/lib/processor-time.ts';
-import { pause, until } from '../../harness/until.ts';
+import { processorMs } from '../../scenarios/lib/processor-time.ts';
+import { pause, until } from '../../support/harness/until.ts';
 import type { RunningCluster, SystemUnderTest } from '../clusters/cluster.ts';
 import type { Query, Run } from '../generator.ts';
 import { diskCounters, type DiskCounters } from './disk.ts';

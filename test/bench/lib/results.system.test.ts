@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { whyNotPublishable, type Circumstances } from './machine.ts';
 import { pageOf, saveResults, type Results } from './results.ts';
 

@@ -1,4 +1,4 @@
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import type { Finding } from '../figures.ts';
 import { spreadOf } from './statistics.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import type { FigureId, Findings } from '../figures.ts';
 import type { QuickOptions } from './part.ts';
 import { measureParts, type Part } from './quick.ts';

@@ -1,4 +1,4 @@
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { measureAllocations, totalKB, type Allocation } from '../experiments/allocation.ts';
 import { measureRestarts, secondsToSpeed } from '../experiments/restart.ts';
 import type { FigureId } from '../figures.ts';

@@ -1,6 +1,6 @@
-import { changeOf, PacedWriter, ViewWatcher } from '../../faults/lib/paced-writers.ts';
-import { Cluster } from '../../harness/cluster.ts';
-import { pause } from '../../harness/until.ts';
+import { changeOf, PacedWriter, ViewWatcher } from '../../scenarios/lib/paced-writers.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { pause } from '../../support/harness/until.ts';
 import { Histogram } from '../lib/histogram.ts';
 import type { Collected, QuickOptions } from './part.ts';
 

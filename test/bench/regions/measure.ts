@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { crossRegionChecks, delaysToLastRegion, withManyRegions } from '../../faults/lib/many-regions.ts';
-import { sharedNowMs } from '../../faults/lib/paced-writers.ts';
-import type { Cluster, LinkKind } from '../../harness/cluster.ts';
-import { pause } from '../../harness/until.ts';
+import { crossRegionChecks, delaysToLastRegion, withManyRegions } from '../../scenarios/lib/many-regions.ts';
+import { sharedNowMs } from '../../scenarios/lib/paced-writers.ts';
+import type { Cluster, LinkKind } from '../../support/harness/cluster.ts';
+import { pause } from '../../support/harness/until.ts';
 import type { SystemUnderTest } from '../clusters/cluster.ts';
 import { savePhaseProfiles, type Period } from '../fleet/profiles.ts';
 import type { Flags } from '../flags.ts';

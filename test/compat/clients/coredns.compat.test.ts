@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns/promises';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { freePorts } from '../../lib/ports.ts';
+import { freePorts } from '../../support/ports.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest, onBothServers, type Sandbox } from '../lib/scenario.ts';
 

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { outputOf, type Program } from '../../harness/program.ts';
+import { outputOf, type Program } from '../../support/harness/program.ts';
 import { programPath } from '../lib/programs.ts';
 import { onBothServers, type Sandbox } from '../lib/scenario.ts';
 

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Program } from '../../harness/program.ts';
-import { signalIfAlive } from '../../harness/spawn.ts';
-import { pause } from '../../harness/until.ts';
-import { Line } from '../../lib/line.ts';
-import { freePorts } from '../../lib/ports.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { signalIfAlive } from '../../support/harness/spawn.ts';
+import { pause } from '../../support/harness/until.ts';
+import { Line } from '../../support/line.ts';
+import { freePorts } from '../../support/ports.ts';
 import { programPath } from '../lib/programs.ts';
 import type { Sandbox } from '../lib/scenario.ts';
 import { bodyOf, type Protocol } from '../lib/servers.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';
 import { bothCommands } from './both-commands.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { outputOf } from '../../harness/program.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest } from '../lib/scenario.ts';
 import { bothCommands } from './both-commands.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { json, text } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 import { startApiServer } from '../lib/kube-apiserver.ts';
 import { compatTest } from '../lib/scenario.ts';
 

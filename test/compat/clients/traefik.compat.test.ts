@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { freePorts } from '../../lib/ports.ts';
+import { freePorts } from '../../support/ports.ts';
 import { programPath } from '../lib/programs.ts';
 import { onBothServers, type Sandbox } from '../lib/scenario.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { RegionNode } from '../../harness/node.ts';
-import { outputOf } from '../../harness/program.ts';
-import type { Region } from '../../harness/region.ts';
-import { pause } from '../../harness/until.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import type { Region } from '../../support/harness/region.ts';
+import { pause } from '../../support/harness/until.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest, type Sandbox } from '../lib/scenario.ts';
 import { startEtcd } from '../lib/servers.ts';

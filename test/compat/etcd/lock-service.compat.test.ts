@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { outputOf } from '../../harness/program.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { programPath } from '../lib/programs.ts';
 import { onBothServers } from '../lib/scenario.ts';
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { outputOf } from '../../harness/program.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { programPath } from '../lib/programs.ts';
 import { compatTest, type Sandbox } from '../lib/scenario.ts';
 

@@ -4,8 +4,8 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { Program } from '../../harness/program.ts';
-import { freePorts } from '../../lib/ports.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { freePorts } from '../../support/ports.ts';
 import { programPath } from './programs.ts';
 import type { Sandbox } from './scenario.ts';
 

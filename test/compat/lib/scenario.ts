@@ -2,8 +2,8 @@
 import { expect, test, type TestContext } from 'vitest';
 import { compatProgram, isInstalled } from '../../../infra/lib/compat-programs.mjs';
 import type { CompatMeta } from '../../../infra/lib/compat-table.mjs';
-import { outputOf, Program, type ProgramOptions } from '../../harness/program.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { outputOf, Program, type ProgramOptions } from '../../support/harness/program.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { startConsul, startEtcd, type Protocol } from './servers.ts';
 import { Skerry, type SkerryOptions } from './skerry.ts';
 

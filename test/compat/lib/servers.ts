@@ -1,7 +1,7 @@
 // The real etcd and Consul, on loopback.
-import { Program } from '../../harness/program.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freePorts } from '../../lib/ports.ts';
+import { Program } from '../../support/harness/program.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freePorts } from '../../support/ports.ts';
 import { programPath } from './programs.ts';
 
 export type Protocol = 'etcd' | 'consul';

@@ -1,8 +1,8 @@
-import { startCli } from '../../harness/cli.ts';
-import { Cluster } from '../../harness/cluster.ts';
-import type { RegionNode } from '../../harness/node.ts';
-import { outputOf } from '../../harness/program.ts';
-import type { Region } from '../../harness/region.ts';
+import { startCli } from '../../support/harness/cli.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import type { Region } from '../../support/harness/region.ts';
 import type { Protocol } from './servers.ts';
 
 export interface SkerryOptions {

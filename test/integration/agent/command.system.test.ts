@@ -5,13 +5,13 @@ import { expect, test } from 'vitest';
 import { contentOrNull, systemDisk } from '../../../packages/apps/cli/src/agent/disk.ts';
 import { RecordFile } from '../../../packages/apps/cli/src/agent/stored-record.ts';
 import { identityOf } from '../../../packages/apps/cli/src/lock/processes.ts';
-import { cleanedUp } from '../../harness/cleanup.ts';
-import { checkoutRoot } from '../../harness/cli.ts';
-import { inThisProcess } from '../../harness/in-this-process.ts';
-import type { Program } from '../../harness/program.ts';
-import { Region } from '../../harness/region.ts';
-import { createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { cleanedUp } from '../../support/harness/cleanup.ts';
+import { checkoutRoot } from '../../support/harness/cli.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { Region } from '../../support/harness/region.ts';
+import { createIdentity, hasSops, sopsEncrypt } from '../../support/encryption.ts';
+import { freePorts } from '../../support/ports.ts';
 import { hasPython, isSettled, RestartingServer, type ServerRecord } from './restarting-server.ts';
 
 /** Every value contains this word, so that a search finds any that has leaked. */

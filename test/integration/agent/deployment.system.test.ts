@@ -5,9 +5,9 @@ import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startAgent } from '../../harness/cli.ts';
-import type { Program } from '../../harness/program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import type { Program } from '../../support/harness/program.ts';
 import { hasCommand } from '../storage/processes.ts';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');

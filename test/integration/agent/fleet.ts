@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { readInstanceReport, rolloutKeys, type InstanceReport } from '@skerry/protocol';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startAgent, startCli } from '../../harness/cli.ts';
-import type { Cluster } from '../../harness/cluster.ts';
-import type { Program } from '../../harness/program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startAgent, startCli } from '../../support/harness/cli.ts';
+import type { Cluster } from '../../support/harness/cluster.ts';
+import type { Program } from '../../support/harness/program.ts';
 
 type Files = Readonly<Record<string, string>>;
 

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { skerryBin, startCli } from '../../harness/cli.ts';
-import { Program } from '../../harness/program.ts';
-import { until } from '../../harness/until.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { endProcessesIn } from '../../lib/leftover-processes.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { skerryBin, startCli } from '../../support/harness/cli.ts';
+import { Program } from '../../support/harness/program.ts';
+import { until } from '../../support/harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { endProcessesIn } from '../../support/leftover-processes.ts';
+import { freePorts } from '../../support/ports.ts';
 import { hasNginx, siteConfig, WebServer } from './nginx.ts';
 
 // The tests share one fleet, and each starts from the release that the previous one left.

@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { startAgent } from '../../harness/cli.ts';
-import { Program } from '../../harness/program.ts';
-import { pause } from '../../harness/until.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import { Program } from '../../support/harness/program.ts';
+import { pause } from '../../support/harness/until.ts';
 
 export const hasNginx: boolean = spawnSync('nginx', ['-v']).status === 0;
 

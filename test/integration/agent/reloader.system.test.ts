@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Reloader } from '../../../packages/apps/cli/src/agent/reloader.ts';
 import { listProcesses } from '../../../packages/apps/cli/src/lock/processes.ts';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { Program } from '../../harness/program.ts';
-import { signalIfAlive } from '../../harness/spawn.ts';
-import { until } from '../../harness/until.ts';
-import { removeTestDirectory } from '../../lib/directories.mjs';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { Program } from '../../support/harness/program.ts';
+import { signalIfAlive } from '../../support/harness/spawn.ts';
+import { until } from '../../support/harness/until.ts';
+import { removeTestDirectory } from '../../support/directories.mjs';
 import { mountTmpfs } from '../storage/processes.ts';
 
 const compiled = new URL('../../../packages/apps/cli/dist/agent/', import.meta.url).href;

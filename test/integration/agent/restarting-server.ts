@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { checkoutRoot, startAgent, type CliOptions } from '../../harness/cli.ts';
-import type { Program } from '../../harness/program.ts';
-import { endProcessesIn } from '../../lib/leftover-processes.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { checkoutRoot, startAgent, type CliOptions } from '../../support/harness/cli.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { endProcessesIn } from '../../support/leftover-processes.ts';
 
 /** The interpreter itself, because `python3` on the path may be a shell script. It is empty without Python. */
 const python = spawnSync('python3', ['-c', 'import sys; print(sys.executable)']).stdout?.toString().trim() ?? '';

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { outputOf, type Program } from '../../harness/program.ts';
+import { outputOf, type Program } from '../../support/harness/program.ts';
 import { Fleet, type Host } from './fleet.ts';
 
 /* The cases in which an agent's process and its commands matter. The controller's decisions are tested in `packages/delivery/delivery`. */

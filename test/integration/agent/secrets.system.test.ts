@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startAgent } from '../../harness/cli.ts';
-import type { Program } from '../../harness/program.ts';
-import { ageEncrypt, createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
-import { endProcessesIn } from '../../lib/leftover-processes.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { ageEncrypt, createIdentity, hasSops, sopsEncrypt } from '../../support/encryption.ts';
+import { endProcessesIn } from '../../support/leftover-processes.ts';
+import { freePorts } from '../../support/ports.ts';
 
 const deadEndpoint = async (): Promise<string> => `ws://127.0.0.1:${(await freePorts(1))[0]}`;
 

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import type { ConfigProblem } from '@skerry/config';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { startAgent } from '../../harness/cli.ts';
-import { outputOf } from '../../harness/program.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { binOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { twoClusters } from './two-clusters.ts';
 import { bind, Host, patience } from './whole-versions.ts';
 

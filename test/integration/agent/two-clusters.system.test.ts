@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../lib/ports.ts';
+import { freePorts } from '../../support/ports.ts';
 import { twoClusters } from './two-clusters.ts';
 import { Host, patience } from './whole-versions.ts';
 

@@ -1,5 +1,5 @@
 import { renameSync } from 'node:fs';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 
 export interface TwoClusters {
   readonly endpoint: string;

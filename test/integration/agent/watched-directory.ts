@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Sandbox } from '../../compat/lib/scenario.ts';
-import { startAgent, startCli } from '../../harness/cli.ts';
-import { outputOf, type Program } from '../../harness/program.ts';
-import { until } from '../../harness/until.ts';
+import { startAgent, startCli } from '../../support/harness/cli.ts';
+import { outputOf, type Program } from '../../support/harness/program.ts';
+import { until } from '../../support/harness/until.ts';
 
 /** A flag definition for flagd. All releases have names of one length, so the file's size reveals no change. */
 function flagFile(release: string): string {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import type { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 import { bind, commit, Host, patience } from './whole-versions.ts';
 
 test('application instances keep their values when an empty cluster replaces theirs, and switch completely to a restored backup', async () => {

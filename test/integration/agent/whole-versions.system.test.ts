@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Client } from '@skerry/client';
 import type { Config } from '@skerry/config';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 import { TwoRegions } from '../region/two-regions.ts';
 import { bind, commit, Host, patience, type Values } from './whole-versions.ts';
 

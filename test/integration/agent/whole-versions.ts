@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import type { Client } from '@skerry/client';
 import { bindConfig, type Config, type ConfigOptions } from '@skerry/config';
 import { expect, onTestFinished } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startAgent } from '../../harness/cli.ts';
-import type { Program } from '../../harness/program.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import type { Program } from '../../support/harness/program.ts';
 
 export type Values = Readonly<Record<string, string | null>>;
 

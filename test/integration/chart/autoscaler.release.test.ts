@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { until } from '../../harness/until.ts';
+import { until } from '../../support/harness/until.ts';
 import { hasHelm, scaling } from './chart.ts';
 import { Pods } from './pods.ts';
 

@@ -4,10 +4,10 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
-import { skerryBin, writeSkerryScript } from '../../harness/cli.ts';
-import { Program } from '../../harness/program.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freePorts } from '../../lib/ports.ts';
+import { skerryBin, writeSkerryScript } from '../../support/harness/cli.ts';
+import { Program } from '../../support/harness/program.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freePorts } from '../../support/ports.ts';
 import { render } from './chart.ts';
 
 interface Container {

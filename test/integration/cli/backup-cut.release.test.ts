@@ -1,7 +1,7 @@
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 import { accounts, expectBalancedBackups } from './backup-transfers.ts';
 
 /** A backup of spread partitions has several parts. It restores every key, and fails verification if a part is missing or repeated. */

@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../../../packages/apps/cli/src/testing/fake-node.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 import { expectBalancedBackups } from './backup-transfers.ts';
 
 test('every backup taken during concurrent transfers preserves the total balance if one node has all partitions', async () => {

@@ -4,9 +4,9 @@ import type { KeyValue } from '@skerry/checkers';
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { BackupLoad, loadedValues, partitionCount } from './backup-load.ts';
 import { runOn } from './dev-commands.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { RunningServer } from '../../../packages/apps/server/src/server.ts';
 import { ConsulClient } from '../../../packages/apps/server/src/testing/consul-client.ts';
 import type { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 
 const frontEnds = { etcdPort: 0, consulPort: 0 };
 const serverOf = (region: TestRegion): RunningServer => region.node('a').server as RunningServer;

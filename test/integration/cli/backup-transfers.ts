@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import { expect } from 'vitest';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 
 export const accounts: readonly string[] = Array.from({ length: 24 }, (_, i) => `bank/${i}`);
 

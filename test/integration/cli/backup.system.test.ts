@@ -5,8 +5,8 @@ import { gzipSync } from 'node:zlib';
 import { connect, type Client } from '@skerry/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readBackup } from '../../../packages/apps/cli/src/backup/read.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { runOn } from './dev-commands.ts';
 
 let dev: DevProcess;

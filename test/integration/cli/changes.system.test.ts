@@ -1,8 +1,8 @@
 import { bindConfig } from '@skerry/config';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 import { schema, Shop } from './rollout-shop.ts';
 
 interface Line {

@@ -1,11 +1,11 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { writeSkerryScript } from '../../harness/cli.ts';
-import { Program } from '../../harness/program.ts';
-import { hasAge } from '../../lib/encryption.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { writeSkerryScript } from '../../support/harness/cli.ts';
+import { Program } from '../../support/harness/program.ts';
+import { hasAge } from '../../support/encryption.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { repository } from '../packages/project.ts';
 import { patternOf, stepsOf, withoutRegionWarnings } from './tutorial-steps.ts';
 

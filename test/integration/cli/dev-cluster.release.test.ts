@@ -1,10 +1,10 @@
 import { closeSync, fstatSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { skerryBin } from '../../harness/cli.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { isAlive } from '../../harness/spawn.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { skerryBin } from '../../support/harness/cli.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { isAlive } from '../../support/harness/spawn.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { runOn } from './dev-commands.ts';
 
 const basePort = await freeBasePort();

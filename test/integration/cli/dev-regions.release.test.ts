@@ -1,9 +1,9 @@
 import { connect } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { CommandResult } from '../../harness/cli.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { runOn } from './dev-commands.ts';
 
 let dev: DevProcess;

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { skerryBin } from '../../harness/cli.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { skerryBin } from '../../support/harness/cli.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { runOn } from './dev-commands.ts';
 
 let dev: DevProcess;

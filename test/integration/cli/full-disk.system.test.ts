@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { skerryBin } from '../../harness/cli.ts';
+import { skerryBin } from '../../support/harness/cli.ts';
 
 // Only Linux has a device that is always full.
 test.runIf(process.platform === 'linux')(

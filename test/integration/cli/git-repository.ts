@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { CommandResult } from '../../harness/cli.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
 
 /** The content of each file by path. Null deletes the file. */
 export type Texts = Readonly<Record<string, string | null>>;

@@ -1,8 +1,8 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { election, lock, type Waiting } from '@skerry/recipes';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { runOn } from './dev-commands.ts';
 
 const eventually = { timeout: 30_000 };

@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ciphertextPattern, sopsFile } from '../../../packages/apps/cli/src/testing/encrypted-files.ts';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 
 interface Listed {
   readonly revision: number;

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { skerryBin } from '../../harness/cli.ts';
+import { skerryBin } from '../../support/harness/cli.ts';
 
 // Only Linux exposes the raw bytes of a process's arguments.
 test.runIf(process.platform === 'linux')(

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry as runInProcess } from '../../harness/in-process.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry as runInProcess } from '../../support/harness/in-process.ts';
 
 let skerry: Skerry;
 

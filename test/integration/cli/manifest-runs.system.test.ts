@@ -7,9 +7,9 @@ import { rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { endsOf, GitRepository, type Texts } from './git-repository.ts';
 
 /* The corners of planning and applying a manifest. `repository.system.test.ts` takes the example through its pipeline. */

@@ -4,8 +4,8 @@ import { connect, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectDatabase } from '../../../packages/apps/cli/src/client/client-database.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 
 /** Serves the port under `/skerry`, and nothing else. */
 async function proxyWithPath(port: number): Promise<string> {

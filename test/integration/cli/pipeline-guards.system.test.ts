@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { rolloutStatus } from '@skerry/delivery';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { removeTestDirectory } from '../../support/directories.mjs';
 import { endsOf, GitRepository, manifestOf } from './git-repository.ts';
 import { patience, Shop } from './rollout-shop.ts';
 

@@ -6,9 +6,9 @@ import { runCli } from '../../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 const files = {
   'prod/app.yaml': 'timeoutMs: 2000\nretries: 3\nlogLevel: info\n',

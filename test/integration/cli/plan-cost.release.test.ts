@@ -6,7 +6,7 @@ import { runCli } from '../../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import type { Checkout } from './repository-checkout.ts';
 import { generateCheckout } from './repository-scale.ts';
 

@@ -6,9 +6,9 @@ import { deliveryPrefix } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 const root = createTestDirectory('record-values');
 const stages = '--stages 100% --bake 10ms';

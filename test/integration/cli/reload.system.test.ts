@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startNodeProgram } from '../../harness/node.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startNodeProgram } from '../../support/harness/node.ts';
 
 test('a node reloads its settings on SIGHUP, and keeps the previous settings if the file is invalid', async () => {
   const folder = temporaryDirectory();

@@ -1,6 +1,6 @@
 import { afterAll, test as base, beforeAll, expect, type TestAPI } from 'vitest';
-import type { CommandResult } from '../../harness/cli.ts';
-import { until } from '../../harness/until.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { until } from '../../support/harness/until.ts';
 import { rights, Site } from './repository-site.ts';
 
 /** Starts a site for the calling file. Each test gets it with a new checkout: as `empty`, or as `site` after the first apply. */

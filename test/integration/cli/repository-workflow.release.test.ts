@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rolloutStatus } from '@skerry/delivery';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { outputOf } from '../../harness/program.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { hasCommand } from '../storage/processes.ts';
 import { claimsOf, MockGitHub } from './repository-github.ts';
 import { rights, Site } from './repository-site.ts';

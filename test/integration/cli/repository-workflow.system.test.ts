@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { outputOf, Program } from '../../harness/program.ts';
-import { until } from '../../harness/until.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { outputOf, Program } from '../../support/harness/program.ts';
+import { until } from '../../support/harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { readSource } from '../../tidy/source.ts';
 import { Checkout } from './repository-checkout.ts';
 import { claimsOf, MockGitHub, workflowPath } from './repository-github.ts';

@@ -1,8 +1,8 @@
 import { rolloutStatus } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 import { expect } from 'vitest';
-import { startCli } from '../../harness/cli.ts';
-import { outputOf, Program } from '../../harness/program.ts';
+import { startCli } from '../../support/harness/cli.ts';
+import { outputOf, Program } from '../../support/harness/program.ts';
 import { expectExit, mailerApp, renameField, search, testWithSite, untilEnforced } from './repository-fixtures.ts';
 import { rights } from './repository-site.ts';
 

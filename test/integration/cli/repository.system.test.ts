@@ -1,8 +1,8 @@
 import type { TargetResult } from '@skerry/delivery';
 import { describe, expect } from 'vitest';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { until } from '../../harness/until.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { until } from '../../support/harness/until.ts';
 import {
   accepts,
   expectExit,

@@ -5,9 +5,9 @@ import { bindConfig, type Config, type ConfigOptions } from '@skerry/config';
 import { expect, onTestFinished } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { rolloutStatus } from '@skerry/delivery';
 
 type Values = Readonly<Record<string, string>>;

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { ciphertextPattern, sopsFile } from '../../../packages/apps/cli/src/testing/encrypted-files.ts';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 import { followRolloutStatus, promoteRollout, rolloutStatus } from '@skerry/delivery';
 import { patience, Shop } from './rollout-shop.ts';
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { TestTerminalOptions } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 
 const json = '{\n  "properties": { "timeoutMs": { "type": "integer" } }\n}\n';
 const yaml = 'properties:\n  timeoutMs: { type: integer }\n';

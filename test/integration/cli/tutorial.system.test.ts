@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { writeSkerryScript } from '../../harness/cli.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { writeSkerryScript } from '../../support/harness/cli.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { patternOf, stepsOf, type Step, withoutRegionWarnings } from './tutorial-steps.ts';
 import { repository } from '../packages/project.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 
 const names = ['a', 'b', 'c'];
 

@@ -1,7 +1,7 @@
 import { connect, type Client, type ConnectOptions } from '@skerry/client';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { DevProcess } from '../../harness/dev.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { runOn } from './dev-commands.ts';
 
 const everywhere = ['region-1', 'region-2', 'region-3'];

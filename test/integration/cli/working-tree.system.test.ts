@@ -6,9 +6,9 @@ import { GitCheckout } from '../../../packages/delivery/delivery/src/testing/git
 import { writeTree } from '../../../packages/delivery/delivery/src/testing/repositories.ts';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { createIdentity, hasSops, sopsEncrypt } from '../../support/encryption.ts';
 
 /* What `plan` and `apply` print and store if the working tree is not the commit, or a secret is not encrypted. */
 

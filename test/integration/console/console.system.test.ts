@@ -4,7 +4,7 @@ import { rolloutKeys } from '@skerry/protocol';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorNode } from '../errors/node.ts';
-import { chromiumPath } from '../../lib/chromium.ts';
+import { chromiumPath } from '../../support/chromium.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { checkEditorWarnings } from './editor-warnings.ts';
 import { checkEncryptedKeys } from './encrypted-keys.ts';

@@ -1,8 +1,8 @@
 import type { Client } from '@skerry/client';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { DevProcess } from '../../harness/dev.ts';
-import { chromiumPath } from '../../lib/chromium.ts';
+import type { DevProcess } from '../../support/harness/dev.ts';
+import { chromiumPath } from '../../support/chromium.ts';
 import { inspect, openPage, takeScreenshot } from './browser.ts';
 import { setSchema } from './keys.ts';
 import { address, clientUrl, openView, order, startThreeRegions, stopThreeRegions } from './three-regions.ts';

@@ -2,7 +2,7 @@ import { connect, type Client } from '@skerry/client';
 import { followOverview, readOverview, type PrefixOverview, type RolloutClient } from '@skerry/delivery';
 import { recordKey, rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { putRecords } from '../../lib/reports.ts';
+import { putRecords } from '../../support/reports.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { bootstrapToken, clientWith, counted, expectBoundedCost } from './overview-cost.ts';
 import { commitOf, putApplied, putEnded, putReports, putRole } from './records.ts';

@@ -2,7 +2,7 @@ import type { Client } from '@skerry/client';
 import type { Commit } from '@skerry/delivery';
 import { recordKey, rolloutKeys, type InstanceReport } from '@skerry/protocol';
 import { encodeRecord } from '../../../packages/delivery/delivery/src/record.ts';
-import { putRecords } from '../../lib/reports.ts';
+import { putRecords } from '../../support/reports.ts';
 
 /** Stores reports. By default, the one at index N is that of the healthy instance `web-N` with the process ID `pN`. */
 export async function putReports(

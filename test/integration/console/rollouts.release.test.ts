@@ -4,9 +4,9 @@ import { apply, plan, promoteRollout, runRollout, startRollout, type Gate } from
 import { encodeIndexes, parseRecordKey, recordsUnder, rolloutKeys } from '@skerry/protocol';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { DevProcess } from '../../harness/dev.ts';
-import { chromiumPath, launch } from '../../lib/chromium.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { chromiumPath, launch } from '../../support/chromium.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { failureReason, forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';

@@ -1,8 +1,8 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { DevProcess } from '../../harness/dev.ts';
-import { chromiumPath, launch } from '../../lib/chromium.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { chromiumPath, launch } from '../../support/chromium.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { inspect, openPage } from './browser.ts';
 
 const basePort = await freeBasePort();

@@ -1,9 +1,9 @@
 import { connect, type Client } from '@skerry/client';
 import type { Browser, Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { DevProcess } from '../../harness/dev.ts';
-import { launch } from '../../lib/chromium.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { launch } from '../../support/chromium.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { fill } from './keys.ts';
 
 const basePort = await freeBasePort();

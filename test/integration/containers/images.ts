@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { outputOf, Program } from '../../harness/program.ts';
+import { outputOf, Program } from '../../support/harness/program.ts';
 import { cache, Machine, repository, scripts } from './machine.ts';
 import { blocksOf } from './manual.ts';
 

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { outputOf, Program, type ProgramResult } from '../../harness/program.ts';
-import { pause, until } from '../../harness/until.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { outputOf, Program, type ProgramResult } from '../../support/harness/program.ts';
+import { pause, until } from '../../support/harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 export const repository: string = fileURLToPath(new URL('../../../', import.meta.url)).slice(0, -1);
 export const cache: string = join(repository, '.cache', 'containers');

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { repository } from '../packages/project.ts';
 import { containerfile, expectHealthCheckToFollowNode, layOutImage } from './image.ts';
 

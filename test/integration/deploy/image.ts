@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { filesOf } from '../../../packages/apps/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/apps/cli/src/certs/folder.ts';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { outputOf, Program } from '../../harness/program.ts';
-import { singleNode } from '../../harness/settings.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { outputOf, Program } from '../../support/harness/program.ts';
+import { singleNode } from '../../support/harness/settings.ts';
+import { freePorts } from '../../support/ports.ts';
 import { repository } from '../packages/project.ts';
 
 // Tests have no container engine, so they run the Containerfile's commands with a temporary directory for /opt/skerry.

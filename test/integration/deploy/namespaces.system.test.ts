@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startNodeProgram } from '../../harness/node.ts';
-import type { Program } from '../../harness/program.ts';
-import { singleNode } from '../../harness/settings.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startNodeProgram } from '../../support/harness/node.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { singleNode } from '../../support/harness/settings.ts';
 
 /** Like a container: the node is process 1, has its own network, and finds no other program. */
 const container = ['--pid', '--net', '--mount-proc', '--kill-child', 'env', 'PATH=/nonexistent'];

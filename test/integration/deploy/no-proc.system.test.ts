@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startNodeProgram } from '../../harness/node.ts';
-import type { Program } from '../../harness/program.ts';
-import { singleNode } from '../../harness/settings.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startNodeProgram } from '../../support/harness/node.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { singleNode } from '../../support/harness/settings.ts';
 
 /** Like a container, these namespaces give the first process the id 1 at every start. */
 const isolated = ['unshare', '--mount', '--pid', '--kill-child', 'sh', '-c'] as const;

@@ -2,10 +2,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startNodeProgram } from '../../harness/node.ts';
-import { outputOf, Program } from '../../harness/program.ts';
-import { singleNode } from '../../harness/settings.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startNodeProgram } from '../../support/harness/node.ts';
+import { outputOf, Program } from '../../support/harness/program.ts';
+import { singleNode } from '../../support/harness/settings.ts';
 
 // Tests cannot start systemd, so these apply the unit's settings themselves.
 const unit = readFileSync(new URL('../../../infra/systemd/skerry.service', import.meta.url), 'utf8');

@@ -1,7 +1,7 @@
 import { connect } from '../../../packages/store/client/src/index.ts';
 import type { ErrorCode } from '../../../packages/store/protocol/src/index.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
-import { Line } from '../../lib/line.ts';
+import { Line } from '../../support/line.ts';
 import { ask, problemOf, rejectionOf, type Provocation } from './provocation.ts';
 
 const counted = 'client_request_errors_total';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { fleet } from '../../faults/fleet/scenario.ts';
-import { tooSlow } from '../../faults/lib/scenario.ts';
-import { rolloutBesideReleased } from '../../faults/rollout-beside-released.ts';
-import { rolloutFleet } from '../../faults/rollout-fleet/scenario.ts';
-import { runShort } from '../faults/run-check.ts';
+import { fleet } from '../../scenarios/scale/fleet/scenario.ts';
+import { tooSlow } from '../../scenarios/lib/scenario.ts';
+import { rolloutBesideReleased } from '../../scenarios/scale/rollout-beside-released.ts';
+import { rolloutFleet } from '../../scenarios/scale/rollout-fleet/scenario.ts';
+import { runShort } from '../scenarios/run-check.ts';
 
 // No other test runs beside this file, so it also checks latencies and elections.
 test.for(['native', 'etcd', 'consul'])('a region serves a fleet of %s clients', async (only, context) => {

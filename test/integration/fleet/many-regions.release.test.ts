@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { crossRegionChecks, delaysToLastRegion, withManyRegions } from '../../faults/lib/many-regions.ts';
-import { hasNatsServer } from '../../harness/nats-broker.ts';
+import { crossRegionChecks, delaysToLastRegion, withManyRegions } from '../../scenarios/lib/many-regions.ts';
+import { hasNatsServer } from '../../support/harness/nats-broker.ts';
 
 describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
   // NATS needs a real nats-server.

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startCli } from '../../harness/cli.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { outputOf } from '../../harness/program.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { Line } from '../../lib/line.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { startCli } from '../../support/harness/cli.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { Line } from '../../support/line.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import type { Checkout } from '../cli/repository-checkout.ts';
 import { generateCheckout } from '../cli/repository-scale.ts';
 

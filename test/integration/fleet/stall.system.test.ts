@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { cleanedUp } from '../../harness/cleanup.ts';
-import { Region } from '../../harness/region.ts';
-import { until } from '../../harness/until.ts';
+import { cleanedUp } from '../../support/harness/cleanup.ts';
+import { Region } from '../../support/harness/region.ts';
+import { until } from '../../support/harness/until.ts';
 
 const openFilesMax = 256;
 

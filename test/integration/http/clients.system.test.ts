@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { ErrorNode } from '../errors/node.ts';
 
 const run = promisify(execFile);
-const scripts = fileURLToPath(new URL('../../faults/http-clients/', import.meta.url));
+const scripts = fileURLToPath(new URL('../../scenarios/http/http-clients/', import.meta.url));
 
 /** Those that are there without an installation; `npm run faults -- http-clients` has ten. */
 describe('an HTTP client writes, reads, swaps and deletes keys', () => {

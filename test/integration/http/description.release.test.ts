@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { ErrorNode } from '../errors/node.ts';
 import { hasCommand } from '../storage/processes.ts';
 
-const config = fileURLToPath(new URL('../../faults/http-clients/schemathesis.toml', import.meta.url));
+const config = fileURLToPath(new URL('../../scenarios/http/http-clients/schemathesis.toml', import.meta.url));
 
 /** `npm run faults -- http-description` runs all phases, with more requests and any seed. */
 test.skipIf(!hasCommand('schemathesis'))(

@@ -3,8 +3,8 @@ import { onTestFinished } from 'vitest';
 import { filesOf } from '../../../packages/apps/cli/src/certs/files.ts';
 import { makeCertificates } from '../../../packages/apps/cli/src/certs/folder.ts';
 import type { NatsTls } from '../../../packages/store/link-nats/src/server-address.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freePorts } from '../../lib/ports.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freePorts } from '../../support/ports.ts';
 import { NatsServer } from './nats-server.ts';
 
 interface LeafNodes {

@@ -2,13 +2,13 @@ import { spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { greets, natsProgram } from '../../harness/nats-broker.ts';
-import { spawnChild } from '../../harness/spawn.ts';
-import { until } from '../../harness/until.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freePorts } from '../../lib/ports.ts';
+import { greets, natsProgram } from '../../support/harness/nats-broker.ts';
+import { spawnChild } from '../../support/harness/spawn.ts';
+import { until } from '../../support/harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freePorts } from '../../support/ports.ts';
 
-export { hasNatsServer } from '../../harness/nats-broker.ts';
+export { hasNatsServer } from '../../support/harness/nats-broker.ts';
 
 /** `handshake_first` exists since 2.10. */
 export const hasHandshakeFirst: boolean =

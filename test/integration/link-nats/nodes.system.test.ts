@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { connect } from '@skerry/client';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startCli } from '../../harness/cli.ts';
-import { startNodeProgram } from '../../harness/node.ts';
-import { outputOf } from '../../harness/program.ts';
-import { singleNode } from '../../harness/settings.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startCli } from '../../support/harness/cli.ts';
+import { startNodeProgram } from '../../support/harness/node.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import { singleNode } from '../../support/harness/settings.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { seedOf } from './operator.ts';
 

@@ -10,7 +10,7 @@ import {
 } from '@skerry/base';
 import { NatsLink, type NatsLinkOptions } from '@skerry/link-nats';
 import type { LogBatch } from '@skerry/replica';
-import { pauseToPoll } from '../../harness/until.ts';
+import { pauseToPoll } from '../../support/harness/until.ts';
 
 export const partition0: PartitionId = partitionId(0);
 const parties = new Set<Party>();

@@ -1,7 +1,7 @@
 import { partitionId } from '@skerry/base';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { Line } from '../../lib/line.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { Line } from '../../support/line.ts';
+import { freePorts } from '../../support/ports.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, range, until } from './party.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Line } from '../../lib/line.ts';
+import type { Line } from '../../support/line.ts';
 import { hasNatsServer, removeServers } from './nats-server.ts';
 import { transferSlowly } from './slow-transfer.ts';
 

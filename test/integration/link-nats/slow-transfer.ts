@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
-import { Line, type LineQuality } from '../../lib/line.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { Cluster, type ClusterOptions } from '../../support/harness/cluster.ts';
+import { Line, type LineQuality } from '../../support/line.ts';
+import { freePorts } from '../../support/ports.ts';
 import { hasHandshakeFirst, NatsServer } from './nats-server.ts';
 
 export interface SlowTransfer extends Pick<ClusterOptions, 'ofRegion'> {

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import { Cluster } from '../../harness/cluster.ts';
-import { inThisProcess } from '../../harness/in-this-process.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { Admin, streamName } from './admin.ts';
 import { hasNatsServer, NatsServer, removeServers } from './nats-server.ts';
 import { closeParties, Party, until } from './party.ts';

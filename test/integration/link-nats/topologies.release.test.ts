@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { freePorts } from '../../lib/ports.ts';
+import { freePorts } from '../../support/ports.ts';
 import { startLeafNodes } from './leaf-nodes.ts';
 import { hasNatsServer, NatsServer, removeServers, samples } from './nats-server.ts';
 import { closeParties, Party, range, until, type PartyOptions } from './party.ts';

@@ -2,11 +2,11 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { killedAtEnd } from '../../harness/cleanup.ts';
-import { startAgent, startCli, type CliOptions } from '../../harness/cli.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freePorts } from '../../lib/ports.ts';
+import { killedAtEnd } from '../../support/harness/cleanup.ts';
+import { startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freePorts } from '../../support/ports.ts';
 import { hasPrometheus, startPrometheus } from './prometheus.ts';
 
 const monitoring = fileURLToPath(new URL('../../../infra/monitoring/', import.meta.url));

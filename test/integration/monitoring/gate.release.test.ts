@@ -8,10 +8,10 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { skerryBin } from '../../harness/cli.ts';
-import { endpointOf, startRegion } from '../../harness/in-process.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freePorts } from '../../lib/ports.ts';
+import { skerryBin } from '../../support/harness/cli.ts';
+import { endpointOf, startRegion } from '../../support/harness/in-process.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freePorts } from '../../support/ports.ts';
 import { hasPrometheus, startPrometheus, type Prometheus } from './prometheus.ts';
 
 const script = fileURLToPath(new URL('../../../examples/gates/error-rate.mjs', import.meta.url));

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freePorts } from '../../lib/ports.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freePorts } from '../../support/ports.ts';
 
 export const hasPrometheus: boolean = spawnSync('which', ['prometheus']).status === 0;
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { putRecords } from '../../lib/reports.ts';
+import { putRecords } from '../../support/reports.ts';
 
 let north: HttpRegion;
 let south: TestRegion;

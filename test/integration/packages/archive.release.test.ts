@@ -1,9 +1,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { outputOf, Program } from '../../harness/program.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { outputOf, Program } from '../../support/harness/program.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { repository } from './project.ts';
 
 const run = (...command: string[]): Promise<string> =>

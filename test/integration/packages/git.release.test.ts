@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { freeBasePort } from '../../lib/ports.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { bindingProgram, readmeProgram } from './first-program.ts';
 import { Project, repository } from './project.ts';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { chromiumPath, launch } from '../../lib/chromium.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import { chromiumPath, launch } from '../../support/chromium.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { openPage } from '../console/browser.ts';
 import { printed, program } from './first-program.ts';
 import { Project, repository, tarballs, vite } from './project.ts';

@@ -1,7 +1,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { freeBasePort } from '../../lib/ports.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { bindingProgram, printed, program } from './first-program.ts';
 import { Project, repository, tarballs, tsc } from './project.ts';
 

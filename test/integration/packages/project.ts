@@ -2,8 +2,8 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { outputOf, Program } from '../../harness/program.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { outputOf, Program } from '../../support/harness/program.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 export const repository: string = fileURLToPath(new URL('../../..', import.meta.url));
 

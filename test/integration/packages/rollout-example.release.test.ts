@@ -1,9 +1,9 @@
 import { connect } from '@skerry/client';
 import { rolloutKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
-import { Program } from '../../harness/program.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
+import { Program } from '../../support/harness/program.ts';
+import { freePorts } from '../../support/ports.ts';
 import { repository } from './project.ts';
 
 /* The example's failures. The test of the README runs it to its end. */

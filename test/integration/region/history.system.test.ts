@@ -1,7 +1,7 @@
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Region } from '../../harness/region.ts';
-import { until } from '../../harness/until.ts';
+import { Region } from '../../support/harness/region.ts';
+import { until } from '../../support/harness/until.ts';
 
 const bootstrapToken = 'the-bootstrap-token-of-a-test';
 let region: Region;

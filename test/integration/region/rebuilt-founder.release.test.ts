@@ -2,8 +2,8 @@ import { connect, type Client } from '@skerry/client';
 import { lock } from '@skerry/recipes';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
-import { startCli } from '../../harness/cli.ts';
-import { removeTestDirectory } from '../../lib/directories.mjs';
+import { startCli } from '../../support/harness/cli.ts';
+import { removeTestDirectory } from '../../support/directories.mjs';
 
 const majority = { regions: 'majority', blocking: false, timeoutMs: 500 } as const;
 const global = { scope: 'global', ttlMs: 1_500 } as const;

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { Cluster, type LinkKind } from '../../harness/cluster.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { hasNatsServer } from '../../harness/nats-broker.ts';
-import type { RegionNode } from '../../harness/node.ts';
-import { portsPerNode } from '../../harness/settings.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { hasNatsServer } from '../../support/harness/nats-broker.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { portsPerNode } from '../../support/harness/settings.ts';
+import { freePorts } from '../../support/ports.ts';
 
 const eventually = { timeout: 30_000, interval: 100 };
 

@@ -9,7 +9,7 @@ import {
   type ConnectionHost,
 } from '@skerry/server';
 import { FakeCluster, keyAnswer } from '../../../packages/store/client/src/testing/fake-cluster.ts';
-import { Lane, type LineQuality } from '../../lib/lane.ts';
+import { Lane, type LineQuality } from '../../support/lane.ts';
 
 export interface SlowLineOptions extends LineQuality {
   /** The client's socket exposes only complete messages. */

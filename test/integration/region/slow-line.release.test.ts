@@ -4,10 +4,10 @@ import { connect } from '@skerry/client';
 import { rolloutKeys } from '@skerry/protocol';
 import { lock } from '@skerry/recipes';
 import { expect, onTestFinished, test } from 'vitest';
-import { killedAtEnd, temporaryDirectory } from '../../harness/cleanup.ts';
-import { startAgent } from '../../harness/cli.ts';
-import { endpointOf, startRegion } from '../../harness/in-process.ts';
-import { Line } from '../../lib/line.ts';
+import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import { endpointOf, startRegion } from '../../support/harness/in-process.ts';
+import { Line } from '../../support/line.ts';
 
 const satellite = { mbitPerSecond: 0.512, roundTripMs: 700 };
 

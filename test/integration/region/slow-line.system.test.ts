@@ -1,8 +1,8 @@
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { endpointOf, startRegion } from '../../harness/in-process.ts';
-import { until } from '../../harness/until.ts';
-import { Line } from '../../lib/line.ts';
+import { endpointOf, startRegion } from '../../support/harness/in-process.ts';
+import { until } from '../../support/harness/until.ts';
+import { Line } from '../../support/line.ts';
 
 test('a lease is granted while a large response is arriving through a throttling proxy', async () => {
   const line = await Line.to(endpointOf(await startRegion(['a']), 'a'), { roundTripMs: 20 });

@@ -1,7 +1,7 @@
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
-import { Line } from '../../lib/line.ts';
+import { Line } from '../../support/line.ts';
 
 test('a large value crosses a narrow link once, and its region stays up meanwhile (I29)', async () => {
   const east = await TestRegion.plan(['e1'], { region: 'east', partitions: 1 });

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Region } from '../../harness/region.ts';
-import { until } from '../../harness/until.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { Region } from '../../support/harness/region.ts';
+import { until } from '../../support/harness/until.ts';
+import { freePorts } from '../../support/ports.ts';
 
 /* A node with a heap of 256 MiB serves or refuses every request over 200 MB of values (I18). */
 

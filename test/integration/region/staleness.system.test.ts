@@ -1,7 +1,7 @@
 import { connect } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
-import { endpointOf, skerry } from '../../harness/in-process.ts';
+import { endpointOf, skerry } from '../../support/harness/in-process.ts';
 
 test('local reads report their staleness, and maxStalenessMs rejects them on a partitioned node', async () => {
   const region = await TestRegion.start(['a', 'b', 'c']);

@@ -1,10 +1,10 @@
 import { renameSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { Clocks, hasFaketime } from '../../faults/lib/clocks.ts';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { Cluster } from '../../harness/cluster.ts';
-import { skerry } from '../../harness/in-process.ts';
-import type { RegionNode } from '../../harness/node.ts';
+import { Clocks, hasFaketime } from '../../scenarios/lib/clocks.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
 
 const yearSeconds = 365 * 24 * 3_600;
 const patience = { timeout: 30_000 };

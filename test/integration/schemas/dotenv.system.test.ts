@@ -2,8 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { skerry } from '../../harness/in-process.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 
 const schema = JSON.stringify({ properties: { TIMEOUT_MS: { type: 'string', pattern: '^[0-9]+$' } } });
 

@@ -4,9 +4,9 @@ import { connect, type Client } from '@skerry/client';
 import { encodeSchemaRecord, rolloutKeys, schemaKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { ageSample, sopsYamlSample } from '../../lib/encrypted-samples.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { ageSample, sopsYamlSample } from '../../support/encrypted-samples.ts';
 
 const parent = createTestDirectory('encrypted-files');
 const plaintext = 'password: hunter2\n';

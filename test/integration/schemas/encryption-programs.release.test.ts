@@ -1,8 +1,15 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeSops, encryptionProblem } from '../../../packages/delivery/schemas/src/encrypted/index.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { ageEncrypt, createIdentity, hasSops, sopsDecrypt, sopsEncrypt, type Identity } from '../../lib/encryption.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import {
+  ageEncrypt,
+  createIdentity,
+  hasSops,
+  sopsDecrypt,
+  sopsEncrypt,
+  type Identity,
+} from '../../support/encryption.ts';
 
 /* The recognizer of encrypted files against the programs that write them. */
 

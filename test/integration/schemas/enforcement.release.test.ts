@@ -2,9 +2,9 @@ import { partitionOf, schemaKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { schemaPrefix } from '../../../packages/apps/server/src/access/records.ts';
 import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';
-import { skerry } from '../../harness/in-process.ts';
-import type { RegionNode } from '../../harness/node.ts';
-import { until } from '../../harness/until.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { until } from '../../support/harness/until.ts';
 import { invalid, runMatrix, setSchema, sopsRule } from './matrix.ts';
 import { password, ways } from './ways.ts';
 

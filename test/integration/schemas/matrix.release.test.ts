@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { binOf, clientOf, whyNoBuilds } from '../../faults/lib/builds.ts';
+import { binOf, clientOf, whyNoBuilds } from '../../support/harness/builds.ts';
 import { fixturePath, runCli } from '../versions/folders.ts';
 import { startRegion } from '../versions/regions.ts';
 import { invalid, runMatrix } from './matrix.ts';

@@ -2,10 +2,10 @@ import { connect, type Client } from '@skerry/client';
 import { encodeSchemaRecord, schemaKeys, type EncryptionFormat } from '@skerry/protocol';
 import { expect } from 'vitest';
 import type { Skerry } from '../../compat/lib/skerry.ts';
-import { skerry } from '../../harness/in-process.ts';
-import type { RegionNode } from '../../harness/node.ts';
-import { until } from '../../harness/until.ts';
-import { sopsJsonSample } from '../../lib/encrypted-samples.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { until } from '../../support/harness/until.ts';
+import { sopsJsonSample } from '../../support/encrypted-samples.ts';
 import { password, type Target, type Way } from './ways.ts';
 
 export const invalid = '{"timeoutMs":"fast"}';

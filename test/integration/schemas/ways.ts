@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 
 /** One node, through each of its APIs. */
 export interface Target {

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { ageEncrypt, createIdentity, hasSops, sopsEncrypt, type Identity } from '../../lib/encryption.ts';
+import { ageEncrypt, createIdentity, hasSops, sopsEncrypt, type Identity } from '../../support/encryption.ts';
 import { runningFiles, Site, type Instance } from './site.ts';
 
 const old = { 'db.yaml': 'user: shop\npassword: first\n', 'tls.key': 'first key\n', 'app.txt': 'first\n' };

@@ -3,9 +3,9 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { outputOf, Program } from '../../harness/program.ts';
-import { createIdentity, hasSops, sopsDecrypt, sopsEncrypt } from '../../lib/encryption.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { outputOf, Program } from '../../support/harness/program.ts';
+import { createIdentity, hasSops, sopsDecrypt, sopsEncrypt } from '../../support/encryption.ts';
 import { Checkout } from '../cli/repository-checkout.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));

@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { startAgent, startCli } from '../../harness/cli.ts';
-import { Cluster, type ClusterOptions } from '../../harness/cluster.ts';
-import type { Program } from '../../harness/program.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { startAgent, startCli } from '../../support/harness/cli.ts';
+import { Cluster, type ClusterOptions } from '../../support/harness/cluster.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 import { Checkout } from '../cli/repository-checkout.ts';
 
 export type Files = Readonly<Record<string, string | Uint8Array>>;

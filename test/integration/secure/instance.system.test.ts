@@ -5,7 +5,7 @@ import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { bindConfig, type StandardSchema } from '../../../packages/delivery/config/src/index.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 const schema: StandardSchema<unknown> = {
   '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) },

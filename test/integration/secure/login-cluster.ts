@@ -5,10 +5,10 @@ import type { StoredLogin } from '../../../packages/apps/cli/src/login/login-sto
 import { runCli } from '../../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { until } from '../../harness/until.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { until } from '../../support/harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 /** One node in this process, with the role `admin`. */
 export async function startCluster(clusterVersion = '0.6'): Promise<SecureRegion> {

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { until } from '../../harness/until.ts';
-import { chromiumPath } from '../../lib/chromium.ts';
+import { until } from '../../support/harness/until.ts';
+import { chromiumPath } from '../../support/chromium.ts';
 import { openPage } from '../console/browser.ts';
 import {
   admin,

@@ -2,8 +2,8 @@ import { readdirSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { until } from '../../harness/until.ts';
-import { chromiumPath } from '../../lib/chromium.ts';
+import { until } from '../../support/harness/until.ts';
+import { chromiumPath } from '../../support/chromium.ts';
 import { inspect, openPage } from '../console/browser.ts';
 import {
   admin,

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { loadConfig } from '@skerry/server';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { bootstrapToken, type SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { startCli } from '../../harness/cli.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { skerry } from '../../harness/in-process.ts';
-import { until } from '../../harness/until.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { freeBasePort } from '../../lib/ports.ts';
+import { startCli } from '../../support/harness/cli.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import { until } from '../../support/harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { freeBasePort } from '../../support/ports.ts';
 import { asAdmin, startCluster, User } from './login-cluster.ts';
 import { MockProvider, startProxy, type MockProxy } from './login-mocks.ts';
 

@@ -1,8 +1,8 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { until } from '../../harness/until.ts';
-import { chromiumPath, launch } from '../../lib/chromium.ts';
+import { until } from '../../support/harness/until.ts';
+import { chromiumPath, launch } from '../../support/chromium.ts';
 import { openPage } from '../console/browser.ts';
 import { startCluster } from './login-cluster.ts';
 import type { MockProvider } from './login-mocks.ts';

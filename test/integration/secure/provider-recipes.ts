@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { freePorts } from '../../support/ports.ts';
 import { asAdmin } from './login-cluster.ts';
 import { clientId, clientSecret, MockProvider, tenantId, type Vendor } from './login-mocks.ts';
 

@@ -5,11 +5,11 @@ import { lock } from '@skerry/recipes';
 import { expect, onTestFinished, test } from 'vitest';
 import { KeyServer } from '../../../packages/apps/server/src/testing/key-server.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { startAgent, startCli } from '../../harness/cli.ts';
-import type { Program } from '../../harness/program.ts';
-import { pause, until } from '../../harness/until.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { endProcessesIn } from '../../lib/leftover-processes.ts';
+import { startAgent, startCli } from '../../support/harness/cli.ts';
+import type { Program } from '../../support/harness/program.ts';
+import { pause, until } from '../../support/harness/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { endProcessesIn } from '../../support/leftover-processes.ts';
 
 const tokenMs = 3_000;
 /** Every token that is in use at the start expires within this time. */

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { bindConfig, type StandardSchema } from '../../../packages/delivery/config/src/index.ts';
 import { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 
 const schema: StandardSchema<unknown> = {
   '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) },

@@ -13,10 +13,10 @@ import {
 import { peerProtocolVersion } from '../../../packages/apps/server/src/peers/handshake.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { dialNode, LiveCertificates, request, type CallerTls } from '../../../packages/shared/sockets/src/index.ts';
-import type { CommandResult } from '../../harness/cli.ts';
-import { DevProcess } from '../../harness/dev.ts';
-import { skerry as inProcess } from '../../harness/in-process.ts';
-import { freeBasePort } from '../../lib/ports.ts';
+import type { CommandResult } from '../../support/harness/cli.ts';
+import { DevProcess } from '../../support/harness/dev.ts';
+import { skerry as inProcess } from '../../support/harness/in-process.ts';
+import { freeBasePort } from '../../support/ports.ts';
 
 /** Runs two single-node regions as processes, with node and client certificates and with access rules. */
 const basePort = await freeBasePort();

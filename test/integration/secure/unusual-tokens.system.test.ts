@@ -4,7 +4,7 @@ import { WebSocket } from 'ws';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { socketOpener } from '../../../packages/store/client/src/socket-browser.ts';
 import { SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 
 test.each(['base64/with+padding==, "quoted" and blanks', 'schlüssel-für-alles', '合言葉 は\t秘密 🔑 voilà voilà'])(
   'the bootstrap token %j works with the client, the CLI, a browser and curl',

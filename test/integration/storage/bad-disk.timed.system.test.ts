@@ -1,10 +1,10 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { expectTimeBelow } from '../../lib/timing.ts';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
+import { expectTimeBelow } from '../../support/timing.ts';
 import { openStorage } from '../../../packages/store/storage-lmdb/src/index.ts';
-import { HangingDisks } from '../../faults/lib/hanging-disk.ts';
+import { HangingDisks } from '../../scenarios/lib/hanging-disk.ts';
 import { Child, childPath, hasCommand } from './processes.ts';
 
 const events = { onFull: () => {}, onCorrupt: () => {} };

@@ -11,7 +11,7 @@ import {
 import { StorageCorruptError } from '../../../packages/store/replica/src/index.ts';
 import { verifyFolder } from '../../../packages/store/storage-lmdb/src/index.ts';
 import { openTree } from '../../../packages/store/storage-lmdb/src/testing/trees.ts';
-import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../support/directories.mjs';
 
 const rounds = 40;
 const recordCount = 4_000;

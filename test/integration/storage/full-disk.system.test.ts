@@ -9,7 +9,7 @@ import {
 } from '../../../packages/store/storage-lmdb/src/index.ts';
 import { FolderDisk } from '../../../packages/store/storage-lmdb/src/journal/disk.ts';
 import { openTree } from '../../../packages/store/storage-lmdb/src/testing/trees.ts';
-import { removeTestDirectory } from '../../lib/directories.mjs';
+import { removeTestDirectory } from '../../support/directories.mjs';
 import { Child, childPath, journalFileBytes, mountTmpfs } from './processes.ts';
 
 const kibibyte = 1_024;

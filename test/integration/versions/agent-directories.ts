@@ -1,11 +1,11 @@
 // The fixtures `release-VERSION-agent-*`: the directory of an agent in each layout, which was killed on a candidate, and one with a secret.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { flagsOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
-import { startAgent } from '../../harness/cli.ts';
-import { outputOf } from '../../harness/program.ts';
-import { withRegion } from '../../harness/region.ts';
-import { ageEncrypt, createIdentity } from '../../lib/encryption.ts';
+import { flagsOf, runAs, writeRelease } from '../../scenarios/lib/delivery.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import { withRegion } from '../../support/harness/region.ts';
+import { ageEncrypt, createIdentity } from '../../support/encryption.ts';
 import { deliveryRegion, packAgent } from './delivery.ts';
 import { fixturePath } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';

@@ -1,10 +1,10 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { skerryBin, startAgent } from '../../harness/cli.ts';
-import { outputOf } from '../../harness/program.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { binOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { skerryBin, startAgent } from '../../support/harness/cli.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import { freePorts } from '../../support/ports.ts';
 import { startRegion } from './regions.ts';
 import { earlierVersions } from './service.ts';
 

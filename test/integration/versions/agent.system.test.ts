@@ -1,11 +1,11 @@
 import { readFileSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { startAgent } from '../../harness/cli.ts';
-import { endpointOf, skerry, startRegion } from '../../harness/in-process.ts';
-import { outputOf } from '../../harness/program.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { startAgent } from '../../support/harness/cli.ts';
+import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import { freePorts } from '../../support/ports.ts';
 import { layouts } from './agent-directories.ts';
 import { unpackAgent } from './delivery.ts';
 

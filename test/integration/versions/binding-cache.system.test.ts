@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { connect } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryDirectory } from '../../harness/cleanup.ts';
-import { endpointOf, startRegion } from '../../harness/in-process.ts';
+import { temporaryDirectory } from '../../support/harness/cleanup.ts';
+import { endpointOf, startRegion } from '../../support/harness/in-process.ts';
 import { fixturePath } from './folders.ts';
 
 const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;

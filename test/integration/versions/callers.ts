@@ -1,8 +1,8 @@
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished } from 'vitest';
-import { clientOf, previousRelease } from '../../faults/lib/builds.ts';
-import type { Region } from '../../harness/region.ts';
-import { pause, until } from '../../harness/until.ts';
+import { clientOf, previousRelease } from '../../support/harness/builds.ts';
+import type { Region } from '../../support/harness/region.ts';
+import { pause, until } from '../../support/harness/until.ts';
 
 /** Without this rest, the callers take the CPU that a restarting node needs. A node is down for many times as long. */
 const restMs = 25;

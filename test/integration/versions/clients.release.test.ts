@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { binOf, clientOf, releases, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { skerryBin } from '../../harness/cli.ts';
+import { binOf, clientOf, releases, whyNoBuilds } from '../../support/harness/builds.ts';
+import { skerryBin } from '../../support/harness/cli.ts';
 import { TwoRegions } from '../region/two-regions.ts';
 import { runCli } from './folders.ts';
 import { startRegion } from './regions.ts';

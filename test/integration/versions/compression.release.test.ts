@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { largeValue } from '../../faults/lib/kept.ts';
+import { largeValue } from '../../scenarios/lib/kept.ts';
 import { settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 

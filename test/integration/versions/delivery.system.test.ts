@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { flagsOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
-import { askOnce } from '../../faults/lib/kept-extras.ts';
-import { cleanedUp, killedAtEnd } from '../../harness/cleanup.ts';
-import { skerryBin, startAgent } from '../../harness/cli.ts';
-import { Region } from '../../harness/region.ts';
+import { flagsOf, runAs, writeRelease } from '../../scenarios/lib/delivery.ts';
+import { askOnce } from '../../scenarios/lib/kept-extras.ts';
+import { cleanedUp, killedAtEnd } from '../../support/harness/cleanup.ts';
+import { skerryBin, startAgent } from '../../support/harness/cli.ts';
+import { Region } from '../../support/harness/region.ts';
 import { deliveryRegion, lease, listingsOf, unpackAgent, type Recorded } from './delivery.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';

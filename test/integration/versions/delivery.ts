@@ -10,11 +10,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { runAs, setUpDelivery, type Operator } from '../../faults/lib/delivery.ts';
-import type { Author } from '../../faults/lib/feature-load.ts';
-import { askOnce } from '../../faults/lib/kept-extras.ts';
-import { OpenRollout } from '../../faults/lib/open-rollout.ts';
-import { withRegion, type Region, type RegionOptions } from '../../harness/region.ts';
+import { runAs, setUpDelivery, type Operator } from '../../scenarios/lib/delivery.ts';
+import type { Author } from '../../scenarios/lib/feature-load.ts';
+import { askOnce } from '../../scenarios/lib/kept-extras.ts';
+import { OpenRollout } from '../../scenarios/lib/open-rollout.ts';
+import { withRegion, type Region, type RegionOptions } from '../../support/harness/region.ts';
 import { fixturePath, pack, readJson, writeJson } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
 

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { releases } from '../../faults/lib/builds.ts';
-import { leaseProblems } from '../../faults/lib/kept-extras.ts';
-import { missing, type Kept } from '../../faults/lib/kept.ts';
-import { outputIn } from '../../harness/in-process.ts';
-import { inThisProcess } from '../../harness/in-this-process.ts';
-import type { Region, RegionOptions } from '../../harness/region.ts';
+import { releases } from '../../support/harness/builds.ts';
+import { leaseProblems } from '../../scenarios/lib/kept-extras.ts';
+import { missing, type Kept } from '../../scenarios/lib/kept.ts';
+import { outputIn } from '../../support/harness/in-process.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
+import type { Region, RegionOptions } from '../../support/harness/region.ts';
 import { fixturePath, readJson, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 import { accessRegion, contentsOf, type Contents, type Tokens } from './releases.ts';

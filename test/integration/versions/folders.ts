@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { startCli } from '../../harness/cli.ts';
-import { outputOf } from '../../harness/program.ts';
-import type { Region, RegionOptions } from '../../harness/region.ts';
-import { createTestDirectory } from '../../lib/directories.mjs';
+import { startCli } from '../../support/harness/cli.ts';
+import { outputOf } from '../../support/harness/program.ts';
+import type { Region, RegionOptions } from '../../support/harness/region.ts';
+import { createTestDirectory } from '../../support/directories.mjs';
 
 const home = join(import.meta.dirname, 'testdata');
 /** Lock files, which LMDB and the node recreate. */

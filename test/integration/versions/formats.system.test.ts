@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatVersion, formatWithoutJournal } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Release } from '../../faults/lib/builds.ts';
-import { missing, type Kept } from '../../faults/lib/kept.ts';
-import { inThisProcess } from '../../harness/in-this-process.ts';
-import { Region } from '../../harness/region.ts';
+import type { Release } from '../../support/harness/builds.ts';
+import { missing, type Kept } from '../../scenarios/lib/kept.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
+import { Region } from '../../support/harness/region.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordRelease } from './releases.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
@@ -21,7 +21,7 @@ afterEach(async () => {
 /*
  * To add the fixtures of a release:
  *
- * 1. List the release in `test/faults/lib/builds.ts`.
+ * 1. List the release in `test/support/harness/builds.ts`.
  * 2. Run this file with `SKERRY_RECORD_FIXTURE=VERSION`, which records them with that release's own programs.
  * 3. Add them to the tables of the system tests in this directory.
  *

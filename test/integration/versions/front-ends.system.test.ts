@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { inThisProcess } from '../../harness/in-this-process.ts';
-import { freePorts } from '../../lib/ports.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
+import { freePorts } from '../../support/ports.ts';
 import { unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 

@@ -1,7 +1,7 @@
 import type { Client, HistoryPage } from '@skerry/client';
 import { describe, expect, test } from 'vitest';
-import { missing, type Kept } from '../../faults/lib/kept.ts';
-import { inThisProcess } from '../../harness/in-this-process.ts';
+import { missing, type Kept } from '../../scenarios/lib/kept.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 

@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { bindConfig } from '@skerry/config';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { killedAtEnd } from '../../harness/cleanup.ts';
-import { skerryBin, startAgent, startCli, type CliOptions } from '../../harness/cli.ts';
-import type { Program } from '../../harness/program.ts';
-import type { Region } from '../../harness/region.ts';
+import { binOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { killedAtEnd } from '../../support/harness/cleanup.ts';
+import { skerryBin, startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';
+import type { Program } from '../../support/harness/program.ts';
+import type { Region } from '../../support/harness/region.ts';
 import { startRegion } from './regions.ts';
 import { earlierVersions, librariesOf, schema } from './service.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 import { fixturePath, readJson } from './folders.ts';
 
 /** The role `shop`, the issuer `corp` with its binding, and the binding of a deleted issuer. The JWT is valid nowhere else. */

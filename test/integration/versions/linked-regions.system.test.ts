@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { lock } from '@skerry/recipes';
 import { describe, expect, test } from 'vitest';
-import { askOnce } from '../../faults/lib/kept-extras.ts';
-import { cleanedUp } from '../../harness/cleanup.ts';
-import { Cluster } from '../../harness/cluster.ts';
-import { outputIn } from '../../harness/in-process.ts';
-import { inThisProcess } from '../../harness/in-this-process.ts';
+import { askOnce } from '../../scenarios/lib/kept-extras.ts';
+import { cleanedUp } from '../../support/harness/cleanup.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { outputIn } from '../../support/harness/in-process.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken, leases, linkedRegions, listingsOf, type Recorded } from './linked-regions.ts';
 import { startRegion } from './regions.ts';

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { connect as ownConnect } from '@skerry/client';
 import { lock } from '@skerry/recipes';
-import { binOf, clientOf, type Release } from '../../faults/lib/builds.ts';
-import { askOnce } from '../../faults/lib/kept-extras.ts';
-import { skerryBin } from '../../harness/cli.ts';
-import { withCluster, type Cluster, type ClusterOptions } from '../../harness/cluster.ts';
-import { until } from '../../harness/until.ts';
+import { binOf, clientOf, type Release } from '../../support/harness/builds.ts';
+import { askOnce } from '../../scenarios/lib/kept-extras.ts';
+import { skerryBin } from '../../support/harness/cli.ts';
+import { withCluster, type Cluster, type ClusterOptions } from '../../support/harness/cluster.ts';
+import { until } from '../../support/harness/until.ts';
 import { fixturePath, pack, runCli, writeJson } from './folders.ts';
 
 /** This token, like those in a fixture, is valid nowhere else. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { whyNoBuilds } from '../../faults/lib/builds.ts';
-import { cleanedUp } from '../../harness/cleanup.ts';
-import { Cluster } from '../../harness/cluster.ts';
-import { outputOf } from '../../harness/program.ts';
+import { whyNoBuilds } from '../../support/harness/builds.ts';
+import { cleanedUp } from '../../support/harness/cleanup.ts';
+import { Cluster } from '../../support/harness/cluster.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { earlierVersions, expectLoads, jsonOf, patience, Service } from './service.ts';
 
 /** Five regions of one node. The last two are non-voters. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { whyNoBuilds } from '../../faults/lib/builds.ts';
-import { outputOf } from '../../harness/program.ts';
+import { whyNoBuilds } from '../../support/harness/builds.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { earlierVersions, expectLoads, jsonOf, patience, Service, startNode } from './service.ts';
 
 // Skipped where the releases cannot be built, as in a shallow clone.

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cleanedUp } from '../../harness/cleanup.ts';
-import type { RegionNode } from '../../harness/node.ts';
-import { Region, type RegionOptions } from '../../harness/region.ts';
+import { cleanedUp } from '../../support/harness/cleanup.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { Region, type RegionOptions } from '../../support/harness/region.ts';
 
 export async function startRegion(options: RegionOptions): Promise<Region> {
   return cleanedUp(await Region.start(options));

@@ -1,10 +1,10 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { binOf, type Release } from '../../faults/lib/builds.ts';
-import { addLeaseAndConflict } from '../../faults/lib/kept-extras.ts';
-import { fill, largeValue } from '../../faults/lib/kept.ts';
-import { withRegion, type RegionOptions } from '../../harness/region.ts';
+import { binOf, type Release } from '../../support/harness/builds.ts';
+import { addLeaseAndConflict } from '../../scenarios/lib/kept-extras.ts';
+import { fill, largeValue } from '../../scenarios/lib/kept.ts';
+import { withRegion, type RegionOptions } from '../../support/harness/region.ts';
 import { recordAgentDirectories } from './agent-directories.ts';
 import { recordDelivery } from './delivery.ts';
 import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { recordKey } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
-import { inThisProcess } from '../../harness/in-this-process.ts';
-import { outputOf } from '../../harness/program.ts';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { startRepository, withSchemas } from './repository.ts';
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { recordKey } from '@skerry/protocol';
 import { describe, expect, test } from 'vitest';
 import { TestKey } from '../../../packages/apps/server/src/testing/test-issuers.ts';
-import { binOf, previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { skerry } from '../../harness/in-process.ts';
-import type { Region } from '../../harness/region.ts';
+import { binOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
+import { skerry } from '../../support/harness/in-process.ts';
+import type { Region } from '../../support/harness/region.ts';
 import { bootstrapToken } from './linked-regions.ts';
 import { startRegion } from './regions.ts';
 

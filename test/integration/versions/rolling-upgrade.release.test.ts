@@ -1,6 +1,6 @@
 import { describe, test } from 'vitest';
-import { previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
-import { hasNatsServer } from '../../harness/nats-broker.ts';
+import { previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
+import { hasNatsServer } from '../../support/harness/nats-broker.ts';
 import { upgradeLastRegion, upgradeUnderLoad } from './rolling-upgrade.ts';
 
 // Skipped where the release cannot be built, as in a shallow clone.

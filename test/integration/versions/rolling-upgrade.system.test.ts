@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { binOf, previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
-import type { RegionNode } from '../../harness/node.ts';
-import { until } from '../../harness/until.ts';
-import { removeTestDirectory } from '../../lib/directories.mjs';
+import { binOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
+import type { RegionNode } from '../../support/harness/node.ts';
+import { until } from '../../support/harness/until.ts';
+import { removeTestDirectory } from '../../support/directories.mjs';
 import { filesOf, startRegion } from './regions.ts';
 import { upgrade, upgradeLastRegion, upgradeUnderLoad } from './rolling-upgrade.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { whyNoBuilds } from '../../faults/lib/builds.ts';
-import type { Program } from '../../harness/program.ts';
+import { whyNoBuilds } from '../../support/harness/builds.ts';
+import type { Program } from '../../support/harness/program.ts';
 import { earlierVersions, Service, startNode, type Version } from './service.ts';
 
 /** One line for each path in a JSON value, with its type. The elements of an array share a path. */

@@ -2,8 +2,8 @@ import { connect } from '@skerry/client';
 import { earlierVerdicts, plan, rolloutChanges, rolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { endpointOf, startRegion } from '../../harness/in-process.ts';
-import { putRecords } from '../../lib/reports.ts';
+import { endpointOf, startRegion } from '../../support/harness/in-process.ts';
+import { putRecords } from '../../support/reports.ts';
 import { readJson } from './folders.ts';
 
 /*

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { whyNoBuilds } from '../../faults/lib/builds.ts';
-import { outputOf } from '../../harness/program.ts';
+import { whyNoBuilds } from '../../support/harness/builds.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import { earlierVersions, expectLoads, jsonOf, patience, Service, startNode, versions } from './service.ts';
 
 /** `finalized-upgrade` has a controller of 0.5 on nodes of this version. */

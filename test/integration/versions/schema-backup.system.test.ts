@@ -4,7 +4,7 @@ import { connect } from '@skerry/client';
 import { deliveryPrefix, encodeSchemaRecord, recordKey, schemaKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
-import { skerry } from '../../harness/in-process.ts';
+import { skerry } from '../../support/harness/in-process.ts';
 import { fixturePath } from './folders.ts';
 
 const directory = fixturePath('format-9-schemas');

@@ -7,13 +7,13 @@ import { bindConfig } from '@skerry/config';
 import type { RolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/protocol';
 import { expect, onTestFinished } from 'vitest';
-import { binOf, checkoutOf, clientOf, thisVersion, type Release } from '../../faults/lib/builds.ts';
-import { killedAtEnd } from '../../harness/cleanup.ts';
-import { skerryBin, startAgent, startCli, type CliOptions } from '../../harness/cli.ts';
-import { outputOf, type Program } from '../../harness/program.ts';
-import type { Region } from '../../harness/region.ts';
+import { binOf, checkoutOf, clientOf, thisVersion, type Release } from '../../support/harness/builds.ts';
+import { killedAtEnd } from '../../support/harness/cleanup.ts';
+import { skerryBin, startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';
+import { outputOf, type Program } from '../../support/harness/program.ts';
+import type { Region } from '../../support/harness/region.ts';
 import { startRegion } from './regions.ts';
-import { packagePath } from '../../lib/package-path.mjs';
+import { packagePath } from '../../support/package-path.mjs';
 
 export type Version = Release | typeof thisVersion;
 

@@ -1,12 +1,12 @@
 import { describe, test } from 'vitest';
-import { besideReleased } from '../../faults/beside-released.ts';
-import { finalizedUpgrade } from '../../faults/finalized-upgrade.ts';
-import { migration } from '../../faults/migration.ts';
-import { mixedBuilds } from '../../faults/mixed-builds.ts';
-import { mixedRegions } from '../../faults/mixed-regions.ts';
-import { unsupportedVersion } from '../../faults/unsupported-version.ts';
-import { upgradeHandles } from '../../faults/upgrade-handles.ts';
-import { runCheck, runShort } from '../faults/run-check.ts';
+import { besideReleased } from '../../scenarios/scale/beside-released.ts';
+import { finalizedUpgrade } from '../../scenarios/upgrades/finalized-upgrade.ts';
+import { migration } from '../../scenarios/upgrades/migration.ts';
+import { mixedBuilds } from '../../scenarios/upgrades/mixed-builds.ts';
+import { mixedRegions } from '../../scenarios/upgrades/mixed-regions.ts';
+import { unsupportedVersion } from '../../scenarios/upgrades/unsupported-version.ts';
+import { upgradeHandles } from '../../scenarios/upgrades/upgrade-handles.ts';
+import { runCheck, runShort } from '../scenarios/run-check.ts';
 
 describe('an upgrade', () => {
   test('of a region, followed by a downgrade, causes no failed call, also with a timeout of one second', (context) =>

@@ -1,4 +1,4 @@
-import type { SimulatorSeed } from '../../lib/simulator-seeds.ts';
+import type { SimulatorSeed } from '../../support/simulator-seeds.ts';
 
 /** The seed or test of CI that must fail with a mutation. */
 export type Detector = SeedDetector | TestDetector;
@@ -31,7 +31,7 @@ export interface PlantedBug {
   readonly caughtBy: Detector;
 }
 
-/** Names the run `npm run sim -- --seed NUMBER FLAGS`, which `test/lib/simulator-seeds.ts` must list. */
+/** Names the run `npm run sim -- --seed NUMBER FLAGS`, which `test/support/simulator-seeds.ts` must list. */
 export function seed(number: number, flags = ''): SeedDetector {
   return { kind: 'seed', seed: number, flags };
 }

@@ -1,6 +1,6 @@
 import { readFileSync, realpathSync } from 'node:fs';
 import { relative } from 'node:path';
-import { allCiSeeds, isCiSeed } from '../../lib/simulator-seeds.ts';
+import { allCiSeeds, isCiSeed } from '../../support/simulator-seeds.ts';
 import { seed, test, type Detector, type PlantedBug, type SeedDetector, type TestDetector } from './bug.ts';
 import type { Runner } from './runner.ts';
 import { testTitles, titlePattern } from './test-titles.ts';

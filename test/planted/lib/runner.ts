@@ -1,4 +1,4 @@
-import type { SimulatorSeed } from '../../lib/simulator-seeds.ts';
+import type { SimulatorSeed } from '../../support/simulator-seeds.ts';
 import type { Detector, PlantedBug, SeedDetector } from './bug.ts';
 import { firstLine, realFailures, type Failure } from './result.ts';
 import { failureOf, type TestFailure, type TestReport } from './test-report.ts';

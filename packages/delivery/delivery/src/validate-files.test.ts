@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { sopsYamlSample } from '../../../../test/lib/encrypted-samples.ts';
+import { sopsYamlSample } from '../../../../test/support/encrypted-samples.ts';
 import { plan } from './plan.ts';
 import { filesOf, MemoryStore } from './testing/memory-store.ts';
 

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describeLink } from '@skerry/replica/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { expectTimeBelow } from '../../../../test/lib/timing.ts';
+import { expectTimeBelow } from '../../../../test/support/timing.ts';
 import { DirectHarness, type StartOptions } from './testing/harness.ts';
 import { until } from './testing/events.ts';
 import { connect, region1, region2, startNode, type TestNode } from './testing/node.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Line } from '../../../../test/lib/line.ts';
+import { Line } from '../../../../test/support/line.ts';
 import { until } from './testing/events.ts';
 import { DirectHarness } from './testing/harness.ts';
 import { startNode, type TestNode } from './testing/node.ts';

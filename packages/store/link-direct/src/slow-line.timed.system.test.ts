@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { expectTimeBelow } from '../../../../test/lib/timing.ts';
-import { Line } from '../../../../test/lib/line.ts';
+import { expectTimeBelow } from '../../../../test/support/timing.ts';
+import { Line } from '../../../../test/support/line.ts';
 import { until } from './testing/events.ts';
 import { DirectHarness } from './testing/harness.ts';
 import { connect, startNode, type TestNode } from './testing/node.ts';

@@ -2,7 +2,7 @@ import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { StorageCorruptError } from '@skerry/replica';
-import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/support/directories.mjs';
 import { dataFileName } from './environment.ts';
 import { verifyFolder } from './guard.ts';
 import { RecordedEvents, temporaryFolder } from './testing/folders.ts';

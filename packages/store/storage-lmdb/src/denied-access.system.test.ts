@@ -1,7 +1,7 @@
 import { chmodSync, chownSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/support/directories.mjs';
 import { compactFolder } from './compact.ts';
 import { openStorage } from './open-storage.ts';
 import { retireFolder } from './retire-folder.ts';

@@ -1,6 +1,6 @@
 import type * as Files from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/support/directories.mjs';
 import { lockFolder, requireUnlocked } from './folder-lock.ts';
 
 vi.mock('node:fs', async (importOriginal) => ({

@@ -2,7 +2,7 @@ import { cpSync, copyFileSync, existsSync, readFileSync, renameSync, rmSync, wri
 import { join } from 'node:path';
 import { StorageLostError, type StorageFailedError } from '@skerry/replica';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../test/support/directories.mjs';
 import { openStorage, type FolderStorage } from './index.ts';
 import { temporaryFolder } from './testing/folders.ts';
 

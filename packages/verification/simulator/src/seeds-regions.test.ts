@@ -1,4 +1,4 @@
-import { ciSeeds } from '../../../../test/lib/simulator-seeds.ts';
+import { ciSeeds } from '../../../../test/support/simulator-seeds.ts';
 import { testSeeds } from './testing/seeds.ts';
 
 testSeeds(ciSeeds.regions);

@@ -5,7 +5,7 @@ import { readEnvironment } from '@skerry/delivery';
 import { encryptionOf } from '@skerry/protocol';
 import { Encrypter, Stanza } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import {
   ageDecrypt,
   ageEncrypt,
@@ -15,7 +15,7 @@ import {
   sopsEncrypt,
   sopsRelease,
   type Identity,
-} from '../../../../../test/lib/encryption.ts';
+} from '../../../../../test/support/encryption.ts';
 import { decrypterOf } from './decryption.ts';
 
 const root = createTestDirectory('decryption');

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, readlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { A, AgentHost, B, C, candidate, hostOf, layouts, versionOf } from '../testing/agent-host.ts';
 import { allocating, diskError, observedDisk } from '../testing/faulty-disk.ts';
 import { unlessDiskFull } from './disk.ts';

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { damageNames, damages, editQuietly } from '../testing/agent-damage.ts';
 import { A, B, C, candidate, hostOf, layouts, versionOf, type AgentHost } from '../testing/agent-host.ts';
 import { observedDisk } from '../testing/faulty-disk.ts';

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { armoredSample, sopsYamlSample } from '../../../../../test/lib/encrypted-samples.ts';
+import { armoredSample, sopsYamlSample } from '../../../../../test/support/encrypted-samples.ts';
 import {
   candidate,
   hostOf,

@@ -1,7 +1,7 @@
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { runCli } from '../program.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { freeBasePort } from '../../../../../test/lib/ports.ts';
+import { freeBasePort } from '../../../../../test/support/ports.ts';
 import { temporaryFolder, until } from '../testing/fake-node.ts';
 import { autoscale } from './autoscaling.ts';
 import { Fleet } from './fleet.ts';

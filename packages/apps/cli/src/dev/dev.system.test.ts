@@ -4,7 +4,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync 
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { freeBasePort } from '../../../../../test/lib/ports.ts';
+import { freeBasePort } from '../../../../../test/support/ports.ts';
 import { processStartTime, isAlive, readDevState, writeDevState, type DevState } from '../cluster/dev-state.ts';
 import { runCli } from '../program.ts';
 import { fakeCommand, fakePrograms, temporaryFolder, until } from '../testing/fake-node.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { CompiledCode } from './compiled-code.ts';
 
 // Disable V8's in-process compilation cache, so that each start behaves like a new process.

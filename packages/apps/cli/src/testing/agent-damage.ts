@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import type { AgentHost } from './agent-host.ts';
 
 /** Every edit writes only this character. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { PrefixVersion } from '@skerry/config';
 import { decryptedName } from '@skerry/protocol';
 import { onTestFinished } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { CommandOutput } from '../agent/command-output.ts';
 import { contentOrNull, statOrNull } from '../agent/disk.ts';
 import type { LayoutName } from '../agent/file-set.ts';

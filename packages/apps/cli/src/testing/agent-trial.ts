@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { damageNames, damages, type DamageName } from './agent-damage.ts';
 import { A, AgentHost, textsIn, versionOf, type Texts } from './agent-host.ts';
 import { allocating, diskError, observedDisk } from './faulty-disk.ts';

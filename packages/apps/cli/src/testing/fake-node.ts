@@ -1,4 +1,4 @@
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 
 /** Fake programs that replace `skerry server` in tests. */
 export const fakePrograms = {

@@ -1,7 +1,7 @@
 import { nodeId } from '@skerry/base';
 import { StorageCorruptError, StorageFailedError, type NodeStatus, type RequestHandle } from '@skerry/replica';
 import { afterEach, describe, expect, test } from 'vitest';
-import { expectTimeBelow } from '../../../../../test/lib/timing.ts';
+import { expectTimeBelow } from '../../../../../test/support/timing.ts';
 import { TestClient } from '../testing/test-client.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 import { until } from '../testing/until.ts';

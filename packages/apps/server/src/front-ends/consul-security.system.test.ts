@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { filesOf } from '../../../cli/src/certs/files.ts';
 import { makeCertificates } from '../../../cli/src/certs/folder.ts';
 import { ConsulClient } from '../testing/consul-client.ts';

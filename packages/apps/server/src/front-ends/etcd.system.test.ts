@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { filesOf } from '../../../cli/src/certs/files.ts';
 import { makeCertificates } from '../../../cli/src/certs/folder.ts';
 import { GrpcClient } from '../../../../store/etcd/src/testing/grpc-client.ts';

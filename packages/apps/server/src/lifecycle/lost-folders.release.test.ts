@@ -1,6 +1,6 @@
 import { randomInt, SeededRandom } from '@skerry/base';
 import { afterEach, describe, expect, test } from 'vitest';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { TestRegion } from '../testing/region.ts';
 import { TestClient } from '../testing/test-client.ts';
 import { until } from '../testing/until.ts';

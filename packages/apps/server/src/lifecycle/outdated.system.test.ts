@@ -1,7 +1,7 @@
 import { cpSync, readdirSync, renameSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { TestRegion } from '../testing/region.ts';
 import { until } from '../testing/until.ts';
 

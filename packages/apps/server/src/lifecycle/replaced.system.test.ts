@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { TestRegion } from '../testing/region.ts';
 import { until } from '../testing/until.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { names, regionWithKey, untilRolled, untilUnready } from '../testing/maintained-region.ts';
 import type { TestRegion } from '../testing/region.ts';
 

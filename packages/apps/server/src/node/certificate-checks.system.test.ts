@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { dialNode, nodeUri, proofOfWebSocket, request, type LiveCertificates } from '@skerry/sockets';
 import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import {
   foreignCertificate,
   type ForeignCertificate,

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { makeCertificates } from '../../../cli/src/certs/folder.ts';
 import { filesOf } from '../../../cli/src/certs/files.ts';
 import { type ConfigError, loadConfig, type ServerConfig } from '../config/config.ts';

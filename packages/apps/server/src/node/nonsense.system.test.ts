@@ -1,7 +1,7 @@
 import { SeededRandom } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../../../test/lib/ports.ts';
+import { freePorts } from '../../../../../test/support/ports.ts';
 import { RequestFuzzer } from '../testing/request-fuzzer.ts';
 import { TestRegion } from '../testing/region.ts';
 import { TestClient } from '../testing/test-client.ts';

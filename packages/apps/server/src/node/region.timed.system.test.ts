@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { removeTestDirectory } from '../../../../../test/lib/directories.mjs';
-import { expectTimeBelow } from '../../../../../test/lib/timing.ts';
+import { removeTestDirectory } from '../../../../../test/support/directories.mjs';
+import { expectTimeBelow } from '../../../../../test/support/timing.ts';
 import { TestClient } from '../testing/test-client.ts';
 import { TestRegion } from '../testing/region.ts';
 import { until } from '../testing/until.ts';

@@ -1,8 +1,8 @@
 import { partitionId } from '@skerry/base';
 import type { PeerMessage } from '@skerry/replica';
 import { afterEach, expect, test } from 'vitest';
-import { expectTimeBelow } from '../../../../../test/lib/timing.ts';
-import { Line } from '../../../../../test/lib/line.ts';
+import { expectTimeBelow } from '../../../../../test/support/timing.ts';
+import { Line } from '../../../../../test/support/line.ts';
 import { introduce, startMeshNode, type TestNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 

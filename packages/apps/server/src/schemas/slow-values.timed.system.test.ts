@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { pause } from '../../../../../test/harness/until.ts';
-import { expectTimeBelow } from '../../../../../test/lib/timing.ts';
+import { pause } from '../../../../../test/support/harness/until.ts';
+import { expectTimeBelow } from '../../../../../test/support/timing.ts';
 import { TestRegion } from '../testing/region.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';

@@ -1,6 +1,11 @@
-import { readinessOf, untilReady, type Readiness } from '../../../../../test/harness/readiness.ts';
-import { nodeSettings, placeNode, type NodePlace, type Settings } from '../../../../../test/harness/settings.ts';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { readinessOf, untilReady, type Readiness } from '../../../../../test/support/harness/readiness.ts';
+import {
+  nodeSettings,
+  placeNode,
+  type NodePlace,
+  type Settings,
+} from '../../../../../test/support/harness/settings.ts';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { loadConfig, type ServerConfig } from '../config/config.ts';
 import type { Fatal } from '../runtime/fatal.ts';
 import { startServer, type RunningServer, type RecoveryMode, type ServerParts } from '../server.ts';
@@ -18,7 +23,7 @@ const fresh = { connection: 'close' } as const;
 /** A founder's bootstrap check listens for twice this time. */
 const foundingRedialMsMax = 20;
 
-/** The in-process form of `test/harness`: a region of nodes with real replicas, disks and sockets. */
+/** The in-process form of `test/support/harness`: a region of nodes with real replicas, disks and sockets. */
 export class TestRegion {
   readonly nodes: RegionNode[] = [];
   readonly fatals: Fatal[] = [];

@@ -1,4 +1,4 @@
-import { pauseToPoll } from '../../../../../test/harness/until.ts';
+import { pauseToPoll } from '../../../../../test/support/harness/until.ts';
 
 /** Polls until `fact` is true. After `timeoutMs`, throws an error that includes `what`. */
 export async function until(what: string, fact: () => boolean | Promise<boolean>, timeoutMs = 30_000): Promise<void> {

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SkerryError } from '@skerry/client';
 import { afterAll, expect, test, vi } from 'vitest';
 import { z } from 'zod';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { CacheFile } from './cache-file.ts';
 import type { ConfigProblem } from './config-types.ts';
 import { bindConfig } from './config.ts';

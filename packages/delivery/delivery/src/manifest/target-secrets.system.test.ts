@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { ageSample, sopsJsonSample, sopsYamlSample } from '../../../../../test/lib/encrypted-samples.ts';
+import { ageSample, sopsJsonSample, sopsYamlSample } from '../../../../../test/support/encrypted-samples.ts';
 import { apply } from '../apply.ts';
 import { checkRepository } from '../repository/check.ts';
 import { planTarget } from '../repository/plan-target.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { DeliveryError } from '../errors.ts';
 import { readRepository } from '../manifest/read-repository.ts';
 import type { Repository, RepositoryOptions, Target } from '../repository/repository-types.ts';

@@ -10,7 +10,7 @@ import {
   sopsIniSample as ini,
   sopsJsonSample as json,
   sopsYamlSample as yaml,
-} from '../../../../../test/lib/encrypted-samples.ts';
+} from '../../../../../test/support/encrypted-samples.ts';
 import { describeSops, encryptionProblem, recognizeEncrypted } from './index.ts';
 
 type Content = string | Uint8Array;

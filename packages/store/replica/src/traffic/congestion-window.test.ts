@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Lane, usualLines, type LineQuality } from '../../../../../test/lib/lane.ts';
+import { Lane, usualLines, type LineQuality } from '../../../../../test/support/lane.ts';
 import { CongestionWindow, type Flow } from './congestion-window.ts';
 
 interface Sender {

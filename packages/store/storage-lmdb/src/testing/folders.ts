@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { StorageCorruptError, StorageEvents } from '@skerry/replica';
-import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 
 /** An empty directory that is removed after the test, together with the directories that the storage sets aside next to it. */
 export function temporaryFolder(): string {

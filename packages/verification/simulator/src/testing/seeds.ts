@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { SimulatorSeed } from '../../../../../test/lib/simulator-seeds.ts';
+import type { SimulatorSeed } from '../../../../../test/support/simulator-seeds.ts';
 import { adjustOfFlags } from '../modes.ts';
 import { runSeed, type RunResult } from '../run-seed.ts';
 

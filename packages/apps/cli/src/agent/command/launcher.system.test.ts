@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../../../test/lib/directories.mjs';
+import { createTestDirectory, removeTestDirectory } from '../../../../../../test/support/directories.mjs';
 import { identityOf } from '../../lock/processes.ts';
 import { Launcher, type CommandProcess } from './launcher.ts';
 

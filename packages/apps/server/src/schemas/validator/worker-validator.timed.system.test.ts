@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
-import { expectTimeBelow } from '../../../../../../test/lib/timing.ts';
+import { expectTimeBelow } from '../../../../../../test/support/timing.ts';
 import { defaultClientLimits } from '../../config/limits.ts';
 import { backtracking, candidate } from '../../testing/candidates.ts';
 import type { Candidate } from '../schema.ts';

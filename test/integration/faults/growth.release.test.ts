@@ -1,9 +1,0 @@
-import { describe, test } from 'vitest';
-import { growth } from '../../faults/growth.ts';
-import { split } from '../../faults/split.ts';
-import { runCheck } from './run-check.ts';
-
-describe('no call fails', () => {
-  test('while three nodes are added to a region and removed again', (context) => runCheck(context, growth, 1));
-  test('while one partition splits and spreads over more nodes', (context) => runCheck(context, split, 1));
-});
