@@ -198,20 +198,6 @@ importers:
         specifier: 'catalog:'
         version: 2.9.1
 
-  packages/store/api:
-    dependencies:
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-
-  packages/shared/base: {}
-
-  packages/verification/checkers:
-    dependencies:
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-
   packages/apps/cli:
     dependencies:
       '@peculiar/x509':
@@ -232,6 +218,9 @@ importers:
       '@skerry/delivery':
         specifier: workspace:*
         version: link:../../delivery/delivery
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -276,40 +265,6 @@ importers:
         specifier: 'catalog:'
         version: 15.0.3
 
-  packages/store/client:
-    dependencies:
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-      '@skerry/crdt':
-        specifier: workspace:*
-        version: link:../crdt
-      '@skerry/protocol':
-        specifier: workspace:*
-        version: link:../protocol
-      '@skerry/sockets':
-        specifier: workspace:*
-        version: link:../../shared/sockets
-      ws:
-        specifier: 'catalog:'
-        version: 8.23.0
-
-  packages/delivery/config:
-    dependencies:
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-      '@skerry/client':
-        specifier: workspace:*
-        version: link:../../store/client
-      '@skerry/protocol':
-        specifier: workspace:*
-        version: link:../../store/protocol
-    devDependencies:
-      zod:
-        specifier: 'catalog:'
-        version: 4.6.7
-
   packages/apps/console:
     dependencies:
       '@skerry/client':
@@ -321,6 +276,9 @@ importers:
       '@skerry/delivery':
         specifier: workspace:*
         version: link:../../delivery/delivery
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -353,6 +311,186 @@ importers:
         specifier: 'catalog:'
         version: 8.3.8(@types/node@20.19.43)(yaml@2.9.1)
 
+  packages/apps/server:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/consul':
+        specifier: workspace:*
+        version: link:../../store/consul
+      '@skerry/crdt':
+        specifier: workspace:*
+        version: link:../../store/crdt
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
+      '@skerry/etcd':
+        specifier: workspace:*
+        version: link:../../store/etcd
+      '@skerry/link-direct':
+        specifier: workspace:*
+        version: link:../../store/link-direct
+      '@skerry/link-nats':
+        specifier: workspace:*
+        version: link:../../store/link-nats
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../../store/protocol
+      '@skerry/replica':
+        specifier: workspace:*
+        version: link:../../store/replica
+      '@skerry/schemas':
+        specifier: workspace:*
+        version: link:../../delivery/schemas
+      '@skerry/sockets':
+        specifier: workspace:*
+        version: link:../../shared/sockets
+      '@skerry/storage-lmdb':
+        specifier: workspace:*
+        version: link:../../store/storage-lmdb
+      fastify:
+        specifier: 'catalog:'
+        version: 5.12.8
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
+      lossless-json:
+        specifier: 'catalog:'
+        version: 4.3.3
+      pino:
+        specifier: 'catalog:'
+        version: 10.4.0
+      prom-client:
+        specifier: 'catalog:'
+        version: 15.1.3
+      ws:
+        specifier: 'catalog:'
+        version: 8.23.0
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+
+  packages/delivery/config:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/client':
+        specifier: workspace:*
+        version: link:../../store/client
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../delivery-records
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../../store/protocol
+    devDependencies:
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+
+  packages/delivery/delivery:
+    dependencies:
+      '@noble/hashes':
+        specifier: 'catalog:'
+        version: 2.5.1
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/client':
+        specifier: workspace:*
+        version: link:../../store/client
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../delivery-records
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../../store/protocol
+      '@skerry/schemas':
+        specifier: workspace:*
+        version: link:../schemas
+      ignore:
+        specifier: 'catalog:'
+        version: 7.0.18
+
+  packages/delivery/delivery-records:
+    dependencies:
+      '@skerry/api':
+        specifier: workspace:*
+        version: link:../../store/api
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+
+  packages/delivery/schemas:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../delivery-records
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../../store/protocol
+      ajv:
+        specifier: 'catalog:'
+        version: 8.20.0
+      ajv-draft-04:
+        specifier: 'catalog:'
+        version: 1.0.0(ajv@8.20.0)
+      lossless-json:
+        specifier: 'catalog:'
+        version: 4.3.3
+      smol-toml:
+        specifier: 'catalog:'
+        version: 1.9.1
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+
+  packages/shared/base: {}
+
+  packages/shared/sockets:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../base
+      https-proxy-agent:
+        specifier: 'catalog:'
+        version: 9.1.1
+      ws:
+        specifier: 'catalog:'
+        version: 8.23.0
+
+  packages/store/api:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+
+  packages/store/client:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/crdt':
+        specifier: workspace:*
+        version: link:../crdt
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      '@skerry/sockets':
+        specifier: workspace:*
+        version: link:../../shared/sockets
+      ws:
+        specifier: 'catalog:'
+        version: 8.23.0
+
   packages/store/consul:
     dependencies:
       '@skerry/api':
@@ -361,6 +499,9 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../../shared/base
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
       '@skerry/sockets':
         specifier: workspace:*
         version: link:../../shared/sockets
@@ -377,27 +518,6 @@ importers:
         specifier: workspace:*
         version: link:../../shared/base
 
-  packages/delivery/delivery:
-    dependencies:
-      '@noble/hashes':
-        specifier: 'catalog:'
-        version: 2.5.1
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-      '@skerry/client':
-        specifier: workspace:*
-        version: link:../../store/client
-      '@skerry/protocol':
-        specifier: workspace:*
-        version: link:../../store/protocol
-      '@skerry/schemas':
-        specifier: workspace:*
-        version: link:../schemas
-      ignore:
-        specifier: 'catalog:'
-        version: 7.0.18
-
   packages/store/etcd:
     dependencies:
       '@skerry/api':
@@ -406,6 +526,9 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../../shared/base
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
       '@skerry/sockets':
         specifier: workspace:*
         version: link:../../shared/sockets
@@ -455,6 +578,9 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../../shared/base
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
       msgpackr:
         specifier: 'catalog:'
         version: 2.1.3
@@ -488,90 +614,33 @@ importers:
       '@skerry/crdt':
         specifier: workspace:*
         version: link:../crdt
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
       '@skerry/raft':
         specifier: workspace:*
         version: link:../raft
 
-  packages/delivery/schemas:
+  packages/store/storage-lmdb:
     dependencies:
       '@skerry/base':
         specifier: workspace:*
         version: link:../../shared/base
-      '@skerry/protocol':
-        specifier: workspace:*
-        version: link:../../store/protocol
-      ajv:
-        specifier: 'catalog:'
-        version: 8.20.0
-      ajv-draft-04:
-        specifier: 'catalog:'
-        version: 1.0.0(ajv@8.20.0)
-      lossless-json:
-        specifier: 'catalog:'
-        version: 4.3.3
-      smol-toml:
-        specifier: 'catalog:'
-        version: 1.9.1
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
-
-  packages/apps/server:
-    dependencies:
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-      '@skerry/consul':
-        specifier: workspace:*
-        version: link:../../store/consul
-      '@skerry/crdt':
-        specifier: workspace:*
-        version: link:../../store/crdt
-      '@skerry/etcd':
-        specifier: workspace:*
-        version: link:../../store/etcd
-      '@skerry/link-direct':
-        specifier: workspace:*
-        version: link:../../store/link-direct
-      '@skerry/link-nats':
-        specifier: workspace:*
-        version: link:../../store/link-nats
-      '@skerry/protocol':
-        specifier: workspace:*
-        version: link:../../store/protocol
       '@skerry/replica':
         specifier: workspace:*
-        version: link:../../store/replica
-      '@skerry/schemas':
+        version: link:../replica
+      fs-native-extensions:
+        specifier: 'catalog:'
+        version: 1.5.1
+      lmdb:
+        specifier: 'catalog:'
+        version: 3.5.6
+
+  packages/verification/checkers:
+    dependencies:
+      '@skerry/base':
         specifier: workspace:*
-        version: link:../../delivery/schemas
-      '@skerry/sockets':
-        specifier: workspace:*
-        version: link:../../shared/sockets
-      '@skerry/storage-lmdb':
-        specifier: workspace:*
-        version: link:../../store/storage-lmdb
-      fastify:
-        specifier: 'catalog:'
-        version: 5.12.8
-      jose:
-        specifier: 'catalog:'
-        version: 6.3.1
-      lossless-json:
-        specifier: 'catalog:'
-        version: 4.3.3
-      pino:
-        specifier: 'catalog:'
-        version: 10.4.0
-      prom-client:
-        specifier: 'catalog:'
-        version: 15.1.3
-      ws:
-        specifier: 'catalog:'
-        version: 8.23.0
-      zod:
-        specifier: 'catalog:'
-        version: 4.6.7
+        version: link:../../shared/base
 
   packages/verification/simulator:
     dependencies:
@@ -593,6 +662,9 @@ importers:
       '@skerry/delivery':
         specifier: workspace:*
         version: link:../../delivery/delivery
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -608,33 +680,6 @@ importers:
       '@skerry/server':
         specifier: workspace:*
         version: link:../../apps/server
-
-  packages/shared/sockets:
-    dependencies:
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../base
-      https-proxy-agent:
-        specifier: 'catalog:'
-        version: 9.1.1
-      ws:
-        specifier: 'catalog:'
-        version: 8.23.0
-
-  packages/store/storage-lmdb:
-    dependencies:
-      '@skerry/base':
-        specifier: workspace:*
-        version: link:../../shared/base
-      '@skerry/replica':
-        specifier: workspace:*
-        version: link:../replica
-      fs-native-extensions:
-        specifier: 'catalog:'
-        version: 1.5.1
-      lmdb:
-        specifier: 'catalog:'
-        version: 3.5.6
 
   test:
     devDependencies:
@@ -662,6 +707,9 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../packages/store/client
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../packages/delivery/delivery-records
       '@skerry/link-nats':
         specifier: workspace:*
         version: link:../packages/store/link-nats

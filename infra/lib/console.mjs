@@ -7,7 +7,18 @@ import { root, runTool } from './process.mjs';
 const folder = join(root, 'packages', 'apps', 'console');
 const stampFile = join(folder, 'dist', '.built-from');
 /** What the page is made of: itself, and the client with what that needs. */
-const sources = ['console', 'client', 'delivery', 'schemas', 'recipes', 'protocol', 'api', 'crdt', 'base'];
+const sources = [
+  'console',
+  'client',
+  'delivery',
+  'delivery-records',
+  'schemas',
+  'recipes',
+  'protocol',
+  'api',
+  'crdt',
+  'base',
+];
 
 /** Builds the console's page unless it is there and nothing that it is made of has changed; resolves to the exit code. */
 export async function buildConsole() {

@@ -5,7 +5,7 @@ import { findTestFiles } from './test-selection.mjs';
 /** @typedef {'virtual' | 'system' | 'check' | 'release' | 'soak' | 'compat'} Kind */
 
 /** The core is the packages without I/O. The `scenes` of `replica` simulate whole clusters, and are not unit tests. */
-const coreUnits = /^packages\/\w+\/(?:base|api|protocol|raft|crdt|replica)\/src\/(?!scenes\/)/;
+const coreUnits = /^packages\/\w+\/(?:base|api|delivery-records|protocol|raft|crdt|replica)\/src\/(?!scenes\/)/;
 
 export const readmeExamples = 'test/integration/readme.system.test.ts';
 

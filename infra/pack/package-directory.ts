@@ -1,7 +1,10 @@
-import { realpathSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The directory of `@skerry/NAME`. pnpm links each package of the workspace into the root, whatever its group. */
+/** The directory of `@skerry/NAME`, which is `packages/GROUP/NAME`. */
 export function packageDirectory(repository: string, name: string): string {
-  return realpathSync(join(repository, 'node_modules', '@skerry', name));
+  const packages = join(repository, 'packages');
+  const group = readdirSync(packages).find((each) => existsSync(join(packages, each, name, 'package.json')));
+  if (group === undefined) throw new Error(`no group in ${packages} has the package ${name}`);
+  return join(packages, group, name);
 }

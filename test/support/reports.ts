@@ -1,5 +1,6 @@
 import type { Client } from '@skerry/client';
-import { isInstanceReport, partitionOf, reportLeaseMsMax } from '@skerry/protocol';
+import { isInstanceReport, reportLeaseMsMax } from '@skerry/delivery-records';
+import { partitionOf } from '@skerry/protocol';
 
 /** The lease of each client in each partition. */
 const leases = new WeakMap<Client, Map<number, Promise<string>>>();

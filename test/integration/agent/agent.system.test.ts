@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { startAgent } from '../../support/harness/cli.ts';

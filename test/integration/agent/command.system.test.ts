@@ -1,6 +1,6 @@
 import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, test } from 'vitest';
 import { contentOrNull, systemDisk } from '../../../packages/apps/cli/src/agent/disk.ts';
 import { RecordFile } from '../../../packages/apps/cli/src/agent/stored-record.ts';

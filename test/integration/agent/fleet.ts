@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { readInstanceReport, rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import { readInstanceReport, rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { startAgent, startCli } from '../../support/harness/cli.ts';
 import type { Cluster } from '../../support/harness/cluster.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { cleanedUp, killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { startCli } from '../../support/harness/cli.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import { applyRepository, planRepository, readRepository, rolloutStatus } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
-import { deliveryPrefix } from '@skerry/protocol';
+import { deliveryPrefix } from '@skerry/delivery-records';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig, type Config } from '@skerry/config';
 import { rolloutStatus } from '@skerry/delivery';
-import { deliveryPrefix, recordsUnder } from '@skerry/protocol';
+import { deliveryPrefix, recordsUnder } from '@skerry/delivery-records';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import type { CommandResult } from '../../support/harness/cli.ts';

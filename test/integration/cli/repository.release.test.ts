@@ -1,5 +1,5 @@
 import { rolloutStatus } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { expect } from 'vitest';
 import { startCli } from '../../support/harness/cli.ts';
 import { outputOf, Program } from '../../support/harness/program.ts';

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { bindConfig } from '@skerry/config';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { plan, rolloutStatus, runRollout, startRollout, type Gate } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { patience, schema, Shop } from './rollout-shop.ts';
 
 /* Rollouts whose instances restart, keep stopping, join late or are too few for the stages. */

@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { runRollout } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ErrorNode } from '../errors/node.ts';

@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import { promoteRollout, startRollout } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { ciphertextPattern, sopsFile } from '../../../packages/apps/cli/src/testing/encrypted-files.ts';

@@ -1,6 +1,7 @@
 import { connect, type Client } from '@skerry/client';
 import { runRollout } from '@skerry/delivery';
-import { recordKey, rolloutKeys, type HttpSchemaBody } from '@skerry/protocol';
+import { recordKey, rolloutKeys } from '@skerry/delivery-records';
+import type { HttpSchemaBody } from '@skerry/protocol';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { DevProcess } from '../../support/harness/dev.ts';

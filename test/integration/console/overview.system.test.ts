@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { followOverview, readOverview, type PrefixOverview, type RolloutClient } from '@skerry/delivery';
-import { recordKey, rolloutKeys } from '@skerry/protocol';
+import { recordKey, rolloutKeys } from '@skerry/delivery-records';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { putRecords } from '../../support/reports.ts';
 import { ErrorNode } from '../errors/node.ts';

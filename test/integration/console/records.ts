@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import type { Commit } from '@skerry/delivery';
-import { recordKey, rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import { recordKey, rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
 import { encodeRecord } from '../../../packages/delivery/delivery/src/record.ts';
 import { putRecords } from '../../support/reports.ts';
 

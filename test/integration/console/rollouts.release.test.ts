@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Client } from '@skerry/client';
 import { apply, plan, promoteRollout, runRollout, startRollout, type Gate } from '@skerry/delivery';
-import { encodeIndexes, parseRecordKey, recordsUnder, rolloutKeys } from '@skerry/protocol';
+import { encodeIndexes, parseRecordKey, recordsUnder, rolloutKeys } from '@skerry/delivery-records';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { DevProcess } from '../../support/harness/dev.ts';

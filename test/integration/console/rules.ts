@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 import { inspect, takeScreenshot } from './browser.ts';

@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
-import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import { rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';

@@ -1,5 +1,5 @@
 import { connect } from '@skerry/client';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
 import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
 import { Program } from '../../support/harness/program.ts';

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { lock } from '@skerry/recipes';
 import { expect, onTestFinished, test } from 'vitest';
 import { killedAtEnd, temporaryDirectory } from '../../support/harness/cleanup.ts';

@@ -1,6 +1,6 @@
 import { connect, type Client, type Txn, type TxnAction, type TxnCompare } from '@skerry/client';
 import { plan, promoteRollout, startRollout } from '@skerry/delivery';
-import { changeRuleKey, rolloutKeys } from '@skerry/protocol';
+import { changeRuleKey, rolloutKeys } from '@skerry/delivery-records';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';

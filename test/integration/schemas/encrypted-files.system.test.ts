@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
-import { encodeSchemaRecord, rolloutKeys, schemaKeys } from '@skerry/protocol';
+import { encodeSchemaRecord, rolloutKeys, schemaKeys } from '@skerry/delivery-records';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { skerry } from '../../support/harness/in-process.ts';

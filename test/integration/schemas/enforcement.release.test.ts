@@ -1,4 +1,5 @@
-import { partitionOf, schemaKeys } from '@skerry/protocol';
+import { schemaKeys } from '@skerry/delivery-records';
+import { partitionOf } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { schemaPrefix } from '../../../packages/apps/server/src/access/records.ts';
 import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';

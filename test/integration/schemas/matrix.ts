@@ -1,5 +1,6 @@
 import { connect, type Client } from '@skerry/client';
-import { encodeSchemaRecord, schemaKeys, type EncryptionFormat } from '@skerry/protocol';
+import { encodeSchemaRecord, schemaKeys } from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 import { expect } from 'vitest';
 import type { Skerry } from '../../compat/lib/skerry.ts';
 import { skerry } from '../../support/harness/in-process.ts';

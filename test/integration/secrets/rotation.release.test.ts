@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { recordsUnder } from '@skerry/protocol';
+import { recordsUnder } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
 import { skerry } from '../../support/harness/in-process.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
-import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import { rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
 import { bindConfig, type StandardSchema } from '../../../packages/delivery/config/src/index.ts';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';

@@ -8,7 +8,7 @@ import {
   readSlotClaim,
   recordKey,
   rolloutKeys,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import { expect, test } from 'vitest';
 import { readJson } from './folders.ts';
 

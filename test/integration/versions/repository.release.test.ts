@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { recordKey } from '@skerry/protocol';
+import { recordKey } from '@skerry/delivery-records';
 import { describe, expect, test } from 'vitest';
 import { whyNoBuilds } from '../../support/harness/builds.ts';
 import { outputOf } from '../../support/harness/program.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { recordKey } from '@skerry/protocol';
+import { recordKey } from '@skerry/delivery-records';
 import { describe, expect, test } from 'vitest';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { outputOf } from '../../support/harness/program.ts';

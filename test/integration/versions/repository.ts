@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { deliveryPrefix } from '@skerry/protocol';
+import { deliveryPrefix } from '@skerry/delivery-records';
 import { binOf, thisVersion, type Release } from '../../support/harness/builds.ts';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';

@@ -1,6 +1,6 @@
 import { connect } from '@skerry/client';
 import { earlierVerdicts, plan, rolloutChanges, rolloutStatus } from '@skerry/delivery';
-import { recordKey } from '@skerry/protocol';
+import { recordKey } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
 import { endpointOf, startRegion } from '../../support/harness/in-process.ts';
 import { putRecords } from '../../support/reports.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
-import { deliveryPrefix, encodeSchemaRecord, recordKey, schemaKeys } from '@skerry/protocol';
+import { deliveryPrefix, encodeSchemaRecord, recordKey, schemaKeys } from '@skerry/delivery-records';
 import { expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/apps/server/src/testing/secure-region.ts';
 import { skerry } from '../../support/harness/in-process.ts';

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import type { RolloutStatus } from '@skerry/delivery';
-import { recordKey } from '@skerry/protocol';
+import { recordKey } from '@skerry/delivery-records';
 import { expect, onTestFinished } from 'vitest';
 import { binOf, checkoutOf, clientOf, thisVersion, type Release } from '../../support/harness/builds.ts';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';

@@ -296,7 +296,8 @@ async function report(error: unknown, terminal: Terminal): Promise<ExitCode> {
 
 /** Prints a `SkerryError` and returns its exit code. Errors that map to HTTP 404, 409 or 412 count as refusals. */
 async function reportTypedError(error: SkerryError, terminal: Terminal): Promise<ExitCode> {
-  const { errorEntry, isAdmitRefusal } = await import('@skerry/protocol');
+  const { errorEntry } = await import('@skerry/protocol');
+  const { isAdmitRefusal } = await import('@skerry/delivery-records');
   // The detail of a refusal by a schema or a rule is a whole sentence.
   const isViolation = isAdmitRefusal(error.code);
   terminal.err(`${visible(isViolation ? `${error.code}: ${error.detail}` : `skerry: ${error.message}`)}\n`);

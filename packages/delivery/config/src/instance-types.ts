@@ -1,5 +1,6 @@
 import type { Client, Runtime, SkerryError } from '@skerry/client';
-import type { EncryptionFormat, WaitReason } from '@skerry/protocol';
+import type { WaitReason } from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 import type { Decrypt } from './values/secrets.ts';
 
 /** The parts of a client that an instance uses. */

@@ -1,4 +1,4 @@
-import { schemaKeys, type PrefixSchema } from '@skerry/protocol';
+import { schemaKeys, type PrefixSchema } from '@skerry/delivery-records';
 import { expect, test } from 'vitest';
 import { apply, type ApplyOptions } from './apply.ts';
 import { plan } from './plan.ts';

@@ -1,4 +1,5 @@
-import { decryptedName, encryptionFormats, encryptionOf, equivalentNames } from '@skerry/protocol';
+import { decryptedName, encryptionOf, equivalentNames } from '@skerry/delivery-records';
+import { encryptionFormats } from '@skerry/protocol';
 import type { Decisions } from './change-set.ts';
 import type { Plan, PlanEntry, Problem } from './plan-types.ts';
 

@@ -1,5 +1,5 @@
 import { SkerryError, type Client, type ConsistencyOptions } from '@skerry/client';
-import { prefixesAbove, recordKey } from '@skerry/protocol';
+import { prefixesAbove, recordKey } from '@skerry/delivery-records';
 import { decodeRecord, lastApplyOf, type LastApply } from './record.ts';
 
 /** The last apply of a prefix. */

@@ -1,5 +1,6 @@
 import type { Violation } from '@skerry/client';
-import type { ChangeRule, EncryptionFormat, PrefixSchema } from '@skerry/protocol';
+import type { ChangeRule, PrefixSchema } from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 import type { ApplyRecord, Attribution } from './record.ts';
 
 /** The content of each file, by its path below the directory. The prefix and the path make the key. */

@@ -1,6 +1,7 @@
 import { utf8Length } from '@skerry/base';
 import { SkerryError, type CallOptions, type Violation } from '@skerry/client';
-import { isRecipeKey, validateEntriesMax, violationText, type ChangeRule, type PrefixSchema } from '@skerry/protocol';
+import type { ChangeRule, PrefixSchema } from '@skerry/delivery-records';
+import { isRecipeKey, validateEntriesMax, violationText } from '@skerry/protocol';
 import { compare } from './compare.ts';
 import { encryptionWarnings, plaintextIn, plaintextText, storedPlaintextText } from './encrypted/findings.ts';
 import { findPlainCopies } from './encrypted/plain-copies.ts';

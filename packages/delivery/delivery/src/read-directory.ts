@@ -1,5 +1,5 @@
 import { readProblem, utf8Decode } from '@skerry/base';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
 import { DeliveryError, tooManyFiles } from './errors.ts';
 import { nodeFs } from './node-modules.ts';
 import { recordEntryBytes } from './record.ts';

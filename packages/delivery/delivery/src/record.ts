@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { utf8Decode, utf8Encode, utf8Length } from '@skerry/base';
-import { prefixProblem, recordKey, valueHash, valueHashLength } from '@skerry/protocol';
+import { prefixProblem, recordKey, valueHash, valueHashLength } from '@skerry/delivery-records';
 import { DeliveryError } from './errors.ts';
 
 /** Who made a change, when and why. */

@@ -1,5 +1,5 @@
 import type { CallOptions } from '@skerry/client';
-import { isInForce, RuleMatcher, type ChangeRule } from '@skerry/protocol';
+import { isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
 import { DeliveryError } from './errors.ts';
 import type { Plan, PlanEntry, PlanRule } from './plan-types.ts';
 import { callOptionsOf, type Store } from './store.ts';

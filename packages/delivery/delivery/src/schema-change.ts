@@ -1,6 +1,6 @@
 import { equalBytes } from '@skerry/base';
 import type { CallOptions } from '@skerry/client';
-import { decodeSchemaRecord, encodeSchemaRecord, schemaKeys, type PrefixSchema } from '@skerry/protocol';
+import { decodeSchemaRecord, encodeSchemaRecord, schemaKeys, type PrefixSchema } from '@skerry/delivery-records';
 import { DeliveryError } from './errors.ts';
 import type { KeyChange, SchemaChange } from './plan-types.ts';
 import { inTime, type Store } from './store.ts';

@@ -1,5 +1,5 @@
 import type { CallOptions, Page, Response } from '@skerry/client';
-import { prefixesAbove, recordKey, recordsUnder } from '@skerry/protocol';
+import { prefixesAbove, recordKey, recordsUnder } from '@skerry/delivery-records';
 import type { Snapshot } from './compare.ts';
 import { DeliveryError } from './errors.ts';
 import type { Files, StoredValue } from './plan-types.ts';

@@ -1,6 +1,7 @@
 import { emptyBytes } from '@skerry/base';
 import type { CallOptions } from '@skerry/client';
-import { encryptionOf, type Validation } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
+import type { Validation } from '@skerry/protocol';
 import { encryptionProblem, type EncryptionProblem } from '@skerry/schemas/encrypted';
 import { plaintextIn } from './encrypted/findings.ts';
 import type { Store } from './store.ts';

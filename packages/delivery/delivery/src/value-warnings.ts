@@ -1,4 +1,5 @@
-import { encryptionOf, formatOfKey, type PlainFormat } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
+import { formatOfKey, type PlainFormat } from '@skerry/protocol';
 import { formatOfContent, portabilityWarnings, type ValueWarning } from '@skerry/schemas/portability';
 import type { Plan, Problem } from './plan-types.ts';
 import type { Target } from './repository/repository-types.ts';

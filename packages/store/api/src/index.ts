@@ -26,19 +26,8 @@ export * from './shared-lists.ts';
 export * from './lock-regions.ts';
 export * from './rollback.ts';
 export * from './validation.ts';
-export * from './encrypted-names.ts';
 export { skippingSchemas } from './skip-schemas.ts';
-export { KeyPatterns, patternProblem, prefixesOf } from './key-patterns.ts';
-export * from './change-rules.ts';
-export { RuleMatcher } from './rule-matcher.ts';
 export * from './bypass.ts';
-export * from './delivery-keys.ts';
-export * from './schema-records.ts';
-export * from './rollouts.ts';
-export * from './rollout-archive.ts';
-export * from './rollout-values.ts';
-export * from './rollout-effect.ts';
-export * from './rollout-presence.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {
   changeFields,

@@ -1,4 +1,5 @@
-import { encryptionFormats, type EncryptionFormat } from './encrypted-names.ts';
+export const encryptionFormats = ['age', 'sops'] as const;
+export type EncryptionFormat = (typeof encryptionFormats)[number];
 
 /**
  * How the value of a key with a schema is parsed. `age` and `sops` require an encrypted file, and cluster version 0.5. `dotenv` needs

@@ -4,10 +4,8 @@
  * `CallRunner`.
  */
 import type { NodeId, RegionId } from '@skerry/base';
+import type { ChangeRule, ChangeRuleInput, ChangeRuleName } from '@skerry/delivery-records';
 import type {
-  ChangeRule,
-  ChangeRuleInput,
-  ChangeRuleName,
   ClientLimits,
   HistoryStatus,
   LockRegionRule,

@@ -1,4 +1,5 @@
-import { errorEntry, isRuleRefusal, type ErrorCode } from '@skerry/api';
+import { isRuleRefusal } from '@skerry/delivery-records';
+import { errorEntry, type ErrorCode } from '@skerry/api';
 
 /** An error response. Consul sends the message as plain text, and clients match on its beginning. */
 export class ConsulError extends Error {

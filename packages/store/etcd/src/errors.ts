@@ -1,4 +1,5 @@
-import { errorEntry, isRuleRefusal, type Answer, type ErrorCode, type Outcome } from '@skerry/api';
+import { isRuleRefusal } from '@skerry/delivery-records';
+import { errorEntry, type Answer, type ErrorCode, type Outcome } from '@skerry/api';
 
 /** The gRPC status codes in use, each with the HTTP status that the JSON gateway gives it. */
 const statuses = {

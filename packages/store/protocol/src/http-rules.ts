@@ -1,4 +1,4 @@
-import type { ChangeRule, Freeze, Protection } from '@skerry/api';
+import type { ChangeRule, Freeze, Protection } from '@skerry/delivery-records';
 import { z } from 'zod';
 
 /* The HTTP bodies of protections and freezes. `changeRuleProblem` checks their limits. */

@@ -15,7 +15,7 @@ import {
   type History,
   type VersionRecord,
 } from '@skerry/checkers';
-import { parseRecordKey } from '@skerry/protocol';
+import { parseRecordKey } from '@skerry/delivery-records';
 import type { Answer, ConflictEntry, ListEntry } from '@skerry/replica';
 import { textOf } from './clients/caller.ts';
 import type { Arrival, Entry, Journal } from './clients/journal.ts';

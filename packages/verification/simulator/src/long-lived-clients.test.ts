@@ -1,7 +1,7 @@
 import { utf8Decode } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { bindConfig, followPrefix, type StandardSchema } from '@skerry/config';
-import { reportLeaseMs } from '@skerry/protocol';
+import { reportLeaseMs } from '@skerry/delivery-records';
 import { election, lock } from '@skerry/recipes';
 import { expect, test } from 'vitest';
 import { ScriptedCluster } from './testing/scripted-cluster.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Client } from '@skerry/client';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { lock, type Hold } from '@skerry/recipes';
 import type { Etcd3 } from 'etcd3';
 import { startAgent } from '../../../support/harness/cli.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Client } from '@skerry/client';
 import { apply, plan, runRollout, startRollout } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { lock } from '@skerry/recipes';
 import type { RegionNode } from '../../../support/harness/node.ts';
 import { until } from '../../../support/harness/until.ts';

@@ -1,4 +1,4 @@
-import { reportLeaseMs } from '@skerry/protocol';
+import { reportLeaseMs } from '@skerry/delivery-records';
 import type { Region } from '../../../support/harness/region.ts';
 import { pause } from '../../../support/harness/until.ts';
 import { report, type Report } from '../../lib/scenario.ts';

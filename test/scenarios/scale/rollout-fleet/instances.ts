@@ -1,7 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Client } from '@skerry/client';
-import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import { rolloutKeys, type InstanceReport } from '@skerry/delivery-records';
 import type { Region } from '../../../support/harness/region.ts';
 import { pause, until } from '../../../support/harness/until.ts';
 import { Tally } from '../fleet/workload.ts';

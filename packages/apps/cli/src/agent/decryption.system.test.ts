@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readEnvironment } from '@skerry/delivery';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
 import { Encrypter, Stanza } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';

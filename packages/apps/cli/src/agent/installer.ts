@@ -1,5 +1,5 @@
 import { clusterOfMemory, type FollowPrefixOptions, type InstanceStatus, type PrefixVersion } from '@skerry/config';
-import { decryptedName } from '@skerry/protocol';
+import { decryptedName } from '@skerry/delivery-records';
 import type { CommandOutput } from './command-output.ts';
 import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import type { PrefixVersion } from '@skerry/config';
-import { decryptedName } from '@skerry/protocol';
+import { decryptedName } from '@skerry/delivery-records';
 import { digestOf, type FileSet } from './file-set.ts';
 
 /** The stored values of a version and, if some are encrypted, the files that they become. */

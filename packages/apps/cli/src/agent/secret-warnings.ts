@@ -1,5 +1,5 @@
 import { encryptionWarnings, plaintextIn, plaintextText, recognize } from '@skerry/delivery';
-import { decryptedName, encryptionOf } from '@skerry/protocol';
+import { decryptedName, encryptionOf } from '@skerry/delivery-records';
 import { filesOf, type Content } from './recorded-secrets.ts';
 
 export interface WarningContext {

@@ -1,5 +1,5 @@
 import type { EncryptedValue } from '@skerry/config';
-import { sopsTypeOf } from '@skerry/protocol';
+import { sopsTypeOf } from '@skerry/delivery-records';
 import { CliError } from '../base/exit-code.ts';
 import { runFilter, runHook, type HookOptions, type OutputPolicy } from './hooks.ts';
 import { keysThatSopsMisses } from './identity-file.ts';

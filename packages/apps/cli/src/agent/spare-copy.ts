@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { ByteReader, ByteWriter, equalBytes } from '@skerry/base';
-import { decryptedName } from '@skerry/protocol';
+import { decryptedName } from '@skerry/delivery-records';
 import { contentOrNull, lstatOrNull, removeTree, type Disk } from './disk.ts';
 import { digestOf, type FileSet } from './file-set.ts';
 

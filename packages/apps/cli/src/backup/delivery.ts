@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import { encodeChangeRule, recordKey, schemaKeys, type ChangeRule } from '@skerry/protocol';
+import { encodeChangeRule, recordKey, schemaKeys, type ChangeRule } from '@skerry/delivery-records';
 import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, visible } from '../output/format.ts';

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { RegionId } from '@skerry/base';
-import { valueTypes, type ChangeRule, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
+import type { ChangeRule } from '@skerry/delivery-records';
+import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
 import { CliError } from '../base/exit-code.ts';
 import { decompressed } from '../files/decompress.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';

@@ -1,5 +1,5 @@
 import { coverText } from '@skerry/delivery';
-import { isInForce, isRuleRefusal, RuleMatcher, type ChangeRule } from '@skerry/protocol';
+import { isInForce, isRuleRefusal, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
 import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
 import type { Database } from '../cluster/database.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';

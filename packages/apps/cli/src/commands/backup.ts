@@ -1,4 +1,4 @@
-import type { ChangeRule } from '@skerry/protocol';
+import type { ChangeRule } from '@skerry/delivery-records';
 import { Command, Option } from 'commander';
 import { accessCounts, missingAccess, restoreAccess } from '../backup/access.ts';
 import {

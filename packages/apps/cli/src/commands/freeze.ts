@@ -1,5 +1,5 @@
 import { utcText } from '@skerry/delivery';
-import type { Freeze } from '@skerry/protocol';
+import type { Freeze } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { CliError } from '../base/exit-code.ts';
 import type { Terminal } from '../base/terminal.ts';

@@ -1,4 +1,4 @@
-import type { Protection } from '@skerry/protocol';
+import type { Protection } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { durationMsOf } from '../history/point.ts';
 import { durationText } from '../output/duration.ts';

@@ -1,5 +1,5 @@
 import type { Plan } from '@skerry/delivery';
-import { compareChangeRules, type ChangeRule } from '@skerry/protocol';
+import { compareChangeRules, type ChangeRule } from '@skerry/delivery-records';
 import { visible } from '../output/format.ts';
 import { ruleJson, ruleText } from '../output/rule-text.ts';
 import type { Markup } from '../report/markup.ts';

@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import { DeliveryError, excluding, findClashes, planDirectory as readAndPlan, type Plan } from '@skerry/delivery';
-import { prefixProblem } from '@skerry/protocol';
+import { prefixProblem } from '@skerry/delivery-records';
 import { InvalidArgumentError, type Command } from 'commander';
 import { CliError, exitCode } from '../base/exit-code.ts';
 import { excludeOption } from '../files/exclude.ts';

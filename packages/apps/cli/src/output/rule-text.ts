@@ -1,5 +1,5 @@
 import { utcText } from '@skerry/delivery';
-import { isInForce, type ChangeRule, type Freeze } from '@skerry/protocol';
+import { isInForce, type ChangeRule, type Freeze } from '@skerry/delivery-records';
 import { durationText } from './duration.ts';
 
 export function freezeState(freeze: Freeze, nowMs: number = Date.now()): 'scheduled' | 'active' | 'ended' {

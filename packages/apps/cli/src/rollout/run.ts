@@ -6,7 +6,7 @@ import {
   type RolloutOutcome,
   type RolloutProgress,
 } from '@skerry/delivery';
-import { isAdmitRefusal } from '@skerry/protocol';
+import { isAdmitRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { Spinner } from '../output/spinner.ts';

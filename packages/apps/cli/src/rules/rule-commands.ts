@@ -1,4 +1,4 @@
-import { changeRuleProblem, type ChangeRule, type RuleScope } from '@skerry/protocol';
+import { changeRuleProblem, type ChangeRule, type RuleScope } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { formatJson, formatTable, visible, type Column } from '../output/format.ts';

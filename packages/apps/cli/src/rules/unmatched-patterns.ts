@@ -1,4 +1,4 @@
-import { KeyPatterns, prefixesOf, type RuleScope } from '@skerry/protocol';
+import { KeyPatterns, prefixesOf, type RuleScope } from '@skerry/delivery-records';
 import { isTypedError } from '../base/exit-code.ts';
 import { visible } from '../output/format.ts';
 import type { Session } from '../session/command.ts';

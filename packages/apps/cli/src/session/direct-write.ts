@@ -1,4 +1,4 @@
-import { isRuleRefusal } from '@skerry/protocol';
+import { isRuleRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
 import type { Terminal } from '../base/terminal.ts';
 import { formatJson, visible } from '../output/format.ts';

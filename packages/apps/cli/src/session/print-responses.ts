@@ -1,4 +1,4 @@
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
 import { exitCode, type ExitCode } from '../base/exit-code.ts';
 import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from '../cluster/database.ts';
 import { difference } from '../output/difference.ts';

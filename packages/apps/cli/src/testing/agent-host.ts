@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PrefixVersion } from '@skerry/config';
-import { decryptedName } from '@skerry/protocol';
+import { decryptedName } from '@skerry/delivery-records';
 import { onTestFinished } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { CommandOutput } from '../agent/command-output.ts';

@@ -1,14 +1,8 @@
 import { once } from 'node:events';
 import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import {
-  changeRuleOf,
-  type ChangeRule,
-  type ChangeRuleInput,
-  type ChangeRuleName,
-  type Member,
-  type RegionStatus,
-} from '@skerry/protocol';
+import { changeRuleOf, type ChangeRule, type ChangeRuleInput, type ChangeRuleName } from '@skerry/delivery-records';
+import type { Member, RegionStatus } from '@skerry/protocol';
 import type { Hold } from '@skerry/recipes';
 import type {
   CallOptions,

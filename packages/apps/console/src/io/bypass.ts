@@ -1,5 +1,5 @@
 import { SkerryError, type BypassOptions } from '@skerry/client';
-import { isRuleRefusal } from '@skerry/protocol';
+import { isRuleRefusal } from '@skerry/delivery-records';
 import { Store } from './store.ts';
 
 export interface BypassRequest {

@@ -1,6 +1,6 @@
 import type { View } from '@skerry/client';
 import { encryptionNames, encryptionOfValues } from '@skerry/delivery';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { Store, useStore } from '../io/store.ts';

@@ -1,5 +1,6 @@
 import type { Client } from '@skerry/client';
-import { isInForce, prefixInterval, RuleMatcher, type ChangeRule } from '@skerry/protocol';
+import { isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import { prefixInterval } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { durationText, timeText } from '../model/text.ts';

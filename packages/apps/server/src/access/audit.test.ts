@@ -1,4 +1,4 @@
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, it } from 'vitest';
 import { capturingLog } from '../testing/logs.ts';
 import { Audit } from './audit.ts';

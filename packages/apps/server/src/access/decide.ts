@@ -1,5 +1,6 @@
 import { compareText } from '@skerry/base';
-import { bypassProblem, filterList, parseRecordKey, programAccesses, withoutRuleFields } from '@skerry/protocol';
+import { parseRecordKey } from '@skerry/delivery-records';
+import { bypassProblem, filterList, programAccesses, withoutRuleFields } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
 import { namesRecord } from './delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';

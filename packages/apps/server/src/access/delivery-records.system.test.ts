@@ -1,17 +1,14 @@
 import { regionId, utf8Encode } from '@skerry/base';
 import {
   deliveryPrefix,
-  detailsFeature,
-  partitionOf,
   recordKey,
   recordsUnder,
   reportBytesMax,
   reportLeaseMsMax,
   rolloutKeys,
-  ticketText,
-  type Answer,
   type InstanceReport,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import { detailsFeature, partitionOf, ticketText, type Answer } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';

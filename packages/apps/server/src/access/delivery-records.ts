@@ -1,4 +1,11 @@
-import { deliveryPrefix, parseRecordKey, prefixesAbove, recordKey, recordsUnder, rolloutKeys } from '@skerry/protocol';
+import {
+  deliveryPrefix,
+  parseRecordKey,
+  prefixesAbove,
+  recordKey,
+  recordsUnder,
+  rolloutKeys,
+} from '@skerry/delivery-records';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import { reportProblem } from './reports.ts';
 import type { Rights } from './rights.ts';

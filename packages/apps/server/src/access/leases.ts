@@ -1,5 +1,6 @@
 import { withoutNested } from '@skerry/base';
-import { allSteps, leasesPerRequestMax, noKey, recordsUnder, type ProgramStep } from '@skerry/protocol';
+import { recordsUnder } from '@skerry/delivery-records';
+import { allSteps, leasesPerRequestMax, noKey, type ProgramStep } from '@skerry/protocol';
 import {
   isForeignLease,
   leaseKeysIn,

@@ -1,4 +1,4 @@
-import { deliveryPrefix, holdsValues, recordKinds, recordsUnder } from '@skerry/protocol';
+import { deliveryPrefix, holdsValues, recordKinds, recordsUnder } from '@skerry/delivery-records';
 import type { ClientRequest } from '@skerry/replica';
 
 type Operation = ClientRequest['operation'];

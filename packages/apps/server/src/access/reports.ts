@@ -7,8 +7,8 @@ import {
   reportBytesMax,
   reportLeaseMs,
   reportLeaseMsMax,
-  type TxnOperation,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import type { TxnOperation } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import type { Rights } from './rights.ts';
 import { branchesOf } from './schema-changes.ts';

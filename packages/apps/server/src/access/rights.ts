@@ -1,15 +1,6 @@
 import { compareText, withoutNested } from '@skerry/base';
-import {
-  deliveryPrefix,
-  isEmptyInterval,
-  isSystemKey,
-  prefixEnd,
-  prefixesOf,
-  recordKinds,
-  recordsUnder,
-  systemPrefix,
-  type KeyInterval,
-} from '@skerry/protocol';
+import { deliveryPrefix, prefixesOf, recordKinds, recordsUnder } from '@skerry/delivery-records';
+import { isEmptyInterval, isSystemKey, prefixEnd, systemPrefix, type KeyInterval } from '@skerry/protocol';
 
 /**
  * The actions that a rule can allow. `operate` is administration (members, regions, leadership, access rules), and its

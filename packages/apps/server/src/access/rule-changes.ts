@@ -4,7 +4,7 @@ import {
   encodeChangeRule,
   isChangeRuleKey,
   parseChangeRuleKey,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Rights } from './rights.ts';
 

@@ -4,8 +4,8 @@ import {
   recordsUnder,
   schemaKeys,
   type SchemaKeys,
-  type TxnOperation,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import type { TxnOperation } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 
 /* How a request changes the schema records of prefixes. Only a set, a delete and a transaction can name a record. */

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { changeRulesIn, changeRulesPrefix, parseRecordKey, recordsUnder } from '@skerry/protocol';
+import { changeRulesIn, changeRulesPrefix, parseRecordKey, recordsUnder } from '@skerry/delivery-records';
 import {
   storedConflicts,
   storedEntries,

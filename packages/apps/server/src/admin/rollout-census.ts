@@ -13,7 +13,7 @@ import {
   servingRegion,
   supersededProcesses,
   type InstanceReport,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import type { Answer, ClientRequest, ListEntry, RegionStatus } from '@skerry/replica';
 
 /* Counts the instances and open rollouts of every prefix. It only reads. */

@@ -1,4 +1,5 @@
-import { changeRulesPrefix, type ListEntry } from '@skerry/protocol';
+import { changeRulesPrefix } from '@skerry/delivery-records';
+import type { ListEntry } from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import type { RuleTable } from './rule-table.ts';
 

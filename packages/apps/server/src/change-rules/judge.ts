@@ -1,4 +1,5 @@
-import { rolloutKeys, type ChangeRule, type Compare, type KeyInterval, type Protection } from '@skerry/protocol';
+import { rolloutKeys, type ChangeRule, type Protection } from '@skerry/delivery-records';
+import type { Compare, KeyInterval } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import { changesOfStart, checkPromotion, malformed } from './promotion.ts';
 import type { RecordReader } from './record-reader.ts';

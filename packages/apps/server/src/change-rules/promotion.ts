@@ -5,10 +5,9 @@ import {
   rolloutKeys,
   timeOfVersion,
   type CandidateChange,
-  type Compare,
   type Protection,
-  type TxnOperation,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import type { Compare, TxnOperation } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import { bytesOfChange } from '../schemas/candidate-values.ts';
 import type { RecordReader, Stored } from './record-reader.ts';

@@ -1,4 +1,5 @@
-import type { Freeze, KeyInterval, Protection } from '@skerry/protocol';
+import type { Freeze, Protection } from '@skerry/delivery-records';
+import type { KeyInterval } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 
 export type ErrorAnswer = Extract<Answer, { kind: 'error' }>;

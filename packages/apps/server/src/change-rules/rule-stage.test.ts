@@ -1,12 +1,6 @@
 import { clientId, regionId, utf8Encode } from '@skerry/base';
-import {
-  changeRuleKey,
-  encodeChangeRule,
-  rolloutKeys,
-  type ChangeRuleInput,
-  type Compare,
-  type RequestMessage,
-} from '@skerry/protocol';
+import { changeRuleKey, encodeChangeRule, rolloutKeys, type ChangeRuleInput } from '@skerry/delivery-records';
+import type { Compare, RequestMessage } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { anyone } from '../access/table.ts';

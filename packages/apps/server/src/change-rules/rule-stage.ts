@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import { changeRuleLimits, changeRulesPrefix, isRuleRefusal } from '@skerry/protocol';
+import { changeRuleLimits, changeRulesPrefix, isRuleRefusal } from '@skerry/delivery-records';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import { keysNamedBy } from '../access/decide.ts';
 import { refusalOfWrite, type RetryContext } from '../access/retry-refusal.ts';

@@ -1,5 +1,6 @@
 import { equalBytes } from '@skerry/base';
-import { changeRulesIn, isInForce, RuleMatcher, type ChangeRule, type KeyInterval } from '@skerry/protocol';
+import { changeRulesIn, isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import type { KeyInterval } from '@skerry/protocol';
 import type { RuleChange } from '../access/records.ts';
 
 /** The protections and freezes that a node knows. */

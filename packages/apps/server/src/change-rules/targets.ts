@@ -1,13 +1,5 @@
-import {
-  deliveryPrefix,
-  isSystemKey,
-  parseRecordKey,
-  prefixInterval,
-  programAccesses,
-  rolloutKeys,
-  type KeyInterval,
-  type TxnOperation,
-} from '@skerry/protocol';
+import { deliveryPrefix, parseRecordKey, rolloutKeys } from '@skerry/delivery-records';
+import { isSystemKey, prefixInterval, programAccesses, type KeyInterval, type TxnOperation } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import { noRights } from '../access/rights.ts';
 import type { Caller } from '../access/table.ts';

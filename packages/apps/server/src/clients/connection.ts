@@ -1,10 +1,10 @@
+import { isRuleRefusal } from '@skerry/delivery-records';
 import {
   decodeClientFrame,
   detailsFeature,
   indirectFeature,
   isPacingMessage,
   isRenewal,
-  isRuleRefusal,
   knowsAddedFields,
   knowsLaterTypes,
   PacedReceiver,

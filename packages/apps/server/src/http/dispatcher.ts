@@ -1,9 +1,9 @@
 import type { RegionId } from '@skerry/base';
+import { isAdmitRefusal } from '@skerry/delivery-records';
 import {
   acknowledgement,
   bypassing,
   bypassProblem,
-  isAdmitRefusal,
   partitionOf,
   skippingSchemas,
   ticketText,

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { utf8Decode } from '@skerry/base';
-import { httpLeaseBodySchema, isAdmitRefusal, leaseHandlePattern, type HttpLeaseResponse } from '@skerry/protocol';
+import { isAdmitRefusal } from '@skerry/delivery-records';
+import { httpLeaseBodySchema, leaseHandlePattern, type HttpLeaseResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../config/limits.ts';

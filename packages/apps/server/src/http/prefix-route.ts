@@ -1,4 +1,5 @@
-import { isRuleRefusal, type HttpDeletedResponse } from '@skerry/protocol';
+import { isRuleRefusal } from '@skerry/delivery-records';
+import type { HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { countdown } from '../runtime/countdown.ts';

@@ -4,12 +4,10 @@ import {
   changeRulesIn,
   changeRulesPrefix,
   encodeChangeRule,
-  httpFreezeBodySchema,
-  httpProtectionBodySchema,
   type ChangeRule,
   type ChangeRuleInput,
-  type HttpRulesResponse,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import { httpFreezeBodySchema, httpProtectionBodySchema, type HttpRulesResponse } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { RuleWrite } from '../access/rule-changes.ts';

@@ -1,10 +1,9 @@
 import { assertPresent, utf8Encode, withoutNested } from '@skerry/base';
+import { patternProblem, prefixesOf } from '@skerry/delivery-records';
 import {
   httpSchemaBodySchema,
   isEncryptionFormat,
   jsonSchemaConflict,
-  patternProblem,
-  prefixesOf,
   violationText,
   type HttpSchemaResponse,
   type HttpSchemasResponse,
@@ -14,6 +13,7 @@ import {
   type HttpViolationsResponse,
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { childOf, exactJson, ParseError, parseJson } from '@skerry/schemas';
 import { auditRoutes } from './audit-routes.ts';
 import { requireOperate, rightsOf, setCaller } from './callers.ts';
 import { needsFinalization } from '../access/guard.ts';
@@ -21,7 +21,6 @@ import type { NodeAccess } from '../policies/node-access.ts';
 import { schemaPrefix } from '../access/records.ts';
 import { type Rights } from '../access/rights.ts';
 import { pollUntil } from '../runtime/poll.ts';
-import { childOf, exactJson, ParseError, parseJson } from '@skerry/schemas';
 import { inForceMsMax, SchemaTable } from '../schemas/schema-table.ts';
 import type { Schema } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';

@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import { schemaKeys } from '@skerry/protocol';
+import { schemaKeys } from '@skerry/delivery-records';
 import type { WatchPage } from '@skerry/replica';
 import { expect, it } from 'vitest';
 import { OpenRequests } from '../requests/requests.ts';

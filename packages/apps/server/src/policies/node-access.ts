@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isJwt } from '@skerry/base';
-import { isChangeRuleKey, type LoginOptions } from '@skerry/protocol';
+import { isChangeRuleKey } from '@skerry/delivery-records';
+import type { LoginOptions } from '@skerry/protocol';
 import { unversionedRelease, type Release, type Replica, type Storage } from '@skerry/replica';
 import type { ProxySettings } from '@skerry/sockets';
 import type { Logger } from 'pino';

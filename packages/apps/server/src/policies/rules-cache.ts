@@ -1,4 +1,4 @@
-import { schemaKeys } from '@skerry/protocol';
+import { schemaKeys } from '@skerry/delivery-records';
 import type { Storage, StorageWrite } from '@skerry/replica';
 import { schemaRecordsPrefix } from '../access/schema-changes.ts';
 import { prefixOfCurrent } from '../schemas/prefix-schemas.ts';

@@ -12,11 +12,10 @@ import {
   rolloutKeys,
   valueHash,
   type ArchivedChange,
-  type Compare,
   type RolloutAbort,
   type RolloutKeys,
-  type TxnOperation,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import type { Compare, TxnOperation } from '@skerry/protocol';
 import { z } from 'zod';
 import { parseJson } from '../access/records.ts';
 import { bytesOfChange } from '../schemas/candidate-values.ts';

@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import { deliveryPrefix, recordKey, rolloutKeys } from '@skerry/protocol';
+import { deliveryPrefix, recordKey, rolloutKeys } from '@skerry/delivery-records';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpRegion } from '../testing/http-region.ts';
 import { bootstrapToken, setOf, type TokenClient } from '../testing/secure-region.ts';

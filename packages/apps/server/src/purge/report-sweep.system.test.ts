@@ -1,4 +1,4 @@
-import { recordsUnder, reportLeaseMsMax, rolloutKeys } from '@skerry/protocol';
+import { recordsUnder, reportLeaseMsMax, rolloutKeys } from '@skerry/delivery-records';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { OpenRequests } from '../requests/requests.ts';
 import { HttpRegion } from '../testing/http-region.ts';

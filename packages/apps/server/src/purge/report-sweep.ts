@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isLeasedReport, parseRecordKey, recordsUnder, reportLeaseMsMax } from '@skerry/protocol';
+import { isLeasedReport, parseRecordKey, recordsUnder, reportLeaseMsMax } from '@skerry/delivery-records';
 import type { Logger } from 'pino';
 import type { ReplicaLike } from '../loop/replica-like.ts';
 import { RecordStore, type RecordStoreOptions } from './record-store.ts';

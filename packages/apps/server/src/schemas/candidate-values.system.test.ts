@@ -1,5 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import { deliveryPrefix, recordsUnder, rolloutKeys } from '@skerry/protocol';
+import { deliveryPrefix, recordsUnder, rolloutKeys } from '@skerry/delivery-records';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HttpRegion } from '../testing/http-region.ts';
 import { bootstrapToken, outcomeOf, setOf, type TokenClient } from '../testing/secure-region.ts';

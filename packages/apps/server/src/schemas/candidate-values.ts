@@ -1,4 +1,4 @@
-import { parseRecordKey, readArchivedChanges, type CandidateChange } from '@skerry/protocol';
+import { parseRecordKey, readArchivedChanges, type CandidateChange } from '@skerry/delivery-records';
 import type { KeyedValue } from './schemas.ts';
 
 /** The prefix of the rollout whose start record has this key, or null for any other key. */

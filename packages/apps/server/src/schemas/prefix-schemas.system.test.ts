@@ -6,8 +6,8 @@ import {
   rolloutKeys,
   schemaKeys,
   type PrefixSchema,
-  type TxnOperation,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import type { TxnOperation } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HttpRegion } from '../testing/http-region.ts';
 import { bootstrapToken, outcomeOf, setOf, type TokenClient } from '../testing/secure-region.ts';

@@ -5,9 +5,9 @@ import {
   KeyPatterns,
   parseRecordKey,
   prefixSchemaName,
-  type EncryptionFormat,
   type SchemaRecord,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 import { schemaRecordsPrefix } from '../access/schema-changes.ts';
 import type { Schema } from './schema.ts';
 

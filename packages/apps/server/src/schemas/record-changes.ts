@@ -1,11 +1,5 @@
-import {
-  decodeSchemaRecord,
-  jsonSchemaConflict,
-  patternProblem,
-  schemaRecordLimits,
-  type SchemaRecord,
-  type TxnOperation,
-} from '@skerry/protocol';
+import { decodeSchemaRecord, patternProblem, schemaRecordLimits, type SchemaRecord } from '@skerry/delivery-records';
+import { jsonSchemaConflict, type TxnOperation } from '@skerry/protocol';
 import { isChange, placeOf, type RecordPlace } from '../access/schema-changes.ts';
 
 /** A well-formed change. A null record deletes the key. */

@@ -1,5 +1,6 @@
 import { clientId, regionId, utf8Decode, utf8Encode } from '@skerry/base';
-import { encodeSchemaRecord, schemaKeys, type RequestMessage } from '@skerry/protocol';
+import { encodeSchemaRecord, schemaKeys } from '@skerry/delivery-records';
+import type { RequestMessage } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
 import { describe, expect, it, vi } from 'vitest';
 import { schemaPrefix } from '../access/records.ts';

@@ -1,8 +1,7 @@
 import type { RegionId } from '@skerry/base';
+import { candidateLimits, prefixSchemaName } from '@skerry/delivery-records';
 import {
   allSteps,
-  candidateLimits,
-  prefixSchemaName,
   validateEntriesMax,
   violationText,
   type TxnOperation,

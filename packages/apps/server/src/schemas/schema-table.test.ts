@@ -1,5 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import { encodeSchemaRecord, KeyPatterns, schemaKeys } from '@skerry/protocol';
+import { encodeSchemaRecord, KeyPatterns, schemaKeys } from '@skerry/delivery-records';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { schemaPrefix, type RuleChange } from '../access/records.ts';
 import { SchemaTable } from './schema-table.ts';

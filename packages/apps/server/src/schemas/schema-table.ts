@@ -1,5 +1,6 @@
 import { compareText, equalBytes } from '@skerry/base';
-import { KeyPatterns, prefixesAbove, valueFormats } from '@skerry/protocol';
+import { KeyPatterns, prefixesAbove } from '@skerry/delivery-records';
+import { valueFormats } from '@skerry/protocol';
 import { z } from 'zod';
 import { parseJson, schemaPrefix, type RuleChange } from '../access/records.ts';
 import { byName, prefixOfCurrent, PrefixSchemas } from './prefix-schemas.ts';

@@ -1,5 +1,5 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import { noticeLeaseMs, readStopNotice, timeOfVersion, type StopNotice } from '@skerry/protocol';
+import { noticeLeaseMs, readStopNotice, timeOfVersion, type StopNotice } from '@skerry/delivery-records';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { bindConfig } from '../binding/config.ts';

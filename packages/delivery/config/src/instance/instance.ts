@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { utf8Length } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
-import { prefixProblem, rolloutKeys, type RolloutKeys } from '@skerry/protocol';
+import { prefixProblem, rolloutKeys, type RolloutKeys } from '@skerry/delivery-records';
 import { Bake } from '../state/bake.ts';
 import { Candidates } from '../values/candidates.ts';
 import { DamageWatch } from '../state/damage-watch.ts';

@@ -1,6 +1,6 @@
 import { compareText } from '@skerry/base';
 import type { Client } from '@skerry/client';
-import { readInstanceFailure, readRollCall, readRolloutStart, type RolloutKeys } from '@skerry/protocol';
+import { readInstanceFailure, readRollCall, readRolloutStart, type RolloutKeys } from '@skerry/delivery-records';
 import type { RolloutView } from '../values/candidates.ts';
 import { plainFeed } from '../values/feed.ts';
 import { StoreState, type Entry } from '../values/store-state.ts';

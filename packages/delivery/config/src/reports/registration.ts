@@ -7,7 +7,7 @@ import {
   timeOfVersion,
   type InstanceReport,
   type RolloutKeys,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import type { Candidates } from '../values/candidates.ts';
 import { farewellMs, revokeWithin, storeNotice } from './farewell.ts';
 import type { InstanceClient } from '../instance-types.ts';

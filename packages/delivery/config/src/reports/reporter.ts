@@ -1,5 +1,5 @@
 import { randomFloat } from '@skerry/base';
-import type { InstanceFailure } from '@skerry/protocol';
+import type { InstanceFailure } from '@skerry/delivery-records';
 import { farewellMs } from './farewell.ts';
 import type { InstanceClient } from '../instance-types.ts';
 import { Registration, type Lineage, type Registrant } from './registration.ts';

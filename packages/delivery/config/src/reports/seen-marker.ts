@@ -1,6 +1,6 @@
 import { randomFloat } from '@skerry/base';
 import type { Client, Runtime } from '@skerry/client';
-import { reportLeaseMs, type RolloutKeys } from '@skerry/protocol';
+import { reportLeaseMs, type RolloutKeys } from '@skerry/delivery-records';
 import { passed } from '../timing.ts';
 
 export interface Sighting {

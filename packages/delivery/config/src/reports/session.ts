@@ -1,5 +1,5 @@
 import { SkerryError, type Entry, type Lease, type RegionCount, type Runtime } from '@skerry/client';
-import { reportLeaseMs } from '@skerry/protocol';
+import { reportLeaseMs } from '@skerry/delivery-records';
 import { plainFeed } from '../values/feed.ts';
 import type { InstanceClient } from '../instance-types.ts';
 

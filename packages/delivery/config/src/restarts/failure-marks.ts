@@ -1,5 +1,5 @@
 import type { Runtime } from '@skerry/client';
-import { readFailureMark, type FailureMark, type RolloutKeys } from '@skerry/protocol';
+import { readFailureMark, type FailureMark, type RolloutKeys } from '@skerry/delivery-records';
 import type { Attempt, Leased, LeasedRecords } from '../reports/leased-records.ts';
 import type { Listing, Session } from '../reports/session.ts';
 import type { Refusal } from '../state/start.ts';

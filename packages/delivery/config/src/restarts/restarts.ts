@@ -1,5 +1,5 @@
 import type { Runtime } from '@skerry/client';
-import type { RolloutKeys, WaitReason } from '@skerry/protocol';
+import type { RolloutKeys, WaitReason } from '@skerry/delivery-records';
 import { admissionOf, avoidedDigest, isUp } from './admission.ts';
 import { FailureMarks } from './failure-marks.ts';
 import type { Health } from '../state/health.ts';

@@ -1,6 +1,6 @@
 import { randomFloat } from '@skerry/base';
 import { SkerryError, type RegionCount, type Runtime } from '@skerry/client';
-import { readSlotClaim, type RolloutKeys, type SlotClaim } from '@skerry/protocol';
+import { readSlotClaim, type RolloutKeys, type SlotClaim } from '@skerry/delivery-records';
 import { latestMark } from './failure-marks.ts';
 import type { Leased, LeasedRecords } from '../reports/leased-records.ts';
 import { tryBackoffMs, type Budget } from '../state/restart-limits.ts';

@@ -1,4 +1,4 @@
-import type { FailureMark, InstanceReport, WaitReason } from '@skerry/protocol';
+import type { FailureMark, InstanceReport, WaitReason } from '@skerry/delivery-records';
 import type { Bake } from './bake.ts';
 import type { InstanceStatus } from '../instance-types.ts';
 import type { Refusal, Start } from './start.ts';

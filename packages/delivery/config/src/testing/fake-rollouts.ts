@@ -5,7 +5,7 @@ import {
   type InstanceFailure,
   type InstanceReport,
   type RolloutKeys,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import { vi } from 'vitest';
 import { FakeCluster } from './fake-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { compareText } from '@skerry/base';
-import { effectiveChanges, encodeIndexes, reportLeaseMs, type RolloutStart } from '@skerry/protocol';
+import { effectiveChanges, encodeIndexes, reportLeaseMs, type RolloutStart } from '@skerry/delivery-records';
 import { readsOf, type Layered } from './stored-versions.ts';
 import type { LayerState } from './store-state.ts';
 import type { Effect, Overrides } from './version.ts';

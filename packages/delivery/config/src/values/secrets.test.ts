@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import { effectiveChanges } from '@skerry/protocol';
+import { effectiveChanges } from '@skerry/delivery-records';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';

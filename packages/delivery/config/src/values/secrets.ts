@@ -1,5 +1,6 @@
 import { equalBytes, utf8Encode } from '@skerry/base';
-import { decryptedName, encryptionOf, type EncryptionFormat } from '@skerry/protocol';
+import { decryptedName, encryptionOf } from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 import type { Raw } from './entries.ts';
 import { messageOf } from '../source.ts';
 

@@ -1,4 +1,4 @@
-import type { InstanceReport } from '@skerry/protocol';
+import type { InstanceReport } from '@skerry/delivery-records';
 import type { Feed, FeedBatch } from './feed.ts';
 import { keyVersionOf } from './key-version.ts';
 import { encodeMemory, type Memory } from './memory.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { decryptedName } from '@skerry/protocol';
+import { decryptedName } from '@skerry/delivery-records';
 import type { Raw } from './entries.ts';
 
 /** The changes of a candidate that take effect after an instance's layers. */

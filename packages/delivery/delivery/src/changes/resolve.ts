@@ -1,4 +1,4 @@
-import { timeOfVersion } from '@skerry/protocol';
+import { timeOfVersion } from '@skerry/delivery-records';
 import type { RolloutCallOptions } from '../rollout/records/store.ts';
 import { gapLine, type ChangeLine } from './lines.ts';
 import { historyOffLine, historyStartMs, withRestarts, writesOf } from './read-history.ts';

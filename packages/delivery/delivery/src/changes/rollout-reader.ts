@@ -1,6 +1,6 @@
 import { compareText, utf8Encode } from '@skerry/base';
 import { SkerryError, type Page } from '@skerry/client';
-import { parseRecordKey, prefixesAbove, recordKey, recordsUnder, timeOfVersion } from '@skerry/protocol';
+import { parseRecordKey, prefixesAbove, recordKey, recordsUnder, timeOfVersion } from '@skerry/delivery-records';
 import { hashOf } from '../record.ts';
 import {
   controllerKeys,

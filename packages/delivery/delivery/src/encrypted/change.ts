@@ -1,4 +1,5 @@
-import { sopsTypeOf, type EncryptionFormat } from '@skerry/protocol';
+import { sopsTypeOf } from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 import { describeSops, encryptionProblem } from '@skerry/schemas/encrypted';
 import { encryptionOfValues } from './names.ts';
 

@@ -1,4 +1,4 @@
-import { encryptionOf, sopsTypeOf, type SopsType } from '@skerry/protocol';
+import { encryptionOf, sopsTypeOf, type SopsType } from '@skerry/delivery-records';
 import { recognizeEncrypted, type EncryptionProblem, type Recognized } from '@skerry/schemas/encrypted';
 import { encryptionNames } from './names.ts';
 

@@ -1,4 +1,5 @@
-import { isEncryptionFormat, KeyPatterns, type EncryptionFormat, type PrefixSchema } from '@skerry/protocol';
+import { KeyPatterns, type PrefixSchema } from '@skerry/delivery-records';
+import { isEncryptionFormat, type EncryptionFormat } from '@skerry/protocol';
 import type { Plan } from '../plan-types.ts';
 import { plaintextIn } from './findings.ts';
 import { encryptionOfValues, plainTwinsOf } from './names.ts';

@@ -1,4 +1,5 @@
-import { decryptedName, encryptionOf, type EncryptionFormat } from '@skerry/protocol';
+import { decryptedName, encryptionOf } from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 
 /* The console loads this module at its start, so it must not import a parser. */
 

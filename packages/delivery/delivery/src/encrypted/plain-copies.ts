@@ -1,4 +1,4 @@
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
 import type { Files, Plan } from '../plan-types.ts';
 import { recognize } from './findings.ts';
 

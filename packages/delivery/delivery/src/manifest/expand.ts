@@ -1,5 +1,5 @@
 import { compareText } from '@skerry/base';
-import { prefixesAbove, prefixProblem } from '@skerry/protocol';
+import { prefixesAbove, prefixProblem } from '@skerry/delivery-records';
 import { bindVariables, canBind, checkDirectories } from './bindings.ts';
 import type { Checkout } from './checkout.ts';
 import type { EntrySection, Manifest, SharedSection } from './manifest-types.ts';

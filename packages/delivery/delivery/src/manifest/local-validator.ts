@@ -1,4 +1,5 @@
-import { sopsTypeOf, type ValueFormat, type Violation } from '@skerry/protocol';
+import { sopsTypeOf } from '@skerry/delivery-records';
+import type { ValueFormat, Violation } from '@skerry/protocol';
 import { tellingExtensionOf, JobRunner, runWithin, type JobValue, type TimeLimits } from '@skerry/schemas';
 import { nodeCrypto } from '../node-modules.ts';
 

@@ -1,5 +1,5 @@
 import { isWellFormed, parseQuantity } from '@skerry/base';
-import { patternProblem } from '@skerry/protocol';
+import { patternProblem } from '@skerry/delivery-records';
 import { alternatives, isRecord, quoted } from '@skerry/schemas';
 import { parseAmount, parseStage, type Amount, type Stage } from '../rollout/records/settings.ts';
 import type { Place } from './mistakes.ts';

@@ -1,4 +1,4 @@
-import { KeyPatterns } from '@skerry/protocol';
+import { KeyPatterns } from '@skerry/delivery-records';
 import { runWithin } from '@skerry/schemas';
 import { excluding } from '../exclude.ts';
 import type { Mistakes } from './mistakes.ts';

@@ -1,4 +1,4 @@
-import { decryptedName, prefixesAbove } from '@skerry/protocol';
+import { decryptedName, prefixesAbove } from '@skerry/delivery-records';
 import { tooManyFiles } from '../errors.ts';
 import type { Problem } from '../plan-types.ts';
 import { encodingProblem, isUsableWithoutBytes, readContent, type Content } from '../read-directory.ts';

@@ -2,14 +2,11 @@ import { compareText, readProblem, readText } from '@skerry/base';
 import {
   encodeSchemaRecord,
   encryptionOf,
-  formatOfKey,
-  isEncryptionFormat,
-  jsonSchemaConflict,
   patternProblem,
   prefixSchemaName,
   schemaRecordLimits,
-  type PlainFormat,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
+import { formatOfKey, isEncryptionFormat, jsonSchemaConflict, type PlainFormat } from '@skerry/protocol';
 import { quoted } from '@skerry/schemas';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Target, TargetSchema } from '../repository/repository-types.ts';

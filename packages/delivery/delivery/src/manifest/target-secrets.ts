@@ -1,4 +1,5 @@
-import { decryptedName, encryptionOf, equivalentNames, encryptionFormats } from '@skerry/protocol';
+import { decryptedName, encryptionOf, equivalentNames } from '@skerry/delivery-records';
+import { encryptionFormats } from '@skerry/protocol';
 import { plaintextIn } from '../encrypted/findings.ts';
 import type { Problem } from '../plan-types.ts';
 import type { Target } from '../repository/repository-types.ts';

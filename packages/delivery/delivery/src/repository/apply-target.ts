@@ -1,5 +1,5 @@
 import { SkerryError } from '@skerry/client';
-import { isRuleRefusal } from '@skerry/protocol';
+import { isRuleRefusal } from '@skerry/delivery-records';
 import { apply, type ApplyOptions, type ApplyResult } from '../apply.ts';
 import type { ChangeSet } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';

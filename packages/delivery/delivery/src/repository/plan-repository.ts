@@ -1,13 +1,7 @@
 import { forEachLimited } from '@skerry/base';
 import type { CallOptions, Page } from '@skerry/client';
-import {
-  isInForce,
-  parseRecordKey,
-  prefixInterval,
-  recordsUnder,
-  RuleMatcher,
-  type ChangeRule,
-} from '@skerry/protocol';
+import { isInForce, parseRecordKey, recordsUnder, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
+import { prefixInterval } from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
 import { sharedSignal } from '../node-modules.ts';
 import type { RolloutClient, RolloutOptions } from '../rollout/records/store.ts';

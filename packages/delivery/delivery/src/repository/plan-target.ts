@@ -1,5 +1,6 @@
 import type { CallOptions, Page } from '@skerry/client';
-import { prefixesAbove, violationText, type ChangeRule } from '@skerry/protocol';
+import { prefixesAbove, type ChangeRule } from '@skerry/delivery-records';
+import { violationText } from '@skerry/protocol';
 import { findClashes } from '../clashes.ts';
 import { DeliveryError, type DeliveryErrorCode } from '../errors.ts';
 import { plan } from '../plan.ts';

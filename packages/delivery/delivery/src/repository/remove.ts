@@ -1,5 +1,5 @@
 import type { CallOptions } from '@skerry/client';
-import { schemaKeys } from '@skerry/protocol';
+import { schemaKeys } from '@skerry/delivery-records';
 import { apply, forget, type ApplyOptions, type ApplyResult } from '../apply.ts';
 import { DeliveryError } from '../errors.ts';
 import { plan } from '../plan.ts';

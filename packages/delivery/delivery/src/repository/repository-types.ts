@@ -1,4 +1,5 @@
-import type { PlainFormat, PrefixSchema, Violation } from '@skerry/protocol';
+import type { PrefixSchema } from '@skerry/delivery-records';
+import type { PlainFormat, Violation } from '@skerry/protocol';
 import type { Files, Problem } from '../plan-types.ts';
 import type { Amount, Stage } from '../rollout/records/settings.ts';
 

@@ -1,4 +1,4 @@
-import { parseRecordKey, recordsUnder, rolloutKeys } from '@skerry/protocol';
+import { parseRecordKey, recordsUnder, rolloutKeys } from '@skerry/delivery-records';
 import type { RolloutClient } from '../rollout/records/store.ts';
 
 type Read = (key: string, options?: object) => Promise<unknown>;

@@ -1,4 +1,4 @@
-import type { InstanceReport } from '@skerry/protocol';
+import type { InstanceReport } from '@skerry/delivery-records';
 import { describe, expect, it } from 'vitest';
 import { by, keys, Scene } from '../testing/scene.ts';
 import { backlogOf, backlogText } from './decisions/backlog.ts';

@@ -1,5 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import type { InstanceReport } from '@skerry/protocol';
+import type { InstanceReport } from '@skerry/delivery-records';
 import { Effects } from '../rollout/decisions/effects.ts';
 import { weighEvidence, type Verdict } from '../rollout/decisions/evidence.ts';
 import { controllerKeys, type ControllerKeys, type StageRecord, type StartRecord } from '../rollout/records/formats.ts';

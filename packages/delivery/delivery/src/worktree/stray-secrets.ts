@@ -1,4 +1,4 @@
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
 import { recognize } from '../encrypted/findings.ts';
 import { nodeCrypto, nodeFs, nodePath } from '../node-modules.ts';
 

@@ -1,4 +1,4 @@
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOf } from '@skerry/delivery-records';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {

@@ -1,5 +1,6 @@
 /* Recognizes the files that age and SOPS write, without a key. It decrypts nothing, and also runs in a browser. */
-import { encryptionOf, sopsTypeOf, type EncryptionFormat, type SopsType } from '@skerry/protocol';
+import { encryptionOf, sopsTypeOf, type SopsType } from '@skerry/delivery-records';
+import type { EncryptionFormat } from '@skerry/protocol';
 import { ParseError } from '../parsing/document.ts';
 import { checkAge } from './age.ts';
 import { PlaintextError, readSops, type Plaintext, type SopsDescription } from './sops.ts';

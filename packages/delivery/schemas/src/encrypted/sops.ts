@@ -1,4 +1,4 @@
-import type { SopsType } from '@skerry/protocol';
+import type { SopsType } from '@skerry/delivery-records';
 import { lineAt, ParseError } from '../parsing/document.ts';
 import { decodeValue } from '../parsing/parse.ts';
 import { printable } from '../wording.ts';

@@ -1,12 +1,6 @@
 import { assert, backoffMs, type Random } from '@skerry/base';
-import {
-  errorEntry,
-  isAdmitRefusal,
-  withInferredDetails,
-  type Answer,
-  type ErrorCode,
-  type ErrorDetails,
-} from '@skerry/protocol';
+import { isAdmitRefusal } from '@skerry/delivery-records';
+import { errorEntry, withInferredDetails, type Answer, type ErrorCode, type ErrorDetails } from '@skerry/protocol';
 import type { RetryBudget } from './retry-budget.ts';
 
 /**

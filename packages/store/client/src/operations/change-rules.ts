@@ -8,7 +8,7 @@ import {
   type ChangeRule,
   type ChangeRuleInput,
   type ChangeRuleName,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import { wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, ConsistencyOptions, Page, WriteResponse } from '../types.ts';

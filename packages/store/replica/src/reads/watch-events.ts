@@ -1,11 +1,5 @@
-import {
-  contentBytes,
-  isPurgeable,
-  type TxnMark,
-  type WatchEvent,
-  type WatchSpan,
-  type WholeRequest,
-} from '@skerry/api';
+import { isPurgeable } from '@skerry/delivery-records';
+import { contentBytes, type TxnMark, type WatchEvent, type WatchSpan, type WholeRequest } from '@skerry/api';
 import { compareStamps, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import type { Change } from '../state/values/feed.ts';

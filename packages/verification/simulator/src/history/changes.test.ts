@@ -7,7 +7,7 @@ import {
   type ChangeLine,
   type FollowChangesOptions,
 } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, it } from 'vitest';
 import { tapped } from '../rollouts/fleet.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';

@@ -1,6 +1,6 @@
 import type { Txn } from '@skerry/client';
 import type { TargetResult } from '@skerry/delivery';
-import { parseRecordKey, rolloutKeys, type CurrentRollout, type RolloutStart } from '@skerry/protocol';
+import { parseRecordKey, rolloutKeys, type CurrentRollout, type RolloutStart } from '@skerry/delivery-records';
 import { stateOf, type RegionState } from '../rollouts/command.ts';
 import type { Fleet } from '../rollouts/fleet.ts';
 import { textOf, valuesText, type Changes } from '../rollouts/values.ts';

@@ -1,7 +1,7 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client, ListOptions, Txn, TxnOptions } from '@skerry/client';
 import { applyRepository, planRepository, type RolloutOptions, type TargetResult } from '@skerry/delivery';
-import { isInstanceReport } from '@skerry/protocol';
+import { isInstanceReport } from '@skerry/delivery-records';
 import { stateOf, type RegionState } from '../rollouts/command.ts';
 import { foreverMs, tapped, validateNothing, type Caller, type Fleet } from '../rollouts/fleet.ts';
 import { startWallMs } from '../wall-clock.ts';

@@ -1,6 +1,6 @@
 import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { TargetResult } from '@skerry/delivery';
-import { reportLeaseMs } from '@skerry/protocol';
+import { reportLeaseMs } from '@skerry/delivery-records';
 import type { Links } from '../links.ts';
 import type { FleetDisturbance, RepositoriesPlan } from '../plan-regions.ts';
 import { stateOf } from '../rollouts/command.ts';

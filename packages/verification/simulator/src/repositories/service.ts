@@ -1,7 +1,7 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Lease, LeaseOptions, SetOptions } from '@skerry/client';
 import { followPrefix, type PrefixFollower } from '@skerry/config';
-import { isInstanceReport, type InstanceReport } from '@skerry/protocol';
+import { isInstanceReport, type InstanceReport } from '@skerry/delivery-records';
 import { foreverMs, tapped, type Caller, type Fleet } from '../rollouts/fleet.ts';
 import { textOf, valuesText, type Values } from '../rollouts/values.ts';
 import type { World } from '../world.ts';

@@ -1,7 +1,7 @@
 import { randomInt, type SeededRandom } from '@skerry/base';
 import type { Client, WatchOptions } from '@skerry/client';
 import { followPrefix, type InstanceStatus, type PrefixFollower, type PrefixVersion } from '@skerry/config';
-import { parseRecordKey } from '@skerry/protocol';
+import { parseRecordKey } from '@skerry/delivery-records';
 import type { RestartingShape } from '../plan-restarts.ts';
 import { foreverMs, tapped, type Fleet } from '../rollouts/fleet.ts';
 import { prefix, textOf, valuesText, type Values } from '../rollouts/values.ts';

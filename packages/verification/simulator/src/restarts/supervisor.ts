@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import { reportLeaseMs } from '@skerry/protocol';
+import { reportLeaseMs } from '@skerry/delivery-records';
 import type { RestartDisturbance, RestartsPlan } from '../plan-restarts.ts';
 import type { Fleet } from '../rollouts/fleet.ts';
 import type { ClientListeners } from '../users/client-listeners.ts';

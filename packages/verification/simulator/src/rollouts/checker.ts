@@ -5,7 +5,7 @@ import {
   type InstanceReport,
   type RolloutSelection,
   type RolloutStart,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { tagOf } from './candidates.ts';

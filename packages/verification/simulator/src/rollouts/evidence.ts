@@ -1,4 +1,4 @@
-import { rolloutKeys, type InstanceReport, type RolloutSelection } from '@skerry/protocol';
+import { rolloutKeys, type InstanceReport, type RolloutSelection } from '@skerry/delivery-records';
 import type { System } from '../system.ts';
 import { stateOf, valuesIn, type Command, type RegionState, type TrueGaps } from './command.ts';
 import { keysInEffect } from './layers.ts';

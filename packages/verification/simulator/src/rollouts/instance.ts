@@ -8,7 +8,7 @@ import {
   type RolloutOptions,
   type StandardSchema,
 } from '@skerry/config';
-import { parseRecordKey, type InstanceReport } from '@skerry/protocol';
+import { parseRecordKey, type InstanceReport } from '@skerry/delivery-records';
 import type { World } from '../world.ts';
 import { fuseMsOf, hasQuality, tagOf } from './candidates.ts';
 import { foreverMs, tapped, type Caller, type Fleet } from './fleet.ts';

@@ -1,4 +1,4 @@
-import type { InstanceReport } from '@skerry/protocol';
+import type { InstanceReport } from '@skerry/delivery-records';
 import { showsChange, type Candidate } from './layers.ts';
 import type { Values } from './values.ts';
 

@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client, Txn, TxnOptions } from '@skerry/client';
 import { planUndo, RolloutRefusal, undoRollout, type RolloutOutcome } from '@skerry/delivery';
-import type { CurrentRollout } from '@skerry/protocol';
+import type { CurrentRollout } from '@skerry/delivery-records';
 import type { World } from '../world.ts';
 import { drawKey } from './candidates.ts';
 import { stateOf } from './command.ts';

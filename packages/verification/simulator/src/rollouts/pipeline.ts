@@ -15,7 +15,7 @@ import {
   type RolloutSummary,
   type Stage,
 } from '@skerry/delivery';
-import { deliveryPrefix, parseRecordKey } from '@skerry/protocol';
+import { deliveryPrefix, parseRecordKey } from '@skerry/delivery-records';
 import type { RolloutsPlan } from '../plan-regions.ts';
 import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';

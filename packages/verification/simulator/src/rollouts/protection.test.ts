@@ -1,7 +1,7 @@
 import { SkerryError, type Client, type Txn, type TxnOptions } from '@skerry/client';
 import { followPrefix } from '@skerry/config';
 import { promoteRollout, readChanges, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
-import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/protocol';
+import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
 import { expect, it } from 'vitest';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';

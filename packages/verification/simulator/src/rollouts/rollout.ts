@@ -1,5 +1,5 @@
 import type { RolloutSettings } from '@skerry/delivery';
-import { rolloutKeys, type RolloutKeys } from '@skerry/protocol';
+import { rolloutKeys, type RolloutKeys } from '@skerry/delivery-records';
 import type { Life, Trial } from './life.ts';
 import { prefix } from './values.ts';
 

@@ -1,7 +1,7 @@
 import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { rolloutStatus } from '@skerry/delivery';
-import { parseRecordKey, reportLeaseMs } from '@skerry/protocol';
+import { parseRecordKey, reportLeaseMs } from '@skerry/delivery-records';
 import { newestEntries } from '../placement.ts';
 import type { RolloutsPlan } from '../plan-regions.ts';
 import { startUnderFaults } from '../start-under-faults.ts';

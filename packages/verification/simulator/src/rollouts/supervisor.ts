@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import { reportLeaseMs } from '@skerry/protocol';
+import { reportLeaseMs } from '@skerry/delivery-records';
 import type { RolloutsPlan } from '../plan-regions.ts';
 import type { World } from '../world.ts';
 import type { Fleet } from './fleet.ts';

@@ -1,5 +1,5 @@
 import type { Commit, RepositoryPlan, TargetCheck, TargetPlan } from '@skerry/delivery';
-import type { PrefixSchema } from '@skerry/protocol';
+import type { PrefixSchema } from '@skerry/delivery-records';
 import { markedPlanJson } from '../../delivery/plan-output.ts';
 import { countsOf, invalidCount, timeOf, type OutputOptions } from '../../delivery/plan-wording.ts';
 import { schemaChangesOf } from './schema-changes.ts';

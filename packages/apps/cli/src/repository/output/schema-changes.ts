@@ -1,5 +1,5 @@
 import type { TargetPlan } from '@skerry/delivery';
-import type { PrefixSchema } from '@skerry/protocol';
+import type { PrefixSchema } from '@skerry/delivery-records';
 import { diffPart, digestOf, originParts, type Origin } from '../../delivery/plan-chapters.ts';
 import { patchOf } from '../../history/patch.ts';
 import { countOf } from '../../output/format.ts';

@@ -1,5 +1,5 @@
 import type { OpenOverview } from '@skerry/delivery';
-import type { RuleMatcher } from '@skerry/protocol';
+import type { RuleMatcher } from '@skerry/delivery-records';
 import type { JSX } from 'preact';
 import { linkTo } from '../../io/route.ts';
 import type { PrefixRow } from '../../model/prefixes.ts';

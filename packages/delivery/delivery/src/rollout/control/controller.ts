@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import { encodeIndexes, timeOfVersion } from '@skerry/protocol';
+import { encodeIndexes, timeOfVersion } from '@skerry/delivery-records';
 import type { Head } from '../starting/abandoned.ts';
 import type { BacklogGroup } from '../decisions/backlog.ts';
 import { expiryMs } from '../decisions/deadlines.ts';

@@ -1,6 +1,6 @@
 import { randomHex } from '@skerry/base';
 import { SkerryError, type Lease } from '@skerry/client';
-import { reportLeaseMs, type RolloutAttendance } from '@skerry/protocol';
+import { reportLeaseMs, type RolloutAttendance } from '@skerry/delivery-records';
 import { sleep, type RolloutStore } from '../records/store.ts';
 
 /**

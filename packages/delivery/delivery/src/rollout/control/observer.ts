@@ -1,5 +1,5 @@
 import { randomHex } from '@skerry/base';
-import { timeOfVersion, type RollCall } from '@skerry/protocol';
+import { timeOfVersion, type RollCall } from '@skerry/delivery-records';
 import { stageQueueOf, type BacklogGroup } from '../decisions/backlog.ts';
 import { Deadlines, type Patience } from '../decisions/deadlines.ts';
 import { Effects } from '../decisions/effects.ts';

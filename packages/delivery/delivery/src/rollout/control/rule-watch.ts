@@ -1,5 +1,5 @@
 import { SkerryError, type CallOptions } from '@skerry/client';
-import { timeOfVersion } from '@skerry/protocol';
+import { timeOfVersion } from '@skerry/delivery-records';
 import type { PlanRule } from '../../plan-types.ts';
 import { coverText, findFreeze, minRolloutMsOf, readRules, rulesOn } from '../../rules.ts';
 import { Stop } from '../ending/endings.ts';

@@ -1,5 +1,6 @@
 import { SkerryError } from '@skerry/client';
-import { isInForce, timeOfVersion, validateEntriesMax } from '@skerry/protocol';
+import { isInForce, timeOfVersion } from '@skerry/delivery-records';
+import { validateEntriesMax } from '@skerry/protocol';
 import type { KeyChange } from '../../plan-types.ts';
 import type { ApplyRecord } from '../../record.ts';
 import { readRules, rulesOn } from '../../rules.ts';

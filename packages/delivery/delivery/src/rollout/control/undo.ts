@@ -1,5 +1,5 @@
 import type { TxnAction, TxnCompare } from '@skerry/client';
-import { schemaKeys } from '@skerry/protocol';
+import { schemaKeys } from '@skerry/delivery-records';
 import { isCiphertextOnly } from '../../encrypted/change.ts';
 import { applyRecordKey, decodeRecord, encodeRecord, fitRecord, hashOf, type ApplyRecord } from '../../record.ts';
 import { bypassOptionOf, callOptionsOf, limitsOf } from '../../store.ts';

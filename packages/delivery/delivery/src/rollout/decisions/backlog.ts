@@ -1,5 +1,5 @@
 import { compareText } from '@skerry/base';
-import { supersededProcesses, type InstanceReport } from '@skerry/protocol';
+import { supersededProcesses, type InstanceReport } from '@skerry/delivery-records';
 import { isReachable, isWaiting, type Reachable, type Situation } from './members.ts';
 import { listText } from '../records/reasons.ts';
 

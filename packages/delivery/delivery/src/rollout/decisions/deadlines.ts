@@ -1,4 +1,4 @@
-import { reportLeaseMs, type InstanceReport } from '@skerry/protocol';
+import { reportLeaseMs, type InstanceReport } from '@skerry/delivery-records';
 import { isWaiting, isWell, type Member } from './members.ts';
 import type { RolloutSettings } from '../records/settings.ts';
 

@@ -5,7 +5,7 @@ import {
   servingRegion,
   type DecodedChange,
   type InstanceReport,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import { decodeValue, type StartRecord } from '../records/formats.ts';
 import type { Stored } from '../records/records.ts';
 

@@ -1,4 +1,4 @@
-import type { InstanceReport } from '@skerry/protocol';
+import type { InstanceReport } from '@skerry/delivery-records';
 import { describe, expect, it } from 'vitest';
 import { by, keys, layeredIn, Scene } from '../../testing/scene.ts';
 import { abandonment } from '../starting/abandoned.ts';

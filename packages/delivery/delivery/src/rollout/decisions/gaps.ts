@@ -1,5 +1,5 @@
 import { compareText } from '@skerry/base';
-import type { InstanceReport } from '@skerry/protocol';
+import type { InstanceReport } from '@skerry/delivery-records';
 import type { Effects, Indexes } from './effects.ts';
 import type { Fault } from './evidence.ts';
 import { isReachable, type Member, type Situation } from './members.ts';

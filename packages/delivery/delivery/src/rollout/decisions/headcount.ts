@@ -1,4 +1,4 @@
-import { noticeLeaseMs, timeOfVersion } from '@skerry/protocol';
+import { noticeLeaseMs, timeOfVersion } from '@skerry/delivery-records';
 import type { RolloutRecords } from '../records/records.ts';
 
 /** How many instances a prefix has, and how many it should have (I30). */

@@ -1,4 +1,4 @@
-import { servingRegion, type InstanceReport } from '@skerry/protocol';
+import { servingRegion, type InstanceReport } from '@skerry/delivery-records';
 import type { SelectionRecord, StartRecord } from '../records/formats.ts';
 import type { RolloutRecords } from '../records/records.ts';
 

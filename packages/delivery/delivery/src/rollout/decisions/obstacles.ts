@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import { parseRecordKey } from '@skerry/protocol';
+import { parseRecordKey } from '@skerry/delivery-records';
 import { decodeValue, type Change, type StartRecord } from '../records/formats.ts';
 import type { RolloutRecords, Stored, StoredKeys } from '../records/records.ts';
 

@@ -1,5 +1,5 @@
 import { assertPresent, compareText, hashText } from '@skerry/base';
-import { encodeIndexes, servingRegion, timeOfVersion, type InstanceReport } from '@skerry/protocol';
+import { encodeIndexes, servingRegion, timeOfVersion, type InstanceReport } from '@skerry/delivery-records';
 import type { Effects, Indexes } from './effects.ts';
 import { tallyOf, toleratedIn, type Fault } from './evidence.ts';
 import type { SelectionRecord, StageRecord } from '../records/formats.ts';

@@ -1,5 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import { archiveOf } from '@skerry/protocol';
+import { archiveOf } from '@skerry/delivery-records';
 import { superseded, writeAbort } from './endings.ts';
 import { readArchive } from '../records/formats.ts';
 import { verdictCodes } from '../records/reasons.ts';

@@ -1,5 +1,5 @@
 import type { Txn, TxnAction, TxnCompare } from '@skerry/client';
-import { decodeSchemaRecord, encodeSchemaRecord, schemaKeys, type PrefixSchema } from '@skerry/protocol';
+import { decodeSchemaRecord, encodeSchemaRecord, schemaKeys, type PrefixSchema } from '@skerry/delivery-records';
 import type { SchemaChange } from '../../plan-types.ts';
 import { hashOf } from '../../record.ts';
 import { schemaValue } from '../../schema-change.ts';

@@ -1,4 +1,4 @@
-import { namesakeKeys } from '@skerry/protocol';
+import { namesakeKeys } from '@skerry/delivery-records';
 import type { KeyChange, Plan } from '../../plan-types.ts';
 import type { Changes } from '../decisions/effects.ts';
 import { encodeValue } from '../records/formats.ts';

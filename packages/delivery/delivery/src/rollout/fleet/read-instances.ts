@@ -6,7 +6,7 @@ import {
   recordsUnder,
   supersededProcesses,
   type InstanceReport,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import { Effects, layerKeys, type Changes } from '../decisions/effects.ts';
 import type { Outsider, Survey } from '../decisions/gaps.ts';
 import type { RolloutRecords, StoredKeys } from '../records/records.ts';

@@ -1,6 +1,6 @@
 import { timerMsMax } from '@skerry/base';
 import { SkerryError, type WatchBatch } from '@skerry/client';
-import { recordKey } from '@skerry/protocol';
+import { recordKey } from '@skerry/delivery-records';
 import { RolloutRecords, type Stored, type StoredKeys } from './records.ts';
 import { sleep, type RolloutStore } from './store.ts';
 

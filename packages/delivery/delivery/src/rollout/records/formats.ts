@@ -13,7 +13,7 @@ import {
   type RolloutPromotion,
   type RolloutStart,
   type RolloutSelection,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import { isCommitHash, type Attribution } from '../../record.ts';
 import type { AbortReason } from './reasons.ts';
 import type { RolloutSettings } from './settings.ts';

@@ -1,5 +1,5 @@
 import type { Client, Response, TxnCompare } from '@skerry/client';
-import { readCurrentRollout, rolloutKeys } from '@skerry/protocol';
+import { readCurrentRollout, rolloutKeys } from '@skerry/delivery-records';
 import { explainForbidden, inTime } from '../../store.ts';
 import { readStart } from './formats.ts';
 import { RolloutRefusal, shellWord } from './reasons.ts';

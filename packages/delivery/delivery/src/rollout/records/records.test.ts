@@ -1,5 +1,5 @@
 import { utf8Encode } from '@skerry/base';
-import { recordKey } from '@skerry/protocol';
+import { recordKey } from '@skerry/delivery-records';
 import { expect, test } from 'vitest';
 import { RolloutRecords } from './records.ts';
 

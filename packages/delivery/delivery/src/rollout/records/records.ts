@@ -9,7 +9,7 @@ import {
   type InstanceFailure,
   type InstanceReport,
   type StopNotice,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import {
   controllerKeys,
   readAbort,

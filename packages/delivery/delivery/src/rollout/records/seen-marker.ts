@@ -1,5 +1,5 @@
 import { SkerryError, type CallOptions, type Page } from '@skerry/client';
-import { rolloutKeys } from '@skerry/protocol';
+import { rolloutKeys } from '@skerry/delivery-records';
 import { inTime, type Store } from '../../store.ts';
 import type { RolloutStore } from './store.ts';
 

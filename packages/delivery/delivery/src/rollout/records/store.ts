@@ -9,7 +9,8 @@ import {
   type TxnCompare,
   type TxnOptions,
 } from '@skerry/client';
-import { prefixProblem, recordKey, timeOfVersion, type RegionStatus } from '@skerry/protocol';
+import { prefixProblem, recordKey, timeOfVersion } from '@skerry/delivery-records';
+import type { RegionStatus } from '@skerry/protocol';
 import { DeliveryError } from '../../errors.ts';
 import { limitsOf } from '../../store.ts';
 import { controllerKeys, type ControllerKeys } from './formats.ts';

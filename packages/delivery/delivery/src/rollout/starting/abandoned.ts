@@ -1,5 +1,5 @@
 import { SkerryError, type Client, type TxnCompare } from '@skerry/client';
-import { timeOfVersion } from '@skerry/protocol';
+import { timeOfVersion } from '@skerry/delivery-records';
 import type { Decisions } from '../../change-set.ts';
 import type { Plan, PlanEntry } from '../../plan-types.ts';
 import { explainForbidden } from '../../store.ts';

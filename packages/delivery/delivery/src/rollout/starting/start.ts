@@ -1,6 +1,7 @@
 import { randomHex, utf8Length } from '@skerry/base';
 import type { TxnAction } from '@skerry/client';
-import { candidateLimits, messageBytesMax, schemaKeys } from '@skerry/protocol';
+import { candidateLimits, schemaKeys } from '@skerry/delivery-records';
+import { messageBytesMax } from '@skerry/protocol';
 import { changeSetOf, requireValidFiles, type Decisions } from '../../change-set.ts';
 import { isCiphertextOnly } from '../../encrypted/change.ts';
 import { markEncrypted } from '../../encrypted/mark-plan.ts';

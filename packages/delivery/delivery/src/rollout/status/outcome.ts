@@ -1,5 +1,5 @@
 import { SkerryError } from '@skerry/client';
-import { servingRegion, type InstanceReport } from '@skerry/protocol';
+import { servingRegion, type InstanceReport } from '@skerry/delivery-records';
 import { backlogOf, isSwitching, noBacklog, type Backlog } from '../decisions/backlog.ts';
 import { cleanUp } from '../ending/cleanup.ts';
 import type { StartRecord } from '../records/formats.ts';

@@ -1,5 +1,11 @@
 import { utf8Encode } from '@skerry/base';
-import { isUnattended, readCurrentRollout, recordKey, timeOfVersion, type RolloutStart } from '@skerry/protocol';
+import {
+  isUnattended,
+  readCurrentRollout,
+  recordKey,
+  timeOfVersion,
+  type RolloutStart,
+} from '@skerry/delivery-records';
 import { controllerKeys, readAbort, readSummary, type ControllerKeys } from '../records/formats.ts';
 import { listPage, outdated, type Source, type Versions } from './overview-sources.ts';
 

@@ -11,7 +11,7 @@ import {
   type InstanceFailure,
   type InstanceReport,
   type RecordKind,
-} from '@skerry/protocol';
+} from '@skerry/delivery-records';
 import { decodeRecord, lastApplyOf, type LastApply } from '../../record.ts';
 import { backlogOf, type Backlog } from '../decisions/backlog.ts';
 import type { RolloutCallOptions, RolloutClient } from '../records/store.ts';

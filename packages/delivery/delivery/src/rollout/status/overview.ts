@@ -1,6 +1,6 @@
 import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import { timeOfVersion, type InstanceFailure } from '@skerry/protocol';
+import { timeOfVersion, type InstanceFailure } from '@skerry/delivery-records';
 import type { LastApply } from '../../record.ts';
 import type { Backlog } from '../decisions/backlog.ts';
 import { headcountFrom } from '../decisions/headcount.ts';

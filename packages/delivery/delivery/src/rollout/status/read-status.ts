@@ -1,5 +1,5 @@
 import { SkerryError, type Page } from '@skerry/client';
-import { parseRecordKey, recordKey, recordsUnder } from '@skerry/protocol';
+import { parseRecordKey, recordKey, recordsUnder } from '@skerry/delivery-records';
 import { applyRecordKey, decodeRecord } from '../../record.ts';
 import { RolloutFeed } from '../records/feed.ts';
 import type { Outsider } from '../decisions/gaps.ts';

@@ -1,11 +1,6 @@
 import { compareText } from '@skerry/base';
-import {
-  isUnattended,
-  type InstanceReport,
-  type RegionStatus,
-  type RolloutAbort,
-  type RolloutPromotion,
-} from '@skerry/protocol';
+import { isUnattended, type InstanceReport, type RolloutAbort, type RolloutPromotion } from '@skerry/delivery-records';
+import type { RegionStatus } from '@skerry/protocol';
 import type { Attribution } from '../../record.ts';
 import { summariesMax } from '../ending/cleanup.ts';
 import { backlogOf, type Backlog } from '../decisions/backlog.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { inInterval, prefixInterval } from '@skerry/api';
 import { changeRuleOf, changeRuleProblem, isInForce, type ChangeRuleInput } from './change-rules.ts';
-import { inInterval, prefixInterval } from './intervals.ts';
 import { RuleMatcher } from './rule-matcher.ts';
 
 function matcherOf(keys: readonly string[], except: readonly string[] = []): RuleMatcher {

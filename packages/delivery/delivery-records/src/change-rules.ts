@@ -1,6 +1,6 @@
 import { compareText, isName, isWellFormed, utf8Decode, utf8Encode, utf8Length } from '@skerry/base';
+import { systemPrefix } from '@skerry/api';
 import { patternProblem } from './key-patterns.ts';
-import { systemPrefix } from './system-keys.ts';
 
 /*
  * Protections and freezes (I31). Each rule is a register among the access rules, so the same watch keeps it current on every node.

@@ -1,6 +1,6 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
+import { valueFormats, type ValueFormat } from '@skerry/api';
 import { recordKey } from './delivery-keys.ts';
-import { valueFormats, type ValueFormat } from './validation.ts';
 
 /*
  * The schemas that a repository defines for one applied prefix. They are stored as one record, in the same transaction

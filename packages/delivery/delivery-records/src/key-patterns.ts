@@ -1,5 +1,5 @@
 import { isWellFormed, utf8Length, withoutNested } from '@skerry/base';
-import { systemPrefix } from './system-keys.ts';
+import { systemPrefix } from '@skerry/api';
 
 const patternBytesMax = 512;
 const wildcardsMax = 8;

@@ -1,7 +1,6 @@
-/* A file's name says whether it is encrypted, and under which name an instance delivers its plaintext. */
+import { encryptionFormats, type EncryptionFormat } from '@skerry/api';
 
-export const encryptionFormats = ['age', 'sops'] as const;
-export type EncryptionFormat = (typeof encryptionFormats)[number];
+/* A file's name says whether it is encrypted, and under which name an instance delivers its plaintext. */
 
 /** The syntax of a SOPS file, under the name that the program's `--input-type` uses. A `binary` file is stored as JSON. */
 export type SopsType = 'yaml' | 'json' | 'dotenv' | 'ini' | 'binary';

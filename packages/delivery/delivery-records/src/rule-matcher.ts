@@ -1,5 +1,5 @@
+import { intersection, prefixEnd, prefixInterval, type KeyInterval } from '@skerry/api';
 import { compareChangeRules, type ChangeRule } from './change-rules.ts';
-import { intersection, prefixEnd, prefixInterval, type KeyInterval } from './intervals.ts';
 import { KeyPatterns, prefixesOf } from './key-patterns.ts';
 
 /** The patterns of one rule. */

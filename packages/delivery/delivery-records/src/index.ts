@@ -1,0 +1,11 @@
+export * from './change-rules.ts';
+export * from './delivery-keys.ts';
+export * from './encrypted-names.ts';
+export { KeyPatterns, patternProblem, prefixesOf } from './key-patterns.ts';
+export * from './rollout-archive.ts';
+export * from './rollout-effect.ts';
+export * from './rollout-presence.ts';
+export * from './rollout-values.ts';
+export * from './rollouts.ts';
+export { RuleMatcher } from './rule-matcher.ts';
+export * from './schema-records.ts';
