@@ -203,6 +203,9 @@ importers:
       '@peculiar/x509':
         specifier: 'catalog:'
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@skerry/agent':
+        specifier: workspace:*
+        version: link:../../delivery/agent
       '@skerry/base':
         specifier: workspace:*
         version: link:../../shared/base
@@ -212,15 +215,15 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../../store/client
-      '@skerry/config':
-        specifier: workspace:*
-        version: link:../../delivery/config
       '@skerry/delivery':
         specifier: workspace:*
         version: link:../../delivery/delivery
       '@skerry/delivery-records':
         specifier: workspace:*
         version: link:../../delivery/delivery-records
+      '@skerry/processes':
+        specifier: workspace:*
+        version: link:../../shared/processes
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -236,9 +239,6 @@ importers:
       '@skerry/storage-lmdb':
         specifier: workspace:*
         version: link:../../store/storage-lmdb
-      age-encryption:
-        specifier: 'catalog:'
-        version: 0.3.1
       commander:
         specifier: 'catalog:'
         version: 14.0.3
@@ -251,9 +251,6 @@ importers:
       openid-client:
         specifier: 'catalog:'
         version: 6.9.1
-      prom-client:
-        specifier: 'catalog:'
-        version: 15.1.3
       reflect-metadata:
         specifier: 'catalog:'
         version: 0.2.2
@@ -371,6 +368,42 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
 
+  packages/delivery/agent:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/client':
+        specifier: workspace:*
+        version: link:../../store/client
+      '@skerry/config':
+        specifier: workspace:*
+        version: link:../config
+      '@skerry/delivery':
+        specifier: workspace:*
+        version: link:../delivery
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../delivery-records
+      '@skerry/directory-lock':
+        specifier: workspace:*
+        version: link:../../shared/directory-lock
+      '@skerry/processes':
+        specifier: workspace:*
+        version: link:../../shared/processes
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../../store/protocol
+      '@skerry/sockets':
+        specifier: workspace:*
+        version: link:../../shared/sockets
+      age-encryption:
+        specifier: 'catalog:'
+        version: 0.3.1
+      prom-client:
+        specifier: 'catalog:'
+        version: 15.1.3
+
   packages/delivery/config:
     dependencies:
       '@skerry/base':
@@ -451,6 +484,14 @@ importers:
         version: 2.9.1
 
   packages/shared/base: {}
+
+  packages/shared/directory-lock:
+    dependencies:
+      fs-native-extensions:
+        specifier: 'catalog:'
+        version: 1.5.1
+
+  packages/shared/processes: {}
 
   packages/shared/sockets:
     dependencies:
@@ -626,12 +667,12 @@ importers:
       '@skerry/base':
         specifier: workspace:*
         version: link:../../shared/base
+      '@skerry/directory-lock':
+        specifier: workspace:*
+        version: link:../../shared/directory-lock
       '@skerry/replica':
         specifier: workspace:*
         version: link:../replica
-      fs-native-extensions:
-        specifier: 'catalog:'
-        version: 1.5.1
       lmdb:
         specifier: 'catalog:'
         version: 3.5.6
@@ -713,6 +754,9 @@ importers:
       '@skerry/link-nats':
         specifier: workspace:*
         version: link:../packages/store/link-nats
+      '@skerry/processes':
+        specifier: workspace:*
+        version: link:../packages/shared/processes
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../packages/store/protocol

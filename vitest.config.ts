@@ -86,15 +86,16 @@ const system: Options = {
 const sharing = [
   'packages/apps/server/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
-  'packages/apps/cli/src/{{agent,backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
+  'packages/apps/cli/src/{{backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
   'test/integration/{agent,chart,cli,deploy,errors,http,link-nats,monitoring,region,scenarios,schemas,secure,storage,versions}/!(login).system.test.ts',
-  'packages/store/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
+  'packages/store/{link-direct,storage-lmdb}/src/**/*.system.test.ts',
+  'packages/delivery/agent/src/*.system.test.ts',
 ];
 
 /** `vi.mock` cannot replace an import of a compiled module, so these files always run on the sources. */
 const mocking = [
   'packages/shared/sockets/src/dns/slow-dns.system.test.ts',
-  'packages/store/storage-lmdb/src/folder-lock.system.test.ts',
+  'packages/shared/directory-lock/src/folder-lock.system.test.ts',
 ];
 
 /** The commands in `infra/lib` set this, and count the tests in that file. */

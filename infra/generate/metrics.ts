@@ -1,4 +1,4 @@
-import { agentMetricHelp } from '../../packages/apps/cli/src/agent/metric-help.ts';
+import { agentMetricHelp } from '../../packages/delivery/agent/src/metric-help.ts';
 import { metricGroups } from '../../packages/apps/server/src/admin/metric-help.ts';
 
 /** The text of `docs/metrics.md`. */

@@ -2,9 +2,9 @@ import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, realpath
 import { basename, join } from 'node:path';
 import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, test } from 'vitest';
-import { contentOrNull, systemDisk } from '../../../packages/apps/cli/src/agent/disk.ts';
-import { RecordFile } from '../../../packages/apps/cli/src/agent/stored-record.ts';
-import { identityOf } from '../../../packages/apps/cli/src/lock/processes.ts';
+import { identityOf } from '@skerry/processes';
+import { contentOrNull, systemDisk } from '../../../packages/delivery/agent/src/disk.ts';
+import { RecordFile } from '../../../packages/delivery/agent/src/stored-record.ts';
 import { cleanedUp } from '../../support/harness/cleanup.ts';
 import { checkoutRoot } from '../../support/harness/cli.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';

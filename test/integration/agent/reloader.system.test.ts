@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { Reloader } from '../../../packages/apps/cli/src/agent/reloader.ts';
-import { listProcesses } from '../../../packages/apps/cli/src/lock/processes.ts';
+import { listProcesses } from '@skerry/processes';
+import { Reloader } from '../../../packages/delivery/agent/src/reloader.ts';
 import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { Program } from '../../support/harness/program.ts';
 import { signalIfAlive } from '../../support/harness/spawn.ts';
@@ -11,7 +11,7 @@ import { until } from '../../support/harness/until.ts';
 import { removeTestDirectory } from '../../support/directories.mjs';
 import { mountTmpfs } from '../storage/processes.ts';
 
-const compiled = new URL('../../../packages/apps/cli/dist/agent/', import.meta.url).href;
+const compiled = new URL('../../../packages/delivery/agent/dist/', import.meta.url).href;
 const newPidNamespace = ['unshare', '--pid', '--mount-proc', '--kill-child'];
 const canIsolate = spawnSync('unshare', [...newPidNamespace.slice(1), 'true']).status === 0;
 

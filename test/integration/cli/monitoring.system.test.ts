@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { agentMetricHelp } from '../../../packages/apps/cli/src/agent/metric-help.ts';
+import { agentMetricHelp } from '../../../packages/delivery/agent/src/metric-help.ts';
 import { DevProcess } from '../../support/harness/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
 

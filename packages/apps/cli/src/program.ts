@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import type { SkerryError } from '@skerry/client';
 import { Command, CommanderError } from 'commander';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { commandNamed, splitSettings } from './arguments/command-named.ts';
 import { inputEncodingProblem } from './arguments/input-encoding.ts';
 import { expandShortcut } from './arguments/shortcuts.ts';
 import { suggestionLine, setWarning, wrongTypeHint } from './arguments/suggestions.ts';
 import { cloneRunner } from './base/clone.ts';
-import { CliError, exitCode, isTypedError, type ExitCode } from './base/exit-code.ts';
+import { isTypedError } from './base/typed-error.ts';
 import { processTerminal, type Terminal } from './base/terminal.ts';
 import { visible } from './output/format.ts';
 import type { CliContext } from './session/command.ts';

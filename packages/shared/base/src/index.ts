@@ -71,3 +71,4 @@ export {
 } from './random.ts';
 export { RoundTripEstimate, roundTripSampleCount, silenceAllowanceMs } from './round-trip-estimate.ts';
 export { timerMsMax, withLongDelays, type SetTimer } from './long-timer.ts';
+export { pathProblem } from './relative-path.ts';

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
+import { DirectoryInUseError, lockFolder, requireUnlocked, withLock } from '@skerry/directory-lock';
 import { lmdbLockFileName } from './environment.ts';
 import { StorageOpenError } from './errors.ts';
-import { lockFolder, requireUnlocked } from './folder-lock.ts';
-import { withLock } from './kernel-lock.ts';
 
 /** The process that checked the database for an earlier holder may outlive that holder by a moment. */
 const attemptsMax = 20;
@@ -14,7 +13,16 @@ const retryMs = 25;
  * lock file is touched, so that the running node keeps it.
  */
 export function lockDataFolder(folder: string): () => void {
-  requireUnlocked(folder);
+  try {
+    requireUnlocked(folder);
+    requireClosedDatabase(folder);
+    return lockFolder(folder);
+  } catch (error) {
+    throw error instanceof DirectoryInUseError ? new StorageOpenError('FOLDER_IN_USE', error.message) : error;
+  }
+}
+
+function requireClosedDatabase(folder: string): void {
   for (let attempt = 1; isDatabaseOpen(folder); attempt++) {
     if (attempt === attemptsMax)
       throw new StorageOpenError(
@@ -23,7 +31,6 @@ export function lockDataFolder(folder: string): () => void {
       );
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retryMs);
   }
-  return lockFolder(folder);
 }
 
 function isDatabaseOpen(folder: string): boolean {

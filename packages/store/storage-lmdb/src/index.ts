@@ -1,7 +1,6 @@
 export { compactFolder } from './compact.ts';
 export { canDowngrade } from './downgrade.ts';
 export { corruptCode, StorageOpenError, type StorageOpenErrorCode } from './errors.ts';
-export { lockFileName, lockFolder, requireUnlocked } from './folder-lock.ts';
 export type { GroupCommitLimits } from './group-commit.ts';
 export { verifyFolder, type VerifyOptions, type VerifyReport } from './guard.ts';
 export { formatVersion, formatWithoutJournal, type StorageIdentity } from './identity.ts';

@@ -1,5 +1,6 @@
 import { statSync, chmodSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { lockFileName } from '@skerry/directory-lock';
 import {
   compactionFolderName,
   dataFileName,
@@ -10,7 +11,6 @@ import {
 import { StorageOpenError } from './errors.ts';
 import { lockDataFolder } from './data-lock.ts';
 import { explainDenial } from './denied-access.ts';
-import { lockFileName } from './folder-lock.ts';
 import { verifyFolder, type VerifyOptions } from './guard.ts';
 import {
   createIdentity,

@@ -1,9 +1,9 @@
 import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { lockFileName } from '@skerry/directory-lock';
 import { StorageOpenError } from './errors.ts';
 import { lockDataFolder } from './data-lock.ts';
 import { explainDenial } from './denied-access.ts';
-import { lockFileName } from './folder-lock.ts';
 import { syncFolder } from './identity.ts';
 
 /** The name prefix of retired data. Outside the data directory, it follows that directory's name and a dot. */

@@ -1,5 +1,5 @@
 import { partitionOf } from '@skerry/protocol';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Database } from '../cluster/database.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import type { BackupKey } from './read.ts';

@@ -1,6 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import { encodeChangeRule, recordKey, schemaKeys, type ChangeRule } from '@skerry/delivery-records';
-import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';

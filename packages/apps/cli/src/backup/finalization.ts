@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { ApiError } from '../session/http-api.ts';
 
 /** A new region finalizes by itself, about a second after it is ready. */

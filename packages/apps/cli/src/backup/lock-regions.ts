@@ -1,4 +1,4 @@
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { visible } from '../output/format.ts';
 import { assignCommand, type LockAssignment } from '../regions/lock-rules.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { RegionId } from '@skerry/base';
 import type { ChangeRule } from '@skerry/delivery-records';
 import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { decompressed } from '../files/decompress.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
 import { storedRegister, type ExportedValue } from '../types/records.ts';

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { forEachLimited } from '@skerry/base';
-import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Terminal } from '../base/terminal.ts';
 import type { Database } from '../cluster/database.ts';
 import { applyStored, elementGate, type ApplyOptions } from '../files/apply-record.ts';

@@ -1,6 +1,7 @@
 import { coverText } from '@skerry/delivery';
 import { isInForce, isRuleRefusal, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
-import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Database } from '../cluster/database.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { visible } from '../output/format.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeId } from '@skerry/base';
 import { consistentCut, type CutPoint, type NodeStatus, type PartitionHistory } from '@skerry/protocol';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
 import type { Session } from '../session/command.ts';
 

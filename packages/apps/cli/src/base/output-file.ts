@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
-import { CliError } from './exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Terminal } from './terminal.ts';
 
 /** The destination of an export or a backup. */

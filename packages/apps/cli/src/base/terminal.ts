@@ -1,5 +1,5 @@
 import { once, setMaxListeners } from 'node:events';
-import { exitCode } from './exit-code.ts';
+import { exitCode } from '@skerry/processes';
 
 /** A command's access to its process: standard streams, environment and signals. Tests pass a fake. */
 export interface Terminal {

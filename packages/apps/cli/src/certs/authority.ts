@@ -2,7 +2,7 @@ import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } 
 import { isIP } from 'node:net';
 import type * as X509 from '@peculiar/x509';
 import type { JsonGeneralName, X509CertificateGenerator } from '@peculiar/x509';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 
 /** A certificate and its key, in PEM. */
 export interface CertificateAndKey {

@@ -8,7 +8,7 @@ import {
   type CertificateFiles,
   type NodeName,
 } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { expiryMsOf, issue, makeAuthority, type CertificateAndKey, type CertificateRequest } from './authority.ts';
 import { authorityFiles, filesOf } from './files.ts';
 

@@ -1,7 +1,7 @@
 import { connect, SkerryError, type Client, type ClientTls, type Form, type Response } from '@skerry/client';
 import { getLastLog, lock } from '@skerry/recipes';
 import { currentToken } from '@skerry/sockets';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { timeoutSignal } from '../base/timeout-signal.ts';
 import { locate } from '../cluster/admin.ts';
 import type {

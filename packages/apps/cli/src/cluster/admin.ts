@@ -1,5 +1,5 @@
 import { locateNode, request, type KnownNode, type Located, type NotLocated } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Credentials } from './credentials.ts';
 import type { Database } from './database.ts';
 

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { AccessToken, CallerTls } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 
 /** The caller's certificates and token, and the CA and cluster that it trusts. */
 export interface Credentials {

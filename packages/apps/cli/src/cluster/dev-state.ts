@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CertificateFiles } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 
 export type NodeState = 'running' | 'paused' | 'stopped' | 'crashed';
 

@@ -1,12 +1,9 @@
 import { statSync } from 'node:fs';
-import { CliError } from '../base/exit-code.ts';
+import { CliError, type secretSettings } from '@skerry/processes';
 import { readTextFile, settingsBytesMax } from '../base/text-file.ts';
 import type { CredentialSettings } from './credentials.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
-
-/** The node settings that can hold a secret. The addresses of NATS servers and of a proxy may contain passwords. */
-export const secretSettings = ['SKERRY_BOOTSTRAP_TOKEN', 'SKERRY_NATS_SERVERS', 'SKERRY_ISSUER_PROXY'] as const;
 
 type SecretVariable = (typeof secretSettings)[number] | 'SKERRY_ACCESS_TOKEN';
 

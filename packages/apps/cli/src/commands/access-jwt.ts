@@ -1,9 +1,9 @@
 import { readText } from '@skerry/base';
 import { Command, Option } from 'commander';
+import { CliError, exitCode } from '@skerry/processes';
 import { callAccess, type Binding, type Issuer, type Login, type Rule } from '../access/access-api.ts';
 import { bindingTable, issuerTable, loginLine, ruleTable } from '../access/access-text.ts';
 import { readKeySetFile } from '../access/key-set-file.ts';
-import { CliError, exitCode } from '../base/exit-code.ts';
 import { readTextFile, settingsBytesMax } from '../base/text-file.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import { collect, onRun, parseDuration, withConnection, type CliContext } from '../session/command.ts';

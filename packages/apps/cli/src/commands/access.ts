@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { CliError, exitCode } from '@skerry/processes';
 import {
   callAccess,
   type AccessRules,
@@ -17,7 +18,6 @@ import {
   ruleTable,
   tokenTable,
 } from '../access/access-text.ts';
-import { CliError, exitCode } from '../base/exit-code.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { collect, onRun, parseCount, parseSize, withConnection, type CliContext } from '../session/command.ts';
 import { settingsOf } from '../session/http-api.ts';

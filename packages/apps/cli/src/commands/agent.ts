@@ -1,18 +1,16 @@
 import { resolve } from 'node:path';
 import type { Client } from '@skerry/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { LayoutName } from '../agent/file-set.ts';
-import { isUrl } from '../agent/hooks.ts';
-import { layersProblem, splitLayers } from '../agent/layers.ts';
-import { logTo } from '../agent/log.ts';
+import { isUrl, runAgent, layersProblem, splitLayers, type LayoutName } from '@skerry/agent';
+import { CliError } from '@skerry/processes';
+import { logTo } from '../delivery/agent-log.ts';
 import {
   commandWordsOf,
   restartOptionsOf,
   waitMsDefault,
   withRestartFlags,
   type RestartFlags,
-} from '../agent/restart-flags.ts';
-import { CliError } from '../base/exit-code.ts';
+} from '../delivery/restart-flags.ts';
 import { CredentialFileError } from '../cluster/credentials.ts';
 import { clientOf, parsePrefix } from '../delivery/planning.ts';
 import {
@@ -161,7 +159,6 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
   else requireValidSettings(flags, terminal.env);
   terminal.trapAllSignals();
   terminal.ignoreOutputErrors();
-  const { runAgent } = await import('../agent/run-agent.ts');
   const ended = new AbortController();
   const connectClient = async (home: string | null, cluster: string | null): Promise<Client> => {
     // The files are read again, because a certificate or the settings may have been replaced.

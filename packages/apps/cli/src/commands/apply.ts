@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { withPlanFlags } from '../delivery/planning.ts';
 import { applyManifest, type RepositoryApplyFlags } from '../repository/apply.ts';
 import { requireDirectory, singlePrefix, withManifest, withRepositoryApply } from '../repository/flags.ts';

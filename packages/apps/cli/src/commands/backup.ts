@@ -1,5 +1,6 @@
 import type { ChangeRule } from '@skerry/delivery-records';
 import { Command, Option } from 'commander';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { accessCounts, missingAccess, restoreAccess } from '../backup/access.ts';
 import {
   deliveryTexts,
@@ -22,7 +23,7 @@ import {
 import { restore, type RestoreMode, type RestoreCounts } from '../backup/restore.ts';
 import { skipEarlierRevisions } from '../backup/revisions.ts';
 import { backupChunks } from '../backup/save.ts';
-import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { fileOutput, terminalOutput, type Output } from '../base/output-file.ts';
 import type { Terminal } from '../base/terminal.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';

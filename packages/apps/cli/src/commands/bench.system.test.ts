@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { exitCode } from '@skerry/processes';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
-import { exitCode } from '../base/exit-code.ts';
 import type { CliContext } from '../session/command.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { benchCommand } from './bench.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
+import { CliError } from '@skerry/processes';
 import { runChildCommand } from '../base/child-command.ts';
 import { cloneRunner } from '../base/clone.ts';
-import { CliError } from '../base/exit-code.ts';
 import { visible } from '../output/format.ts';
 import { onRun, type CliContext } from '../session/command.ts';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isName } from '@skerry/base';
 import { dateOf, parseAll, splitNames } from '@skerry/sockets';
 import { Command } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { loopback, makeCertificates, type NodeCertificateRequest } from '../certs/folder.ts';
 import { formatJson, formatTable, type OutputFormat } from '../output/format.ts';
 import { collect, onRun, parseCount, withOutput, type CliContext } from '../session/command.ts';

@@ -8,7 +8,8 @@ import {
   type ChangeLine,
 } from '@skerry/delivery';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { changeOutput } from '../history/change-output.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';

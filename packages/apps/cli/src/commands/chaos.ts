@@ -1,7 +1,7 @@
 import { nodeId } from '@skerry/base';
 import { request } from '@skerry/sockets';
 import { Command } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { readCredentials, type Credentials } from '../cluster/credentials.ts';
 import type { CallOptions, Database } from '../cluster/database.ts';
 import { readRunningDevState, requireRunningDevState, type DevNodeState, type DevState } from '../cluster/dev-state.ts';

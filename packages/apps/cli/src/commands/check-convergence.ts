@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { checkConvergence, type DifferingKey, type Verdict } from '../convergence/check.ts';
 import { sameEntry } from '../convergence/entries.ts';
 import { countOf, formatJson, formatTable, shorten, visible } from '../output/format.ts';

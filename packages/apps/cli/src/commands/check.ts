@@ -1,6 +1,6 @@
 import { checkHistory, HistoryError, type HistoryVerdict } from '@skerry/checkers';
 import { Command } from 'commander';
-import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import { exitCode, type ExitCode } from '@skerry/processes';
 import { readTextFile } from '../base/text-file.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { OutputFormat } from '../output/format.ts';

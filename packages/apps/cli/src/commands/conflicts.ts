@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { ConflictRecord } from '../cluster/database.ts';
 import { changeText, explainConflict, valueText } from '../conflicts/explanation.ts';
 import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';

@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { runDev } from '../dev/dev.ts';
 import { parseBounds, type Bounds } from '../dev/scaler.ts';
 import type { OutputFormat } from '../output/format.ts';

@@ -1,7 +1,7 @@
 import { utcText } from '@skerry/delivery';
 import type { Freeze } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import { durationMsOf, timestampOf } from '../history/point.ts';
 import { freezeState } from '../output/rule-text.ts';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import type { HistoryCalls } from '../cluster/database.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { formatJson, formatTable } from '../output/format.ts';

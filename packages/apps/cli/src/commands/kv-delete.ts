@@ -1,6 +1,6 @@
 import { Command } from 'commander';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { prefixHint } from '../arguments/suggestions.ts';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { isLocal, withMessage, withWriteFlags, writeOptions, type WriteFlags } from '../session/call-flags.ts';

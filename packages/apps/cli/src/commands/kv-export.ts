@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { fileOutput, terminalOutput } from '../base/output-file.ts';
 import { ExportFolder } from '../files/export-folder.ts';
 import { joinChecker } from '../files/prefix-join.ts';

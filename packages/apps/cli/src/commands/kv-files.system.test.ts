@@ -1,12 +1,11 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { forEachLimited, readProblem } from '@skerry/base';
+import { forEachLimited, readProblem, pathProblem } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
 import { runCli } from '../program.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
-import { pathProblem } from '../files/export-folder.ts';
 
 async function importFolder(
   db: MemoryDatabase,

@@ -1,7 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import type { Change } from '@skerry/client';
 import { Command, Option } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { differenceJson } from '../history/difference-json.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { noHistoryText, requireHistory } from '../history/missing.ts';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Database, ListOptions, ListPage } from '../cluster/database.ts';
 import { jsonValue, shorten, type Column } from '../output/format.ts';
 import { keyArgument, keyLine } from '../output/key-text.ts';

@@ -1,6 +1,7 @@
 import type { SkippedKey } from '@skerry/client';
 import { Command, Option } from 'commander';
-import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import { isYes, type Terminal } from '../base/terminal.ts';
 import type { HistoryCalls } from '../cluster/database.ts';
 import { differenceJson } from '../history/difference-json.ts';

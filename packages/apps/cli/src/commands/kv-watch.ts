@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { exitCode } from '../base/exit-code.ts';
+import { exitCode } from '@skerry/processes';
 import { formatJson, jsonValue, shorten, visible } from '../output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../output/shown.ts';
 import { onSession, parseCount, withConnection, type CliContext } from '../session/command.ts';

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { parseTime } from '../history/point.ts';
 import {

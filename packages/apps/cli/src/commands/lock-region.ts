@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
 import type { LockRegionRule } from '@skerry/protocol';
 import { Command } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import type { CallFlags } from '../session/call-flags.ts';

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Hold, Waiting } from '@skerry/recipes';
 import { Command } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { setTimer } from '../base/timeout-signal.ts';
 import { runLockedCommand } from '../lock/locked-command.ts';
 import { visible } from '../output/format.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { readProblem } from '@skerry/base';
 import { Command } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { formatJson, jsonValue } from '../output/format.ts';
 import { onSession, withConnection, type CliContext } from '../session/command.ts';
 import type { ConnectionFlags } from '../session/settings.ts';

@@ -1,8 +1,8 @@
 import { unverifiedClaims } from '@skerry/base';
 import { loginPath, type LoginIssuer, type LoginOptions, type LoginTokens } from '@skerry/protocol';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Self } from '../access/access-api.ts';
-import { CliError, exitCode } from '../base/exit-code.ts';
 import { accessTokenIn } from '../cluster/secret-variables.ts';
 import { loginInBrowser } from '../login/browser-login.ts';
 import { loginDirectory, LoginFile } from '../login/login-store.ts';

@@ -1,7 +1,7 @@
 import { isName, nodeId, type NodeId } from '@skerry/base';
 import type { Member, MemberSpec, NodeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { formatJson, formatTable } from '../output/format.ts';
 import {
   callOptions,

@@ -1,6 +1,6 @@
 import type { NodeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { exitCode } from '../base/exit-code.ts';
+import { exitCode } from '@skerry/processes';
 import { formatJson, formatTable } from '../output/format.ts';
 import {
   callOptions,

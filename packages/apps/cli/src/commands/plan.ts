@@ -1,6 +1,6 @@
 import { checkWay, DeliveryError, prepare, requireRulesAllowRollout, restoredKeys } from '@skerry/delivery';
 import { Command } from 'commander';
-import { exitCode } from '../base/exit-code.ts';
+import { exitCode } from '@skerry/processes';
 import { hasChanges, planText } from '../delivery/plan-output.ts';
 import { clientOf, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
 import { formatJson, visible } from '../output/format.ts';

@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { nodeId, regionId } from '@skerry/base';
 import type { RegionStatus } from '@skerry/protocol';
 import { afterEach, describe, expect, test } from 'vitest';
-import { exitCode } from '../base/exit-code.ts';
+import { exitCode } from '@skerry/processes';
 import { runCli } from '../program.ts';
 import { MemoryDatabase, type Script } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';

@@ -3,7 +3,7 @@ import { isName, regionId, type RegionId } from '@skerry/base';
 import type { Voters } from '@skerry/client';
 import { withLagKnown, type RegionStatus } from '@skerry/protocol';
 import { Argument, Command } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { timeoutSignal } from '../base/timeout-signal.ts';
 import { locate, type AdminConnection } from '../cluster/admin.ts';
 import { formatJson, visible } from '../output/format.ts';

@@ -9,7 +9,7 @@ import {
   type RolloutOutcome,
 } from '@skerry/delivery';
 import { Command, Option } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { asCliError, clientOf } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { formatJson } from '../output/format.ts';

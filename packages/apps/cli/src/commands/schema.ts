@@ -9,7 +9,7 @@ import {
   type ValueFormat,
 } from '@skerry/protocol';
 import { Command, Option } from 'commander';
-import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import { exitCode, type ExitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import { countOf, formatJson, formatTable, visible, type OutputFormat } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';

@@ -8,10 +8,10 @@ import {
   type ServerConfig,
 } from '@skerry/server';
 import { Command } from 'commander';
-import { CliError } from '../base/exit-code.ts';
+import { secretSettings, CliError } from '@skerry/processes';
 import { readCredentials } from '../cluster/credentials.ts';
 import { readRunningDevState } from '../cluster/dev-state.ts';
-import { accessTokenIn, readSecret, secretSettings } from '../cluster/secret-variables.ts';
+import { accessTokenIn, readSecret } from '../cluster/secret-variables.ts';
 import { visible } from '../output/format.ts';
 import { nodeMemory } from '../server/memory-limit.ts';
 import { workerMemoryBytes } from '../server/memory-shares.ts';

@@ -1,6 +1,6 @@
 import type { Member, NodeStatus, RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { exitCode } from '../base/exit-code.ts';
+import { exitCode } from '@skerry/processes';
 import { locate } from '../cluster/admin.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import { conditionsOf, fewRegionsMax, regionSummary } from '../regions/summary.ts';

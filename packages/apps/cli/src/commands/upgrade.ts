@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { timeoutSignal } from '../base/timeout-signal.ts';
 import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { CallFlags } from '../session/call-flags.ts';
 import {
   callOptions,

@@ -1,6 +1,6 @@
 import { compareText } from '@skerry/base';
 import type { View } from '@skerry/client';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Database, ListPage } from '../cluster/database.ts';
 
 export type Entry = ListPage['entries'][number];

@@ -1,4 +1,4 @@
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
 import type { Database } from '../cluster/database.ts';
 import type { CliContext } from '../session/command.ts';

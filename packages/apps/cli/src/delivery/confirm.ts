@@ -1,4 +1,4 @@
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { isYes, type Terminal } from '../base/terminal.ts';
 
 /** Without a terminal, the command proceeds. Resolves to true if somebody has confirmed. */

@@ -2,7 +2,7 @@ import type { Client } from '@skerry/client';
 import { DeliveryError, excluding, findClashes, planDirectory as readAndPlan, type Plan } from '@skerry/delivery';
 import { prefixProblem } from '@skerry/delivery-records';
 import { InvalidArgumentError, type Command } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { excludeOption } from '../files/exclude.ts';
 import { executableWarning } from '../files/report.ts';
 import { countOf, visible } from '../output/format.ts';

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 
 /**
  * This file stays in the data directory of a dev cluster permanently. Directories of earlier versions do not have it.

@@ -1,7 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
 import { listen, makeServer, request } from '@skerry/sockets';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { DevState } from '../cluster/dev-state.ts';
 import { nodeActions, type NodeAction } from './supervisor.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { keepPrivate } from '@skerry/storage-lmdb';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import { filesOf } from '../certs/files.ts';
 import { readCredentials, type Credentials, type CredentialSettings } from '../cluster/credentials.ts';

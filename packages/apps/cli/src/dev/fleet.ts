@@ -1,4 +1,4 @@
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { readAdded, writeAdded } from './added-nodes.ts';
 import { planDevCluster, addableNodes, type DevNode, type DevOptions, type DevRegion } from './layout.ts';
 

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { CertificateFiles } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { filesOf } from '../certs/files.ts';
 
 export type LinkKind = 'direct' | 'nats';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Credentials } from '../cluster/credentials.ts';
 import { clientUrl, type DevRegion } from './layout.ts';
 

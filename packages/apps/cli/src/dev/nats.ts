@@ -1,6 +1,6 @@
 import { accessSync, constants, mkdirSync, statSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { DevState } from '../cluster/dev-state.ts';
 import { natsPort, type DevOptions } from './layout.ts';
 import { NodeProcess } from './node-process.ts';

@@ -1,5 +1,5 @@
 import { isPortFree } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { portsOf, type DevNode } from './layout.ts';
 
 /** Throws with a list of the ports in use, unless all ports of these nodes and those in `more` are free. */

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { request } from '@skerry/sockets';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Credentials } from '../cluster/credentials.ts';
 import { adminUrl, type DevNode, type DevRegion } from './layout.ts';
 

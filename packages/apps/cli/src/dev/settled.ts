@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { request } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Credentials } from '../cluster/credentials.ts';
 import type { DevNodeState, DevState } from '../cluster/dev-state.ts';
 

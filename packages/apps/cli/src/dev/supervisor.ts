@@ -1,4 +1,4 @@
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { NodeState } from '../cluster/dev-state.ts';
 import type { DevNode } from './layout.ts';
 import { NodeProcess, type NodeExit } from './node-process.ts';

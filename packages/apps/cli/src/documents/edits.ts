@@ -1,5 +1,5 @@
 import type { TextEdits } from '@skerry/client';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { parseJson } from '../base/json.ts';
 
 type Step = string | number;

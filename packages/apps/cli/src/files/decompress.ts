@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 
 type Chunks = AsyncIterable<Uint8Array>;
 

@@ -2,7 +2,8 @@ import { mkdirSync, realpathSync } from 'node:fs';
 import { lstat, readFile, realpath, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { isManifestPath } from '@skerry/delivery';
-import { CliError } from '../base/exit-code.ts';
+import { pathProblem } from '@skerry/base';
+import { CliError } from '@skerry/processes';
 import { jsonText } from '../base/json.ts';
 import { cannotWrite } from '../base/output-file.ts';
 import type { ListPage } from '../cluster/database.ts';
@@ -209,17 +210,6 @@ async function contentOf(view: Shown): Promise<Uint8Array | string> {
 
 function reasonOf(problem: string | null): { readonly reason: string } | null {
   return problem === null ? null : { reason: problem };
-}
-
-/**
- * Returns why a path is unsafe, or null. Keys are arbitrary text, and a key with `..` must not write outside the
- * directory.
- */
-export function pathProblem(path: string): string | null {
-  const parts = path.split('/');
-  if (path.includes('\0')) return 'its name contains a NUL character';
-  if (parts.some((part) => part === '' || part === '.' || part === '..')) return 'not a valid relative file path';
-  return null;
 }
 
 function writeProblem(error: unknown, exists: string): string {

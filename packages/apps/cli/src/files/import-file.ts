@@ -1,5 +1,5 @@
 import { forEachLimited } from '@skerry/base';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { Database } from '../cluster/database.ts';
 import { countOf } from '../output/format.ts';

@@ -1,5 +1,5 @@
 import { readText, utf8Decode } from '@skerry/base';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { parseJson } from '../base/json.ts';
 import { lineOf, storedRegister, type ExportedKey } from '../types/records.ts';
 import { decompressed, peek } from './decompress.ts';

@@ -1,5 +1,5 @@
 import type { SkerryError } from '@skerry/client';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 
 /** Errors that concern only one key, so the import can continue with the others. */
 const perKeyErrorCodes: ReadonlySet<SkerryError['code']> = new Set<SkerryError['code']>([

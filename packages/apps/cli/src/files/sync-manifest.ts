@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { appendFileSync, lstatSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { manifestName } from '@skerry/delivery';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { cannotWrite } from '../base/output-file.ts';
 
 /** One line of the manifest. A directory's `sha256` is empty, and its `path` ends in a slash. */

@@ -1,4 +1,4 @@
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { visible } from '../output/format.ts';
 import type { CallFlags } from '../session/call-flags.ts';
 import { callOptions, type Session } from '../session/command.ts';

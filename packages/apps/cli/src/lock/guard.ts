@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { CommandTree, terminateTree, type TreeOptions } from './command-tree.ts';
+import { CommandTree, terminateTree, type TreeOptions } from '@skerry/processes';
 
 export interface Guarded extends Pick<TreeOptions, 'group' | 'mark'> {
   readonly graceMs: number;

@@ -1,7 +1,6 @@
+import { CommandTree, terminateTree, listProcesses } from '@skerry/processes';
 import { startChildCommand, type StartOptions } from '../base/child-command.ts';
-import { CommandTree, terminateTree } from './command-tree.ts';
 import { startGuard } from './guard.ts';
-import { listProcesses } from './processes.ts';
 
 export interface LockedCommandOptions extends StartOptions {
   /** The name of a variable in `env` whose value is unique to this command. */

@@ -3,7 +3,7 @@ import { on } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { LoginTokens } from '@skerry/protocol';
 import { listen, makeServer } from '@skerry/sockets';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { Provider } from './provider.ts';
 

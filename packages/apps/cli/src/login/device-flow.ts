@@ -1,6 +1,6 @@
 import { providerFailure } from '@skerry/protocol';
 import * as oidc from 'openid-client';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { isTemporary, oauthError, retryAfterMs, unwrapped } from './provider-requests.ts';
 
 /* The device authorization grant (RFC 8628). The library's own polling ends at the first request that fails. */

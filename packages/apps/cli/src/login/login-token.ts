@@ -1,4 +1,5 @@
-import { CliError, isTypedError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Terminal } from '../base/terminal.ts';
 import type { Credentials } from '../cluster/credentials.ts';
 import { LoginFile, type StoredLogin } from './login-store.ts';

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isProtectedUrl, standardResponse, type LoginIssuer } from '@skerry/protocol';
 import { isProxyUrl, request, tunnelAgent, usesProxy, type RequestOptions } from '@skerry/sockets';
 import * as oidc from 'openid-client';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 
 /** The advice of `request` is about the nodes' CA, which the provider need not share. */

@@ -10,7 +10,7 @@ import {
   type LoginTokens,
 } from '@skerry/protocol';
 import * as oidc from 'openid-client';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { beginDeviceFlow, pollForTokens, type DeviceUser } from './device-flow.ts';
 import { providerFetch, requireProtected, retrying, unwrapped, type ProviderContext } from './provider-requests.ts';
 

@@ -1,7 +1,7 @@
 import { SkerryError } from '@skerry/client';
 import { loginPath, type LoginOptions } from '@skerry/protocol';
 import { request, urlUnder, type CallerTls } from '@skerry/sockets';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { StoredLogin } from './login-store.ts';
 
 const timeoutMs = 5_000;

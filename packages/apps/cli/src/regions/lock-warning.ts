@@ -1,4 +1,4 @@
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Session } from '../session/command.ts';
 
 /** After `region add`: warns that keys without a rule get no locks through the etcd and Consul APIs. */

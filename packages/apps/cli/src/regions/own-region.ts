@@ -1,5 +1,5 @@
 import type { RegionStatus } from '@skerry/protocol';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
 
 /** Sends an admin request to the first node of the connected region that responds, and returns the JSON body. */

@@ -1,5 +1,5 @@
 import type { RegionStatus } from '@skerry/protocol';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { visible } from '../output/format.ts';
 import type { Session } from '../session/command.ts';
 

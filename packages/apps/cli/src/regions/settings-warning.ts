@@ -1,4 +1,4 @@
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { locate, type AdminConnection } from '../cluster/admin.ts';
 import type { Session } from '../session/command.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Voters } from '@skerry/client';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { visible } from '../output/format.ts';
 import type { Session } from '../session/command.ts';
 

@@ -9,7 +9,7 @@ import {
   type RepositoryPlan,
   type TargetResult,
 } from '@skerry/delivery';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { confirm } from '../delivery/confirm.ts';
 import { asCliError, clientOf } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { parsePrefix, type PlanFlags } from '../delivery/planning.ts';
 import { keyFromArgument } from '../output/key-text.ts';
 import { collect, parseCount } from '../session/command.ts';

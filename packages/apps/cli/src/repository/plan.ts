@@ -1,5 +1,5 @@
 import { checkRepository, DeliveryError, RolloutRefusal, type RepositoryPlan } from '@skerry/delivery';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { asCliError } from '../delivery/planning.ts';
 import { formatJson } from '../output/format.ts';
 import { runSession, type CliContext } from '../session/command.ts';

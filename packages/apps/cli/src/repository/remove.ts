@@ -7,7 +7,7 @@ import {
   unreachableWarning,
   type ApplyResult,
 } from '@skerry/delivery';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { confirm } from '../delivery/confirm.ts';
 import { planJson } from '../delivery/plan-output.ts';
 import { asCliError, clientOf, throwAsCliError } from '../delivery/planning.ts';

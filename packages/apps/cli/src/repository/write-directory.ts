@@ -8,7 +8,7 @@ import {
   type Plan,
   type RolloutSummary,
 } from '@skerry/delivery';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { confirm } from '../delivery/confirm.ts';
 import { planText, type OutputOptions } from '../delivery/plan-output.ts';
 import { asCliError, clientOf, throwAsCliError, type PlanFlags } from '../delivery/planning.ts';

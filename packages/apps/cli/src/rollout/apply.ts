@@ -9,7 +9,8 @@ import {
   type RolloutOutcome,
   type StartOptions,
 } from '@skerry/delivery';
-import { isTypedError, type ExitCode } from '../base/exit-code.ts';
+import type { ExitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { asCliError, clientOf, type PlanFlags } from '../delivery/planning.ts';
 import { countOf, formatJson, visible } from '../output/format.ts';

@@ -1,7 +1,7 @@
 import type { Client } from '@skerry/client';
 import { backlogText, readOverview, type OpenOverview, type PrefixOverview } from '@skerry/delivery';
 import { isInForce, type Freeze } from '@skerry/delivery-records';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { countOf, shorten, visible } from '../output/format.ts';
 import { missingLine } from './status-text.ts';
 

@@ -12,7 +12,7 @@ import {
   type Stage,
 } from '@skerry/delivery';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { parseDuration, parseIndex, type DeadlineFlags } from '../session/command.ts';
 
 export interface StageFlags extends Pick<DeadlineFlags, 'waitRegions'> {

@@ -7,7 +7,8 @@ import {
   type RolloutProgress,
 } from '@skerry/delivery';
 import { isAdmitRefusal } from '@skerry/delivery-records';
-import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { Spinner } from '../output/spinner.ts';
 import type { Session } from '../session/command.ts';

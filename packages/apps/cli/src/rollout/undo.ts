@@ -1,5 +1,5 @@
 import { planUndo, undoRollout, type RolloutOptions, type UndoPlan } from '@skerry/delivery';
-import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import { exitCode, type ExitCode } from '@skerry/processes';
 import { confirm } from '../delivery/confirm.ts';
 import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { clientOf } from '../delivery/planning.ts';

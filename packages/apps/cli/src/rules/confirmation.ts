@@ -1,5 +1,6 @@
 import type { ChangeRuleResponse } from '@skerry/client';
-import { exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { exitCode, type ExitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { CallOptions } from '../cluster/database.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { callOptions, type DeadlineFlags, type Session } from '../session/command.ts';

@@ -1,6 +1,6 @@
 import { changeRuleProblem, type ChangeRule, type RuleScope } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
-import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { formatJson, formatTable, visible, type Column } from '../output/format.ts';
 import { ruleJson, ruleText } from '../output/rule-text.ts';
 import type { CallFlags } from '../session/call-flags.ts';

@@ -1,5 +1,5 @@
 import { KeyPatterns, prefixesOf, type RuleScope } from '@skerry/delivery-records';
-import { isTypedError } from '../base/exit-code.ts';
+import { isTypedError } from '../base/typed-error.ts';
 import { visible } from '../output/format.ts';
 import type { Session } from '../session/command.ts';
 

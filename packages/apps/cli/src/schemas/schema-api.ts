@@ -6,7 +6,7 @@ import type {
   HttpSchemaSummary,
   HttpViolationsResponse,
 } from '@skerry/protocol';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import { callApi, type Api, type ApiRequest } from '../session/http-api.ts';
 

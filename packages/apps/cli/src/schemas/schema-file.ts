@@ -1,5 +1,5 @@
 import { readText } from '@skerry/base';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import { readTextFile } from '../base/text-file.ts';
 import { readAtMost } from '../session/call-flags.ts';

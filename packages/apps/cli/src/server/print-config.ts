@@ -1,5 +1,5 @@
 import { describeConfig, type ServerConfig } from '@skerry/server';
-import { secretSettings } from '../cluster/secret-variables.ts';
+import { secretSettings } from '@skerry/processes';
 import { formatTable } from '../output/format.ts';
 
 /** The sources of settings, in order of precedence. */

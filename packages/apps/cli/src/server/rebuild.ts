@@ -2,7 +2,8 @@ import { nodeId, replicaId } from '@skerry/base';
 import type { MemberSpec } from '@skerry/protocol';
 import type { ServerConfig } from '@skerry/server';
 import { openStorage, retireFolder, StorageOpenError } from '@skerry/storage-lmdb';
-import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Database } from '../cluster/database.ts';
 
 /** Connects to the running nodes of the region for a rebuild. */

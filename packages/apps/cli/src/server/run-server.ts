@@ -1,6 +1,6 @@
 import { exitCodes, startServer, type RunningServer, type ServerConfig, type RecoveryMode } from '@skerry/server';
 import { compactFolder, canDowngrade } from '@skerry/storage-lmdb';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import { visible } from '../output/format.ts';
 import { onHangUp } from './hang-up.ts';

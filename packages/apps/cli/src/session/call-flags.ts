@@ -1,6 +1,6 @@
 import { bypassProblem } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import type { ReadOptions, WriteOptions } from '../cluster/database.ts';
 import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from './command.ts';
 import { inGroup, sharedGroups } from './help.ts';

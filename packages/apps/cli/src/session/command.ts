@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseQuantity, timerMsMax } from '@skerry/base';
 import type { RegionCount } from '@skerry/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
 import type { Credentials } from '../cluster/credentials.ts';

@@ -1,5 +1,6 @@
 import { isRuleRefusal } from '@skerry/delivery-records';
-import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
+import { isTypedError } from '../base/typed-error.ts';
 import type { Terminal } from '../base/terminal.ts';
 import { formatJson, visible } from '../output/format.ts';
 import type { DeadlineFlags, Session } from './command.ts';

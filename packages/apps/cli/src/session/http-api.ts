@@ -1,6 +1,6 @@
 import { inferredDetails, loginPath, type ErrorDetails, type HttpViolation, type LoginOptions } from '@skerry/protocol';
 import { currentToken, request, urlUnder } from '@skerry/sockets';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { visible } from '../output/format.ts';
 import type { CliContext } from './command.ts';
 import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';

@@ -1,5 +1,5 @@
 import { encryptionOf } from '@skerry/delivery-records';
-import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import { exitCode, type ExitCode } from '@skerry/processes';
 import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from '../cluster/database.ts';
 import { difference } from '../output/difference.ts';
 import { formatJson, jsonValue, visible } from '../output/format.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { isName } from '@skerry/base';
-import { CliError } from '../base/exit-code.ts';
+import { CliError } from '@skerry/processes';
 import { readSettingsFile } from '../base/text-file.ts';
 import {
   credentialFields,

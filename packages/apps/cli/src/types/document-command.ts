@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { readProblem, readText } from '@skerry/base';
 import { Command } from 'commander';
-import { CliError, exitCode } from '../base/exit-code.ts';
+import { CliError, exitCode } from '@skerry/processes';
 import { jsonText, parseJson } from '../base/json.ts';
 import { applyJson, type JsonObject } from '../documents/apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';

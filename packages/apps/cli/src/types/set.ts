@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { exitCode } from '../base/exit-code.ts';
+import { exitCode } from '@skerry/processes';
 import { formatJson } from '../output/format.ts';
 import { bytesOf, readOptions, withReadFlags, type ReadFlags } from '../session/call-flags.ts';
 import { onSession, withConnection, withDeadline, type CliContext } from '../session/command.ts';

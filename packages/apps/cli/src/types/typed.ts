@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import type { ExitCode } from '../base/exit-code.ts';
+import type { ExitCode } from '@skerry/processes';
 import type { Change, TypedValueType, ViewResult } from '../cluster/database.ts';
 import { lines, shownText, type Shown } from '../output/shown.ts';
 import {

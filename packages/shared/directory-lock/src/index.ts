@@ -1,0 +1,2 @@
+export { DirectoryInUseError, lockFileName, lockFolder, requireUnlocked } from './folder-lock.ts';
+export { withLock } from './kernel-lock.ts';
