@@ -1,5 +1,5 @@
 import { agentMetricHelp } from '../../packages/delivery/agent/src/metric-help.ts';
-import { metricGroups } from '../../packages/apps/server/src/admin/metric-help.ts';
+import { metricGroups } from '../../packages/apps/server/src/runtime/metric-help.ts';
 
 /** The text of `docs/metrics.md`. */
 export function describeMetrics(): string {

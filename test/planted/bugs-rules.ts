@@ -1,6 +1,6 @@
 import { test, type PlantedBug } from './lib/bug.ts';
 
-const directory = 'packages/apps/server/src/change-rules';
+const directory = 'packages/apps/server/src/delivery/checks/change-rules';
 
 /** Gaps in protections and freezes (I31). */
 export const ruleBugs: readonly PlantedBug[] = [

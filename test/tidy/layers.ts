@@ -8,6 +8,8 @@ export interface Layer {
   readonly externals: readonly string[];
   /** Directories and files of `src`, the highest first. Each may import only those listed after it. */
   readonly modules?: readonly string[];
+  /** In an application with both halves, the files of the store that may import code of delivery. */
+  readonly wiring?: readonly string[];
 }
 
 export type Layers = Readonly<Record<string, Layer>>;

@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import layersFile from '../../infra/layers.json' with { type: 'json' };
 import { packageDirectories } from '../../infra/lib/packages.mjs';
+import { halfFindings } from './halves.ts';
 import { layerFindings, manifestFindings, layerGraphProblems, type Layers } from './layers.ts';
 import { cycleFindings, moduleFindings } from './modules.ts';
 import {
@@ -64,6 +65,10 @@ describe('repository rules:', () => {
 
   test('imports between modules run downward', () => {
     expect(findingsOf((file) => moduleFindings(file, layers))).toBe('');
+  });
+
+  test('the store imports code of delivery only in the wiring files', () => {
+    expect(report(halfFindings(sources, layers))).toBe('');
   });
 
   test('dependencies in package.json follow the layers', () => {

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 /* A node in the test's process starts the bundle's validation worker, which loads four times as fast as its modules. */
 const modules = fileURLToPath(
-  new URL('../../../packages/apps/server/dist/schemas/validator/validation-worker.js', import.meta.url),
+  new URL('../../../packages/apps/server/dist/delivery/checks/schemas/validator/validation-worker.js', import.meta.url),
 );
 const bundled = fileURLToPath(new URL('../../../dist/skerry/validation-worker.mjs', import.meta.url));
 

@@ -29,31 +29,31 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
   'Deliver configuration:': {
     plan: {
       about: 'compare a repository or a directory with the store, and show what apply would change',
-      load: async () => (await import('./commands/plan.ts')).planCommand,
+      load: async () => (await import('./delivery/commands/plan.ts')).planCommand,
     },
     apply: {
       about: 'write the changes of a repository or a directory to the store, directly or in stages',
-      load: async () => (await import('./commands/apply.ts')).applyCommand,
+      load: async () => (await import('./delivery/commands/apply.ts')).applyCommand,
     },
     rollout: {
       about: 'show, resume, promote, abort and undo staged rollouts',
-      load: async () => (await import('./commands/rollout.ts')).rolloutCommand,
+      load: async () => (await import('./delivery/commands/rollout.ts')).rolloutCommand,
     },
     protect: {
       about: 'protect keys, so that they change only through a rollout',
-      load: async () => (await import('./commands/protect.ts')).protectCommand,
+      load: async () => (await import('./delivery/commands/protect.ts')).protectCommand,
     },
     freeze: {
       about: 'stop all changes of some keys for a time',
-      load: async () => (await import('./commands/freeze.ts')).freezeCommand,
+      load: async () => (await import('./delivery/commands/freeze.ts')).freezeCommand,
     },
     agent: {
       about: 'keep a prefix as files, reload or run an application, and take part in staged rollouts',
-      load: async () => (await import('./commands/agent.ts')).agentCommand,
+      load: async () => (await import('./delivery/commands/agent.ts')).agentCommand,
     },
     schema: {
       about: 'manage the schemas that values must satisfy, and check stored values',
-      load: async () => (await import('./commands/schema.ts')).schemaCommand,
+      load: async () => (await import('./delivery/commands/schema.ts')).schemaCommand,
     },
   },
   'Read and write keys:': {
@@ -63,7 +63,7 @@ const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntr
     },
     changes: {
       about: 'list or follow the changes and rollouts under a prefix, with their authors',
-      load: async () => (await import('./commands/changes.ts')).changesCommand,
+      load: async () => (await import('./delivery/commands/changes.ts')).changesCommand,
     },
     history: {
       about: 'enable, disable and inspect the recording of history; for a key, see kv history',

@@ -6,5 +6,5 @@ export { dotenvVariables, environmentBytesMax, environmentBytesOf } from './pars
 export { parseJson } from './parsing/json.ts';
 export { decodeValue } from './parsing/parse.ts';
 export { parseYaml } from './parsing/yaml.ts';
-export { cpuTimeLimit, runWithin, wallMsMaxFor } from './time-limit.ts';
+export { cpuTimeLimit, runWithin } from './time-limit.ts';
 export { alternatives, exactJson, printable, quoted, type Path } from './wording.ts';

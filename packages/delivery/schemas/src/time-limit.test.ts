@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { cpuTimeLimit, runWithin, starved, timedOut, wallMsMaxFor, type Stopwatch } from './time-limit.ts';
+import { wallMsMaxFor } from '@skerry/base';
+import { cpuTimeLimit, runWithin, starved, timedOut, type Stopwatch } from './time-limit.ts';
 
 /** Runs work that needs `needsMs` of CPU time under a limit of 1,000 ms, in a process that gets `share` of a CPU. */
 function run({

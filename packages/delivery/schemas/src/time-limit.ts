@@ -26,11 +26,6 @@ const retryMargin = 2;
 /** Caps the estimated slowdown. A paused process uses no CPU time, which says little about its later CPU share. */
 const slowdownMax = 20;
 
-/** How long a node spends on work with this CPU limit before it asks the caller to retry. */
-export function wallMsMaxFor(limitMs: number): number {
-  return Math.min(30 * limitMs, 2 * limitMs + 20_000);
-}
-
 /**
  * Node.js can interrupt a script only after a wall time. Work that was interrupted before it had used its CPU time
  * therefore runs again, with a wall time that fits the share of the CPU that it got, for at most `wallMsMax` in total.

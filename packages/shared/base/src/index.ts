@@ -72,3 +72,4 @@ export {
 export { RoundTripEstimate, roundTripSampleCount, silenceAllowanceMs } from './round-trip-estimate.ts';
 export { timerMsMax, withLongDelays, type SetTimer } from './long-timer.ts';
 export { pathProblem } from './relative-path.ts';
+export { wallMsMaxFor } from './cpu-limit.ts';

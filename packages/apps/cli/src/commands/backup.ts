@@ -9,7 +9,7 @@ import {
   restoreDelivery,
   ruleCounts,
   type SavedDelivery,
-} from '../backup/delivery.ts';
+} from '../delivery/backup-records.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
 import {
@@ -30,7 +30,7 @@ import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, formatJson, visible, type OutputFormat } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
-import { SchemaApi } from '../schemas/schema-api.ts';
+import { SchemaApi } from '../delivery/schemas/schema-api.ts';
 import {
   bypassOption,
   schemaOption,

@@ -1,8 +1,8 @@
 import { createReadStream, statSync, type Stats } from 'node:fs';
 import { readProblem } from '@skerry/base';
-import { excluding } from '@skerry/delivery';
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
+import { excluding } from '../files/directory-walk.ts';
 import type { EntryEncoding } from '../files/entry-encoding.ts';
 import { excludeOption } from '../files/exclude.ts';
 import { importFile } from '../files/import-file.ts';

@@ -56,7 +56,7 @@ Example:
       terminal.out(statusTable(replies.flatMap(rowsOf)));
       terminal.err(otherRegionsText(replies.map(({ reply }) => reply)));
       if (db.client !== undefined) {
-        const { deliveryStatusText } = await import('../rollout/delivery-status.ts');
+        const { deliveryStatusText } = await import('../delivery/rollout/delivery-status.ts');
         terminal.out(await deliveryStatusText(db.client, { hasQuorum: isAvailable, signal: terminal.interrupted }));
       }
     }

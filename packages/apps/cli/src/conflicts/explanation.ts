@@ -1,4 +1,4 @@
-import { encryptedValueText } from '@skerry/delivery';
+import { encryptedValueText } from '../output/encrypted-values.ts';
 import type { ConflictRecord } from '../cluster/database.ts';
 import { shownTextOrError, type Shown } from '../output/shown.ts';
 

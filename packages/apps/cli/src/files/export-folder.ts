@@ -1,9 +1,9 @@
 import { mkdirSync, realpathSync } from 'node:fs';
 import { lstat, readFile, realpath, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { isManifestPath } from '@skerry/delivery';
 import { pathProblem } from '@skerry/base';
 import { CliError } from '@skerry/processes';
+import { isManifestPath } from './directory-walk.ts';
 import { jsonText } from '../base/json.ts';
 import { cannotWrite } from '../base/output-file.ts';
 import type { ListPage } from '../cluster/database.ts';

@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { forEachLimited, readProblem, utf8Decode } from '@skerry/base';
-import { walkFolder, type FoundFile, type WalkOptions } from '@skerry/delivery';
 import { CliError, exitCode } from '@skerry/processes';
+import { walkFolder, type FoundFile, type WalkOptions } from './directory-walk.ts';
 import type { Terminal } from '../base/terminal.ts';
 import type { Database, WriteOptions } from '../cluster/database.ts';
 import { countOf } from '../output/format.ts';

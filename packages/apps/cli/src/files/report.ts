@@ -1,5 +1,5 @@
-import type { Skipped } from '@skerry/delivery';
 import { exitCode, type ExitCode } from '@skerry/processes';
+import type { Skipped } from './directory-walk.ts';
 import type { Terminal } from '../base/terminal.ts';
 import { countOf, formatJson, visible, type OutputFormat } from '../output/format.ts';
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { appendFileSync, lstatSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { manifestName } from '@skerry/delivery';
 import { CliError } from '@skerry/processes';
+import { manifestName } from './directory-walk.ts';
 import { cannotWrite } from '../base/output-file.ts';
 
 /** One line of the manifest. A directory's `sha256` is empty, and its `path` ends in a slash. */

@@ -1,13 +1,13 @@
 import { utf8Decode } from '@skerry/base';
 import type { Difference } from '@skerry/client';
+import { structuredPatch } from 'diff';
 import {
   describeEncrypted,
   encryptedLines,
   hasPlaintext,
   type EncryptedChange,
   type ValueChange,
-} from '@skerry/delivery';
-import { structuredPatch } from 'diff';
+} from '../output/encrypted-values.ts';
 import { visible } from '../output/format.ts';
 import { differenceJson } from './difference-json.ts';
 

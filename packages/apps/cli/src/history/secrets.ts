@@ -1,6 +1,6 @@
 import type { Difference } from '@skerry/client';
-import { plainTwinsOf } from '@skerry/delivery';
 import type { Command } from 'commander';
+import { plainTwinsOf } from '../output/encrypted-values.ts';
 import { callOptions, type DeadlineFlags, type Session } from '../session/command.ts';
 import type { Labels } from './patch.ts';
 

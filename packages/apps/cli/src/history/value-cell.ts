@@ -1,5 +1,5 @@
 import type { Change } from '@skerry/client';
-import { encryptedValueText } from '@skerry/delivery';
+import { encryptedValueText } from '../output/encrypted-values.ts';
 import { jsonValue, shorten } from '../output/format.ts';
 
 const lengthMax = 60;

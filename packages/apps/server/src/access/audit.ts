@@ -9,8 +9,9 @@ import {
 } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
-import { isAdministration, keysNamedBy, keysWrittenBy } from './decide.ts';
-import { recordReads } from './record-reads.ts';
+import { keysNamedBy, keysWrittenBy } from '../callers/named-keys.ts';
+import { isAdministration } from './decide.ts';
+import { recordReads } from '../delivery/checks/record-access/record-reads.ts';
 import {
   branchesOf,
   changesIn,
@@ -18,8 +19,8 @@ import {
   confirmedChanges,
   placeOf,
   type RecordChange,
-} from './schema-changes.ts';
-import { describeRuleWrite, ruleWriteOf, type RuleWrite } from './rule-changes.ts';
+} from '../delivery/checks/record-access/schema-changes.ts';
+import { describeRuleWrite, ruleWriteOf, type RuleWrite } from '../delivery/checks/record-access/rule-changes.ts';
 
 type Operation = ClientRequest['operation'];
 

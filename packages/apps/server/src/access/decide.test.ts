@@ -1,8 +1,8 @@
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import { describe, expect, test } from 'vitest';
 import { decide, type Decision } from './decide.ts';
-import { accessPrefix } from './records.ts';
-import { allRights, Rights } from './rights.ts';
+import { accessPrefix } from '../callers/records.ts';
+import { allRights, Rights } from '../callers/rights.ts';
 
 const bytes = Uint8Array.of(1);
 type Operation = ClientRequest['operation'];

@@ -1,18 +1,30 @@
 import { compareText } from '@skerry/base';
 import { parseRecordKey } from '@skerry/delivery-records';
-import { bypassProblem, filterList, programAccesses, withoutRuleFields } from '@skerry/protocol';
+import { bypassProblem, filterList, withoutRuleFields } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
-import { namesRecord } from './delivery-records.ts';
+import { namesRecord } from '../delivery/checks/record-access/delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
+import { keysOf, keysWrittenBy } from '../callers/named-keys.ts';
 import { filterOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
-import { reportRefusal } from './reports.ts';
-import { allRights, isSystemKey, systemPrefix, type AccessAction, type KeyAction, type Rights } from './rights.ts';
-import { filterRules, listsRules, ruleWriteOf, ruleWriteProblem } from './rule-changes.ts';
+import { reportRefusal } from '../delivery/checks/record-access/reports.ts';
+import {
+  allRights,
+  isSystemKey,
+  systemPrefix,
+  type AccessAction,
+  type KeyAction,
+  type Rights,
+} from '../callers/rights.ts';
+import {
+  filterRules,
+  listsRules,
+  ruleWriteOf,
+  ruleWriteProblem,
+} from '../delivery/checks/record-access/rule-changes.ts';
 
 type Operation = ClientRequest['operation'];
 type ListOperation = Extract<Operation, { kind: 'list' }>;
-type TxnOperation = Extract<Operation, { kind: 'txn' }>;
 
 export const needsOperate = 'this operation requires a role that allows "operate"';
 export const skipNeedsOperate = 'skipping schemas requires a role that allows "operate"';
@@ -245,31 +257,6 @@ const adminKinds: ReadonlySet<Operation['kind']> = new Set([
 
 export function isAdministration({ kind }: Operation): boolean {
   return adminKinds.has(kind);
-}
-
-/** The keys that an operation names, or its prefix. */
-export function keysNamedBy(operation: Operation): readonly string[] {
-  if (operation.kind === 'txn') return [...new Set(keysOf(operation).map(([, key]) => key))];
-  if (operation.kind === 'program')
-    return [...new Set(programAccesses(operation.steps).map(({ interval }) => interval.key))];
-  if (operation.kind === 'leases') return [];
-  if (operation.kind === 'validate') return operation.entries.map(({ key }) => key);
-  if ('key' in operation) return [operation.key];
-  return 'prefix' in operation ? [operation.prefix] : [];
-}
-
-/** The keys that any branch of a set, delete, update, swap or transaction writes. */
-export function keysWrittenBy(operation: Operation): readonly string[] {
-  if (operation.kind !== 'txn') return keysNamedBy(operation);
-  return [...new Set(keysOf(operation).flatMap(([action, key]) => (action === 'write' ? key : [])))];
-}
-
-function keysOf({ compares, then, otherwise }: TxnOperation): (readonly [KeyAction, string])[] {
-  const operations = [...then, ...otherwise].map(({ kind, key }): readonly [KeyAction, string] => [
-    kind === 'get' ? 'read' : 'write',
-    key,
-  ]);
-  return [...compares.map(({ key }): readonly [KeyAction, string] => ['read', key]), ...operations];
 }
 
 /** True if no system key can start with `prefix`. */

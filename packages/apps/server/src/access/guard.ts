@@ -1,12 +1,12 @@
 import { withGrantRecord, type Answer, type ClientRequest, type Release } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './decide.ts';
-import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
+import { namesRecord, recordCheck, type RecordCheck } from '../delivery/checks/record-access/delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
-import { operationBytes, overLimitOf } from './rate-limit.ts';
-import { changesSchemas, storesDotenvSchema } from './schema-changes.ts';
-import { leaseOwner, type Caller } from './table.ts';
-import { ruleWriteOf } from './rule-changes.ts';
+import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
+import { changesSchemas, storesDotenvSchema } from '../delivery/checks/record-access/schema-changes.ts';
+import { leaseOwner, type Caller } from '../callers/table.ts';
+import { ruleWriteOf } from '../delivery/checks/record-access/rule-changes.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
 export interface RequestAccess {

@@ -1,5 +1,5 @@
 import type { ClientRequest, RequestHandle } from '@skerry/replica';
-import { keysNamedBy } from './decide.ts';
+import { keysNamedBy } from '../callers/named-keys.ts';
 
 interface HeldWrite {
   readonly handle: RequestHandle;

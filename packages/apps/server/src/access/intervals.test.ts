@@ -4,8 +4,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OpenRequests } from '../requests/requests.ts';
 import { decide } from './decide.ts';
-import { noRights, Rights, type AccessAction } from './rights.ts';
-import { anyone } from './table.ts';
+import { noRights, Rights, type AccessAction } from '../callers/rights.ts';
+import { anyone } from '../callers/table.ts';
 
 const rightsOf = (allow: AccessAction[], ...prefixes: string[]): Rights =>
   new Rights(prefixes.map((prefix) => ({ prefix, allow })));

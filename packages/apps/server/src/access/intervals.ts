@@ -6,7 +6,7 @@ import {
   type KeyInterval,
   type RangeOperation,
 } from '@skerry/protocol';
-import type { KeyAction, Rights } from './rights.ts';
+import type { KeyAction, Rights } from '../callers/rights.ts';
 
 export type IntervalOperation = RangeOperation | ChangesOperation;
 

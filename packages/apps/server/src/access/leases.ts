@@ -12,8 +12,8 @@ import {
   type NodeAnswer,
 } from '@skerry/replica';
 import type { Decision } from './decide.ts';
-import { rightsOver } from './delivery-records.ts';
-import type { Rights } from './rights.ts';
+import { rightsOver } from '../delivery/checks/record-access/delivery-records.ts';
+import type { Rights } from '../callers/rights.ts';
 
 type Operation = ClientRequest['operation'];
 

@@ -2,8 +2,8 @@ import type { Answer, ChangesOperation } from '@skerry/protocol';
 import type { RequestHandle } from '@skerry/replica';
 import { unauthenticated } from './guard.ts';
 import { allowedPartOf } from './intervals.ts';
-import type { Rights } from './rights.ts';
-import type { Caller } from './table.ts';
+import type { Rights } from '../callers/rights.ts';
+import type { Caller } from '../callers/table.ts';
 
 interface TrackedWatch {
   /** The operation as the caller sent it. */

@@ -1,8 +1,8 @@
 import { parseTicket } from '@skerry/protocol';
 import { orderNumberOf, type ClientRequest, type KeyedAnswer, type NodeAnswer } from '@skerry/replica';
-import { rightsOver } from './delivery-records.ts';
+import { rightsOver } from '../delivery/checks/record-access/delivery-records.ts';
 import { visiblePartOf } from './programs.ts';
-import type { Rights } from './rights.ts';
+import type { Rights } from '../callers/rights.ts';
 
 /**
  * True if the request uses a write ID that is reserved for nodes. Nodes pass lease grants and revocations between

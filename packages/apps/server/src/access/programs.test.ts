@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { Audit } from './audit.ts';
 import { decide } from './decide.ts';
 import { leaseQueries } from './leases.ts';
-import { Rights } from './rights.ts';
+import { Rights } from '../callers/rights.ts';
 
 const value = Uint8Array.of(1);
 const rights = new Rights([

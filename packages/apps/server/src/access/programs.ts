@@ -1,6 +1,6 @@
 import { programAccesses, type KeyState, type ProgramAnswer, type ProgramOperation } from '@skerry/protocol';
 import { intervalRefusal } from './intervals.ts';
-import type { Rights } from './rights.ts';
+import type { Rights } from '../callers/rights.ts';
 
 /**
  * Why the caller may not run the program (a multi-step etcd or Consul transaction), or null. The rules must cover every

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { OpenRequests } from '../requests/requests.ts';
 import { RulesFeed } from '../policies/feed.ts';
 import { RulesCache } from '../policies/rules-cache.ts';
-import { accessPrefix, roleKey } from './records.ts';
-import { Rights } from './rights.ts';
-import { AccessTable, anyone } from './table.ts';
+import { accessPrefix, roleKey } from '../callers/records.ts';
+import { Rights } from '../callers/rights.ts';
+import { AccessTable, anyone } from '../callers/table.ts';
 import { TestIssuers } from '../testing/test-issuers.ts';
 
 /** One watch of a caller whose role may watch `a/` and `b/`. The test plays the replica. */

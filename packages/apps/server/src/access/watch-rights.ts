@@ -1,8 +1,8 @@
 import { hashText } from '@skerry/base';
 import type { ClientRequest, RequestHandle, WatchPage } from '@skerry/replica';
-import { rightsFor } from './delivery-records.ts';
-import { noRights, type Rights } from './rights.ts';
-import type { Caller } from './table.ts';
+import { rightsFor } from '../delivery/checks/record-access/delivery-records.ts';
+import { noRights, type Rights } from '../callers/rights.ts';
+import type { Caller } from '../callers/table.ts';
 
 type WatchOperation = Extract<ClientRequest['operation'], { kind: 'watch' }>;
 

@@ -7,11 +7,11 @@ import {
   type StorageReader,
   type StoredPartition,
 } from '@skerry/replica';
-import { accessPrefix, readRecord, schemaPrefix, type RoleRecord } from '../access/records.ts';
-import { isSystemKey, type AccessAction } from '../access/rights.ts';
+import { accessPrefix, readRecord, schemaPrefix, type RoleRecord } from '../callers/records.ts';
+import { isSystemKey, type AccessAction } from '../callers/rights.ts';
 import { conflictBody, entryBody } from '../http/bodies.ts';
-import { prefixOfCurrent } from '../schemas/prefix-schemas.ts';
-import { readSchema } from '../schemas/schema-table.ts';
+import { prefixOfCurrent } from '../delivery/checks/schemas/prefix-schemas.ts';
+import { readSchema } from '../delivery/checks/schemas/schema-table.ts';
 
 /**
  * The `format` numbers of a complete backup, and of one part of a backup that has several. They describe the line

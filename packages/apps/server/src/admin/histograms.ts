@@ -1,6 +1,6 @@
 import type { Latencies, Latency } from '@skerry/base';
 import type { Metric } from 'prom-client';
-import { helpOf } from './metric-help.ts';
+import { helpOf } from '../runtime/metric-help.ts';
 
 /** Latencies by operation, or a single one, which is absent until the node has started. */
 export type LatencySource = () => Latencies | Latency | undefined;

@@ -2,11 +2,11 @@ import { isLagKnown } from '@skerry/protocol';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { NodeStatus, RegionStatus, Replica } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
-import type { Rights } from '../access/rights.ts';
+import type { Rights } from '../callers/rights.ts';
 import { histogramOf, type LatencySource } from './histograms.ts';
-import { helpOf } from './metric-help.ts';
-import type { PrefixCensus } from './rollout-census.ts';
-import { RolloutMetrics } from './rollout-metrics.ts';
+import { helpOf } from '../runtime/metric-help.ts';
+import type { PrefixCensus } from '../delivery/services/metrics/rollout-census.ts';
+import { RolloutMetrics } from '../delivery/services/metrics/rollout-metrics.ts';
 
 /** The sources of the metrics. They are read on each scrape, so collection costs nothing in between. */
 export interface MetricSources {

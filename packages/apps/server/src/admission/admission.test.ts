@@ -1,6 +1,6 @@
 import { partitionOf } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
-import { anyone } from '../access/table.ts';
+import { anyone } from '../callers/table.ts';
 import { Client, keyIn, Node, set } from '../testing/admission-harness.ts';
 
 describe('a node with more requests than it can serve', () => {

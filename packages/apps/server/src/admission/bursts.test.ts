@@ -2,7 +2,7 @@ import { regionId } from '@skerry/base';
 import { noKey, rangeOperation, type Answer, type Operation } from '@skerry/protocol';
 import { defaultTiming } from '@skerry/replica';
 import { describe, expect, it } from 'vitest';
-import { anyone, type Caller } from '../access/table.ts';
+import { anyone, type Caller } from '../callers/table.ts';
 import { FrontEndCalls } from '../front-ends/calls.ts';
 import { Client, keyIn, Node, set } from '../testing/admission-harness.ts';
 

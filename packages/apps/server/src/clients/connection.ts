@@ -31,8 +31,8 @@ import {
 import { closeReason } from '@skerry/sockets';
 import type { NodeAnswer, WatchPage } from '@skerry/replica';
 import type { ClientLimits } from '../config/limits.ts';
-import { RenewableCaller } from '../access/caller-view.ts';
-import { anyone, type Caller } from '../access/table.ts';
+import { RenewableCaller } from '../callers/caller-view.ts';
+import { anyone, type Caller } from '../callers/table.ts';
 import { overloadError } from '../requests/admission-stage.ts';
 import { RequestSource, type RequestOwner } from '../requests/open-request.ts';
 import type { OpenRequests } from '../requests/requests.ts';

@@ -16,7 +16,7 @@ import { closeReason, refusalHeader, setupStepsPerTurn, TurnQueue, type Incoming
 import type { DirectoryEntry, NodeStatus, RegionDirectoryEntry, ReplicaLimits, Seen } from '@skerry/replica';
 import { WebSocketServer } from 'ws';
 import { tokenOf } from '../http/callers.ts';
-import { anyone, type Caller } from '../access/table.ts';
+import { anyone, type Caller } from '../callers/table.ts';
 import type { ClientLimits } from '../config/limits.ts';
 import { foreignOriginMessage, Origins } from '../network/origins.ts';
 import { untilDrained } from '../runtime/poll.ts';

@@ -2,7 +2,7 @@ import { regionId } from '@skerry/base';
 import type { Answer, ClientRequest } from '@skerry/protocol';
 import { defaultTiming } from '@skerry/replica';
 import { expect, test } from 'vitest';
-import { anyone } from '../access/table.ts';
+import { anyone } from '../callers/table.ts';
 import { OpenRequests } from '../requests/requests.ts';
 import { FrontEndCalls } from './calls.ts';
 

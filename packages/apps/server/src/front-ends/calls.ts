@@ -10,8 +10,8 @@ import {
   type FrontEndReceiver,
 } from '@skerry/protocol';
 import type { RequestHandle } from '@skerry/replica';
-import { CallerView, cleanupCallerOf } from '../access/caller-view.ts';
-import { callerKey, type Caller } from '../access/table.ts';
+import { CallerView, cleanupCallerOf } from '../callers/caller-view.ts';
+import { callerKey, type Caller } from '../callers/table.ts';
 import { starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
 import type { RequestOwner } from '../requests/open-request.ts';
 import { countdown } from '../runtime/countdown.ts';

@@ -11,8 +11,8 @@ import {
   tokenKey,
   tokenRequestSchema,
   type TokenRecord,
-} from '../access/records.ts';
-import { lockoutWarnings, prefixWarnings } from '../access/warnings.ts';
+} from '../callers/records.ts';
+import { lockoutWarnings, prefixWarnings } from '../callers/warnings.ts';
 import { AccessAdmin } from './access-admin.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { addIssuerRoutes, addLoginRoute } from './issuer-routes.ts';

@@ -3,7 +3,7 @@ import { headerLimitMessage, makeServer, refuseUnreadable, Pipelines, type Serve
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import { retryAfter, setCaller, tokenOf } from './callers.ts';
-import type { Caller } from '../access/table.ts';
+import type { Caller } from '../callers/table.ts';
 import { defaultClientLimits } from '../config/limits.ts';
 import { Origins } from '../network/origins.ts';
 import { originForm, pathOf } from '../network/request-path.ts';

@@ -23,8 +23,8 @@ import {
 import type { FastifyReply } from 'fastify';
 import { countdown } from '../runtime/countdown.ts';
 import { callerOf } from './callers.ts';
-import { callerKey } from '../access/table.ts';
-import { keysNamedBy } from '../access/decide.ts';
+import { callerKey } from '../callers/table.ts';
+import { keysNamedBy } from '../callers/named-keys.ts';
 import type { ClientLimits } from '../config/limits.ts';
 import type { OpenRequests } from '../requests/requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';

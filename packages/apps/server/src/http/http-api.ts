@@ -26,11 +26,11 @@ import { addLeaseRoutes } from './lease-routes.ts';
 import { sendLongList } from './long-list.ts';
 import { pathRest, readParameters, timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
-import { addRuleRoutes } from './rule-routes.ts';
+import { addRuleRoutes } from '../delivery/services/http/rule-routes.ts';
 import { runTransaction } from './txn-route.ts';
 import { addValueRoutes } from './value-routes.ts';
 import { isRetryableStreamError, sendRetryEvent, WatchStreams } from './watch-route.ts';
-import { SchemaRoutes } from './schema-routes.ts';
+import { SchemaRoutes } from '../delivery/services/http/schema-routes.ts';
 
 export interface HttpApiOptions extends HttpDispatcherOptions {
   readonly version: string;

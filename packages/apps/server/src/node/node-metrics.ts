@@ -1,9 +1,9 @@
 import type { ErrorCode } from '@skerry/protocol';
 import type { NodeStatus, RegionStatus } from '@skerry/replica';
 import type { NodeAccess } from '../policies/node-access.ts';
-import { keyWarnings } from '../access/warnings.ts';
+import { keyWarnings } from '../callers/warnings.ts';
 import { Metrics } from '../admin/metrics.ts';
-import { takeCensus, type StatedInstances } from '../admin/rollout-census.ts';
+import { takeCensus, type StatedInstances } from '../delivery/services/metrics/rollout-census.ts';
 import { certificateMetrics } from './certificates.ts';
 import type { ClientGateway } from '../clients/gateway.ts';
 import type { FrontEnds } from '../front-ends/front-ends.ts';

@@ -43,8 +43,8 @@ import { Incarnations } from '../peers/incarnations.ts';
 import type { PeerAcceptor, PeerListener, Upgrade } from '../peers/listener.ts';
 import { PeerMesh } from '../peers/mesh.ts';
 import type { BootstrapCheck } from '../peers/bootstrap-check.ts';
-import { RecordPurges } from '../purge/record-purges.ts';
-import { ReportSweep } from '../purge/report-sweep.ts';
+import { RecordPurges } from '../delivery/services/purge/record-purges.ts';
+import { ReportSweep } from '../delivery/services/purge/report-sweep.ts';
 import { cryptoRandom } from '../runtime/random.ts';
 import { LinkedRegions } from '../links/region-link.ts';
 import { nodeWarnings } from './node-warnings.ts';
@@ -53,11 +53,11 @@ import { advertisedUrls, contactsOf, helloOf, type NodeServerParts, type Urls } 
 import { isUnsecured } from './reload.ts';
 import { readClocks, type ReplicaLike } from '../loop/replica-like.ts';
 import { OpenRequests } from '../requests/requests.ts';
-import { SchemaStage } from '../schemas/schema-stage.ts';
-import type { Caller } from '../access/table.ts';
+import { SchemaStage } from '../delivery/checks/schemas/schema-stage.ts';
+import type { Caller } from '../callers/table.ts';
 import type { StatusSnapshot } from '../admin/status-changes.ts';
-import { RuleFreshness } from '../change-rules/freshness.ts';
-import { RuleStage } from '../change-rules/rule-stage.ts';
+import { RuleFreshness } from '../delivery/checks/change-rules/freshness.ts';
+import { RuleStage } from '../delivery/checks/change-rules/rule-stage.ts';
 
 export type { NodeStorage, Urls } from '../lifecycle/node-parts.ts';
 

@@ -1,6 +1,6 @@
 import type { UpgradeStatus } from '@skerry/replica';
 import type { NodeAccess } from '../policies/node-access.ts';
-import { keyWarnings } from '../access/warnings.ts';
+import { keyWarnings } from '../callers/warnings.ts';
 import { clockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';

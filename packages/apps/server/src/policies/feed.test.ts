@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { OpenRequests } from '../requests/requests.ts';
 import { RulesFeed } from './feed.ts';
 import { PrefixSchemasCache, RulesCache } from './rules-cache.ts';
-import { roleKey, schemaPrefix } from '../access/records.ts';
+import { roleKey, schemaPrefix } from '../callers/records.ts';
 
 /** Starts a node's feed on this disk. `known` contains the rules that the feed has applied. */
 function start(disk: Map<string, Uint8Array>, Cache: typeof RulesCache | typeof PrefixSchemasCache = RulesCache) {

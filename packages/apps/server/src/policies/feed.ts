@@ -3,7 +3,7 @@ import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { RequestOwner } from '../requests/open-request.ts';
 import type { OpenRequests } from '../requests/requests.ts';
 import type { RecordCache } from './rules-cache.ts';
-import type { RuleChange } from '../access/records.ts';
+import type { RuleChange } from '../callers/records.ts';
 
 const retryDelayMs = 200;
 

@@ -5,24 +5,24 @@ import type { LoginOptions } from '@skerry/protocol';
 import { unversionedRelease, type Release, type Replica, type Storage } from '@skerry/replica';
 import type { ProxySettings } from '@skerry/sockets';
 import type { Logger } from 'pino';
-import { RuleTable } from '../change-rules/rule-table.ts';
+import { RuleTable } from '../delivery/checks/change-rules/rule-table.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { OpenRequests } from '../requests/requests.ts';
-import { SchemaTable } from '../schemas/schema-table.ts';
-import { Schemas } from '../schemas/schemas.ts';
-import { WorkerValidator } from '../schemas/validator/worker-validator.ts';
+import { SchemaTable } from '../delivery/checks/schemas/schema-table.ts';
+import { Schemas } from '../delivery/checks/schemas/schemas.ts';
+import { WorkerValidator } from '../delivery/checks/schemas/validator/worker-validator.ts';
 import { Audit } from '../access/audit.ts';
 import { RulesFeed } from './feed.ts';
-import { fetchKeys } from '../access/jwt/discovery.ts';
-import { Issuers } from '../access/jwt/issuers.ts';
-import { JwtCallers } from '../access/jwt/jwt-callers.ts';
-import { SigningKeyCache } from '../access/jwt/signing-key-cache.ts';
-import type { BindingRecord, IssuerRecord } from '../access/jwt/records.ts';
+import { fetchKeys } from '../callers/jwt/discovery.ts';
+import { Issuers } from '../callers/jwt/issuers.ts';
+import { JwtCallers } from '../callers/jwt/jwt-callers.ts';
+import { SigningKeyCache } from '../callers/jwt/signing-key-cache.ts';
+import type { BindingRecord, IssuerRecord } from '../callers/jwt/records.ts';
 import { PrefixSchemasCache, RulesCache } from './rules-cache.ts';
-import { isSchemaKey, type RoleRecord, type RuleChange, type TokenRecord } from '../access/records.ts';
+import { isSchemaKey, type RoleRecord, type RuleChange, type TokenRecord } from '../callers/records.ts';
 import type { RequestAccess } from '../access/guard.ts';
-import { AccessTable, type Caller } from '../access/table.ts';
-import { settingWarnings } from '../access/warnings.ts';
+import { AccessTable, type Caller } from '../callers/table.ts';
+import { settingWarnings } from '../callers/warnings.ts';
 
 type AccessSettings = Pick<
   ServerConfig,

@@ -1,8 +1,8 @@
 import { schemaKeys } from '@skerry/delivery-records';
 import type { Storage, StorageWrite } from '@skerry/replica';
-import { schemaRecordsPrefix } from '../access/schema-changes.ts';
-import { prefixOfCurrent } from '../schemas/prefix-schemas.ts';
-import { accessPrefix, isSchemaKey, schemaPrefix } from '../access/records.ts';
+import { schemaRecordsPrefix } from '../delivery/checks/record-access/schema-changes.ts';
+import { prefixOfCurrent } from '../delivery/checks/schemas/prefix-schemas.ts';
+import { accessPrefix, isSchemaKey, schemaPrefix } from '../callers/records.ts';
 
 const accessKey = 'server/access';
 /** Schemas can be large, so each has a storage key of its own. */

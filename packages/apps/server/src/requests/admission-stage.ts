@@ -1,11 +1,11 @@
 import { Latency } from '@skerry/base';
 import { isWrite, partitionOf, partitionOfQueue, queueOf } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
-import { keysNamedBy } from '../access/decide.ts';
-import { RateLimitDelays } from '../access/delays.ts';
+import { keysNamedBy } from '../callers/named-keys.ts';
+import { RateLimitDelays } from '../callers/delays.ts';
 import type { RequestAccess } from '../access/guard.ts';
-import { operationBytes, overLimitOf } from '../access/rate-limit.ts';
-import { callerKey, type Caller } from '../access/table.ts';
+import { operationBytes, overLimitOf } from '../callers/rate-limit.ts';
+import { callerKey, type Caller } from '../callers/table.ts';
 import { AdmissionQueue, creditMin, Flow, type AdmissionHost } from '../admission/admission-queue.ts';
 import type { OpenRequest, RequestSource } from './open-request.ts';
 import type { RequestTarget } from './request-target.ts';

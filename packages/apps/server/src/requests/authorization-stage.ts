@@ -7,8 +7,8 @@ import {
   type RequestAccess,
 } from '../access/guard.ts';
 import { HeldWrites } from '../access/held-writes.ts';
-import { anyone } from '../access/table.ts';
-import type { RuleStage } from '../change-rules/rule-stage.ts';
+import { anyone } from '../callers/table.ts';
+import type { RuleStage } from '../delivery/checks/change-rules/rule-stage.ts';
 import { firstPartitionOf } from './admission-stage.ts';
 import { askFor, type OpenRequest, type RequestTable } from './open-request.ts';
 import type { ValidationStage } from './validation-stage.ts';

@@ -2,9 +2,9 @@ import { LinkedList, type Linked } from '@skerry/base';
 import type { Answer, ClientRequest, Effects, NodeAnswer, RequestHandle } from '@skerry/replica';
 import type { ResponseFilter } from '../access/decide.ts';
 import type { HeldWrites } from '../access/held-writes.ts';
-import type { Caller } from '../access/table.ts';
+import type { Caller } from '../callers/table.ts';
 import type { Admitted, Flow } from '../admission/admission-queue.ts';
-import type { Rights } from '../access/rights.ts';
+import type { Rights } from '../callers/rights.ts';
 
 /**
  * The connection or API call that opened a request, and receives its responses. `tag` identifies the request; see

@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Operation } from '@skerry/protocol';
 import { expect, test } from 'vitest';
-import { anyone } from '../access/table.ts';
+import { anyone } from '../callers/table.ts';
 import { Node, set } from '../testing/admission-harness.ts';
 
 setFlagsFromString('--expose-gc');

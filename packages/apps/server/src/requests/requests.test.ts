@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { anyone } from '../access/table.ts';
+import { anyone } from '../callers/table.ts';
 import { OpenRequests } from './requests.ts';
 
 test.each([

@@ -1,7 +1,7 @@
 import { regionId } from '@skerry/base';
 import { defaultTiming, type Answer, type ClientRequest } from '@skerry/replica';
 import { describe, expect, test } from 'vitest';
-import { anyone } from '../access/table.ts';
+import { anyone } from '../callers/table.ts';
 import { FrontEndCalls } from '../front-ends/calls.ts';
 import { OpenRequests } from './requests.ts';
 import { SessionPool } from './session-pool.ts';

@@ -1,9 +1,9 @@
 import type { Answer, ClientRequest, RequestHandle } from '@skerry/replica';
 import { authorizeViolations } from '../access/guard.ts';
 import { HeldWrites } from '../access/held-writes.ts';
-import { changesSchemas } from '../access/schema-changes.ts';
-import { callerKey } from '../access/table.ts';
-import type { SchemaStage } from '../schemas/schema-stage.ts';
+import { changesSchemas } from '../delivery/checks/record-access/schema-changes.ts';
+import { callerKey } from '../callers/table.ts';
+import type { SchemaStage } from '../delivery/checks/schemas/schema-stage.ts';
 import { firstPartitionOf, overloadError, type AdmissionOptions } from './admission-stage.ts';
 import { askFor, type OpenRequest, type RequestTable } from './open-request.ts';
 

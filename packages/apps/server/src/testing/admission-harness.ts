@@ -1,6 +1,6 @@
 import { partitionOf, type Operation } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
-import { anyone } from '../access/table.ts';
+import { anyone } from '../callers/table.ts';
 import { overloadError } from '../requests/admission-stage.ts';
 import { RequestSource } from '../requests/open-request.ts';
 import { OpenRequests } from '../requests/requests.ts';

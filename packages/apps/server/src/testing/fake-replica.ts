@@ -17,7 +17,7 @@ import type {
   StorageSource,
   StorageWrite,
 } from '@skerry/replica';
-import { isSystemKey } from '../access/rights.ts';
+import { isSystemKey } from '../callers/rights.ts';
 import type { ReplicaLike } from '../loop/replica-like.ts';
 import { currentRelease, type UpgradeStatus } from '@skerry/replica';
 

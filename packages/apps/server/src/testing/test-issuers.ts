@@ -1,10 +1,10 @@
 import { utf8Encode } from '@skerry/base';
 import { exportJWK, generateKeyPair, SignJWT, type CryptoKey, type JWTHeaderParameters } from 'jose';
-import { Issuers } from '../access/jwt/issuers.ts';
-import { JwtCallers } from '../access/jwt/jwt-callers.ts';
-import type { FetchedKeys } from '../access/jwt/signing-key-cache.ts';
-import type { SigningKey } from '../access/jwt/records.ts';
-import { AccessTable } from '../access/table.ts';
+import { Issuers } from '../callers/jwt/issuers.ts';
+import { JwtCallers } from '../callers/jwt/jwt-callers.ts';
+import type { FetchedKeys } from '../callers/jwt/signing-key-cache.ts';
+import type { SigningKey } from '../callers/jwt/records.ts';
+import { AccessTable } from '../callers/table.ts';
 
 /** A key pair that signs JWTs. */
 export class TestKey {

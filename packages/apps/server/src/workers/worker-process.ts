@@ -1,6 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { wallMsMaxFor } from '@skerry/schemas';
+import { wallMsMaxFor } from '@skerry/base';
 import { cpuMsOf } from './cpu-time.ts';
 import type { JobOutcome, WorkerReport } from './reports.ts';
 

@@ -1,0 +1,87 @@
+import {
+  DeliveryError,
+  RolloutRefusal,
+  runRollout,
+  type RolloutOptions,
+  type RolloutOutcome,
+  type RolloutProgress,
+} from '@skerry/delivery';
+import { isAdmitRefusal } from '@skerry/delivery-records';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { isTypedError } from '../../base/typed-error.ts';
+import { clientOf } from '../plan/planning.ts';
+import { Spinner } from '../../output/spinner.ts';
+import type { Session } from '../../session/command.ts';
+import { shellGate } from './gate.ts';
+import { outcomeText, shellWord, tallyText } from './outcome-text.ts';
+import { progressLines } from './progress-text.ts';
+
+export interface RunInput {
+  readonly prefix: string;
+  readonly gate: string | undefined;
+  readonly options: RolloutOptions & { readonly id?: string };
+}
+
+/** The controller stopped without ending the rollout. */
+class Interruption extends CliError {
+  readonly reason: string;
+
+  constructor(message: string, code: ExitCode, reason: string) {
+    super(message, code);
+    this.reason = reason;
+  }
+}
+
+/** The `reason` in JSON output of a command that failed. */
+export function reasonOf(error: unknown, { terminal }: Session): string {
+  if (error instanceof RolloutRefusal || error instanceof Interruption) return error.reason;
+  if (terminal.interrupted.aborted) return 'interrupted';
+  if (error instanceof DeliveryError || isTypedError(error)) return error.code.toLowerCase().replaceAll('_', '-');
+  return error instanceof CliError && error.code === exitCode.refused ? 'not-confirmed' : 'error';
+}
+
+/** With JSON output, progress goes to standard error. */
+export function printProgress({ terminal, output }: Session, line: string): void {
+  if (output === 'json') terminal.err(`${line}\n`);
+  else terminal.out(`${line}\n`);
+}
+
+/** Runs the controller in this process, and prints its progress. */
+export async function control(session: Session, { prefix, gate, options }: RunInput): Promise<RolloutOutcome> {
+  const { terminal } = session;
+  const spinner = new Spinner(terminal);
+  const onProgress = (progress: RolloutProgress): void => {
+    for (const line of progressLines(progress)) {
+      spinner.end();
+      printProgress(session, line);
+    }
+    if (['stage', 'tally', 'queue'].includes(progress.event)) spinner.show(`  ${tallyText(progress)}`);
+  };
+  terminal.trapAllSignals();
+  try {
+    const gating = gate === undefined ? {} : { gate: shellGate(gate, { prefix, terminal }) };
+    return await runRollout(clientOf(session), prefix, { ...options, ...gating, onProgress });
+  } catch (error) {
+    if (!isTypedError(error)) throw error;
+    const word = shellWord(prefix);
+    const lines = [
+      `${terminal.interrupted.aborted ? 'interrupted' : error.message}. Unless it has ended, the rollout stays in its stage.`,
+      `Continue it with: skerry rollout resume ${word}${gate === undefined ? '' : ' --gate COMMAND'}`,
+      `Or end it with:   skerry rollout abort ${word}`,
+    ];
+    throw new Interruption(lines.join('\n'), failureCode(error.code), reasonOf(error, session));
+  } finally {
+    spinner.end();
+  }
+}
+
+function failureCode(code: string): ExitCode {
+  if (isAdmitRefusal(code)) return exitCode.refused;
+  return code === 'TIMEOUT' ? exitCode.timeout : exitCode.failure;
+}
+
+/** Prints the outcome unless the output is JSON, and returns the exit code of a command that wanted the rollout to succeed. */
+export function reportOutcome({ terminal, output }: Session, outcome: RolloutOutcome): ExitCode {
+  if (output !== 'json') terminal.out(outcomeText(outcome));
+  return outcome.state === 'aborted' || outcome.state === 'undone' ? exitCode.refused : exitCode.valid;
+}

@@ -1,0 +1,58 @@
+import type { ChangeRuleResponse } from '@skerry/client';
+import { exitCode, type ExitCode } from '@skerry/processes';
+import { isTypedError } from '../../base/typed-error.ts';
+import type { CallOptions } from '../../cluster/database.ts';
+import { formatJson, visible } from '../../output/format.ts';
+import { callOptions, type DeadlineFlags, type Session } from '../../session/command.ts';
+import { describeFailure } from '../../session/print-responses.ts';
+
+/** How long the regions that are up may take to confirm a rule, unless `--timeout` is given. */
+const confirmMsDefault = 5_000;
+
+interface RuleChange {
+  readonly write: (options: CallOptions) => Promise<ChangeRuleResponse>;
+  /** Describes the change once it is stored. */
+  readonly text: string;
+  readonly json: object;
+}
+
+/** Sets or deletes a rule, and prints which regions have confirmed that. A region enforces only the rules that it knows (I31). */
+export async function changeRule(session: Session, flags: DeadlineFlags, change: RuleChange): Promise<ExitCode> {
+  const { terminal, output } = session;
+  const response = await change.write(callOptions(flags, terminal));
+  const failed = describeFailure({ ...response, version: null });
+  const isStored = response.outcome === 'applied';
+  const { confirmed, unconfirmed } = isStored
+    ? await confirmationOf(session, flags, response)
+    : { confirmed: [], unconfirmed: null };
+  if (output === 'json') terminal.out(formatJson({ ...change.json, ...response, confirmed, unconfirmed }));
+  else if (isStored) terminal.out(`${visible(change.text)}\nconfirmed by ${confirmed.join(', ')}\n`);
+  if (isStored && unconfirmed?.length !== 0) {
+    const others = unconfirmed === null ? 'any other region' : unconfirmed.join(', ');
+    terminal.err(
+      `Warning: not confirmed by ${others}. A region keeps its earlier rules until the change reaches it; see skerry region ls\n`,
+    );
+  }
+  if (failed !== null) terminal.err(`${failed.text}\n`);
+  return failed?.code ?? exitCode.valid;
+}
+
+/** `unconfirmed` is null if the node does not list the regions. It does not wait for a region that is down. */
+async function confirmationOf(
+  { db, terminal }: Session,
+  { timeout = confirmMsDefault, waitRegions }: DeadlineFlags,
+  { region, replicatedTo = [] }: ChangeRuleResponse,
+): Promise<{ readonly confirmed: readonly string[]; readonly unconfirmed: readonly string[] | null }> {
+  const signal = terminal.interrupted;
+  // The rule is stored, which a failed query must not hide.
+  const unknown = (error: unknown): null => {
+    if (!isTypedError(error)) throw error;
+    return null;
+  };
+  const call = { regions: 'reachable', blocking: false, timeoutMs: timeout, signal } as const;
+  const spread = waitRegions === undefined ? await db.replicated(call).catch(unknown) : null;
+  const regions = await db.regions({ signal }).catch(unknown);
+  const confirmed = new Set([region ?? db.home(), ...replicatedTo, ...(spread?.replicatedTo ?? [])]);
+  const others = regions?.filter((one) => one.state !== 'evicted' && !confirmed.has(one.region));
+  return { confirmed: [...confirmed].sort(), unconfirmed: others?.map((one) => one.region).sort() ?? null };
+}

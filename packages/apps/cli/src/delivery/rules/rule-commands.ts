@@ -1,0 +1,146 @@
+import { changeRuleProblem, type ChangeRule, type RuleScope } from '@skerry/delivery-records';
+import { Command, InvalidArgumentError } from 'commander';
+import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { formatJson, formatTable, visible, type Column } from '../../output/format.ts';
+import { ruleJson, ruleText } from './rule-text.ts';
+import type { CallFlags } from '../../session/call-flags.ts';
+import {
+  callOptions,
+  collect,
+  onRun,
+  onSession,
+  runSession,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type CliContext,
+  type Session,
+} from '../../session/command.ts';
+import { changeRule } from './confirmation.ts';
+import { warnOfUnmatchedPatterns } from './unmatched-patterns.ts';
+
+/* The subcommands that `skerry protect` and `skerry freeze` share. */
+
+export interface ScopeFlags extends CallFlags {
+  readonly keys: readonly string[];
+  readonly except?: readonly string[];
+  readonly message?: string;
+}
+
+type Kind = ChangeRule['kind'];
+
+const commandNames: Readonly<Record<Kind, string>> = { protection: 'protect', freeze: 'freeze' };
+
+const confirmationHelp = `
+The command needs "operate". It prints the regions that have confirmed the change, and warns of the others, which keep their
+earlier rules until they are reachable. With --wait-regions all and --timeout, it exits with code 3 unless all have confirmed.`;
+
+function changeCommand(name: string, description: string): Command {
+  return withWaitRegions(withDeadline(withConnection(new Command(name))))
+    .description(description)
+    .argument('<name>', 'the name of the rule')
+    .addHelpText('after', confirmationHelp);
+}
+
+/** Declares `set` with the flags that both kinds have. */
+export function setCommand(kind: Kind): Command {
+  return changeCommand('set', `create a ${kind}, or replace all of it`)
+    .requiredOption(
+      '--keys <pattern>',
+      'keys to cover, in quotes: * matches within one segment, and ** matches anything; repeatable',
+      collectPattern,
+    )
+    .option('--except <pattern>', 'keys to leave out, such as a kill switch; repeatable', collectPattern)
+    .option('-m, --message <text>', 'a note that every refusal shows');
+}
+
+/** A prefix in place of a pattern would cover nothing, and nobody would notice until the rule is needed. */
+function collectPattern(pattern: string, before: readonly string[] | undefined): string[] {
+  if (pattern.endsWith('/'))
+    throw new InvalidArgumentError(
+      `It matches no key under that prefix. For all of them, use '${visible(pattern)}**'.`,
+    );
+  return collect(pattern, before);
+}
+
+export function onSet<Flags extends ScopeFlags>(
+  context: CliContext,
+  command: Command,
+  ruleOf: (scope: RuleScope, flags: Flags) => ChangeRule,
+): Command {
+  return onRun<Flags>(context, command, (flags, [name = '']) => {
+    const { keys, except = [], message = null } = flags;
+    const rule = ruleOf({ name, keys, except, message }, flags);
+    const problem = changeRuleProblem(rule);
+    if (problem !== null) throw new CliError(`invalid ${rule.kind}: ${problem}`);
+    for (const pattern of keys.filter((one) => /(?:^|\/)\*$/.test(one)))
+      context.terminal.err(
+        `Warning: ${visible(`'${pattern}' matches only one segment. To cover deeper keys too, use '${pattern}*'`)}\n`,
+      );
+    return runSession(context, flags, async (session) => {
+      const code = await changeRule(session, flags, {
+        write: (options) => session.db.setChangeRule(rule, options),
+        text: `set ${ruleText(rule)}`,
+        json: ruleJson(rule),
+      });
+      if (code === exitCode.valid) await warnOfUnmatchedPatterns(session, rule);
+      return code;
+    });
+  });
+}
+
+export function removeCommand(context: CliContext, kind: Kind): Command {
+  const command = changeCommand('rm', `delete a ${kind}; exit code 2 if it does not exist`).alias('del');
+  return onSession<CallFlags>(context, command, async (session, flags, [name = '']) => {
+    const rule = (await rulesOf(session, kind, flags)).find((one) => one.name === name);
+    if (rule === undefined) {
+      if (session.output === 'json')
+        session.terminal.out(formatJson({ kind, name, valid: false, reason: 'not-found' }));
+      throw new CliError(
+        `this region has no ${kind} ${JSON.stringify(name)} that the token may see; see skerry ${commandNames[kind]} ls`,
+        exitCode.refused,
+      );
+    }
+    return changeRule(session, flags, {
+      write: (options) => session.db.deleteChangeRule({ kind, name }, options),
+      text: `deleted the ${kind} ${name}`,
+      json: ruleJson(rule),
+    });
+  });
+}
+
+type ListFlags = CallFlags & { readonly local?: boolean };
+
+async function rulesOf({ db, terminal }: Session, kind: Kind, flags: ListFlags): Promise<ChangeRule[]> {
+  const { regions: _, ...call } = callOptions(flags, terminal);
+  const rules = await db.changeRules({ ...call, consistent: flags.local !== true });
+  return rules.filter((rule) => rule.kind === kind);
+}
+
+/** `columns` are those of the kind, and follow the name. */
+export function listCommand<Rule extends ChangeRule>(
+  context: CliContext,
+  kind: Rule['kind'],
+  columns: readonly Column<Rule>[],
+): Command {
+  const command = withDeadline(withConnection(new Command('ls')))
+    .description(`list the ${kind}s of the keys that the token may read or write`)
+    .option('--local', 'read from a single node, without a quorum; the result may be stale');
+  return onSession<ListFlags>(context, command, async (session, flags): Promise<ExitCode> => {
+    const { terminal, output } = session;
+    const rules = (await rulesOf(session, kind, flags)) as Rule[];
+    if (output === 'json') terminal.out(formatJson(rules.map(ruleJson)));
+    else if (rules.length === 0) terminal.err(`No ${kind} covers a key that the token may read or write.\n`);
+    else
+      terminal.out(
+        formatTable(rules, [
+          { heading: 'NAME', cell: ({ name }) => name },
+          ...columns,
+          { heading: 'KEYS', cell: ({ keys }) => keys.join(' ') },
+          { heading: 'EXCEPT', cell: ({ except }) => except.join(' ') || null },
+          { heading: 'MESSAGE', cell: ({ message }) => message },
+        ]),
+      );
+    return exitCode.valid;
+  });
+}
