@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import type { MarkdownPage } from './markdown.ts';
+import { isUserPage } from './pages.ts';
 import { lineAt, type Passage } from './passages.ts';
 import type { Finding } from './source.ts';
 
@@ -41,6 +42,22 @@ export function referenceFindings(path: string, passages: readonly Passage[], ta
       return [{ path, line: lineAt(passage, match.index), message: `broken reference ${match[0]}: ${problem}` }];
     }),
   );
+}
+
+/** A directory or file that is certainly in this repository. Build output is not checked. */
+const repositoryPath = /^(?!.*\/(?:dist|generated)\b)(?:(?:packages|test|infra|examples)\/|[\w/-]+\/src\b)[\w./-]*$/;
+/** In a page for users, such a file may be the reader's own. */
+const sourceFile = /^(?!dist\/)\w[\w./-]*\.(?:tsx?|mjs|c)$/;
+
+/** Code spans that name a source file or directory that does not exist. A span may leave out the start of the path. */
+export function sourceNameFindings({ path, codeSpans }: MarkdownPage, targets: LinkTargets): Finding[] {
+  const paths = [...targets.paths].map((each) => `/${each}`);
+  return codeSpans
+    .filter(({ text }) => repositoryPath.test(text) || (!isUserPage(path) && sourceFile.test(text)))
+    .flatMap(({ line, text }) => {
+      const end = `/${text.replace(/\/$/, '')}`;
+      return paths.some((each) => each.endsWith(end)) ? [] : [{ path, line, message: `no path ends in ${text}` }];
+    });
 }
 
 function targetProblem(path: string, anchor: string | undefined, { paths, anchors }: LinkTargets): string | null {

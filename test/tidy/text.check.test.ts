@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { linkFindings, linkTargetsOf, referenceFindings } from './links.ts';
+import { linkFindings, linkTargetsOf, referenceFindings, sourceNameFindings } from './links.ts';
 import { parseMarkdown } from './markdown.ts';
 import { commitHashFindings, sourcePathFindings, tableFindings } from './pages.ts';
 import { commentsOf } from './passages.ts';
@@ -35,6 +35,10 @@ describe('docs, messages and comments:', () => {
 
   test('relative links, images and anchors resolve', () => {
     expectNone(pages.flatMap((page) => linkFindings(page, targets)));
+  });
+
+  test('the source files and directories that pages name exist', () => {
+    expectNone(pages.flatMap((page) => sourceNameFindings(page, targets)));
   });
 
   test('messages refer to pages and anchors that exist', () => {

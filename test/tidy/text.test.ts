@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { linkFindings, linkTargetsOf, referenceFindings } from './links.ts';
+import { linkFindings, linkTargetsOf, referenceFindings, sourceNameFindings } from './links.ts';
 import { parseMarkdown, type MarkdownPage } from './markdown.ts';
 import { commitHashFindings, sourcePathFindings, tableFindings } from './pages.ts';
 import { commentsOf } from './passages.ts';
@@ -13,6 +13,24 @@ function page(path: string, ...lines: string[]): MarkdownPage {
 function linesOf(findings: readonly Finding[]): number[] {
   return findings.map(({ line }) => line).toSorted((a, b) => a - b);
 }
+
+describe('names of source files', () => {
+  const targets = linkTargetsOf(['packages/store/raft/src/log/entry.ts'], []);
+  const findingsOf = (path: string, name: string) => sourceNameFindings(page(path, `See \`${name}\`.`), targets);
+
+  test.each(['entry.ts', 'log/entry.ts', 'raft/src/log/', 'packages/store', '*.test.ts'])('pass for %s', (name) => {
+    expect(findingsOf('test/README.md', name)).toEqual([]);
+  });
+
+  test.each(['try.ts', 'lib/entry.ts', 'raft/src/lib', 'packages/raft'])('fail for %s', (name) => {
+    expect(findingsOf('test/README.md', name)).toHaveLength(1);
+  });
+
+  test("may be the reader's own in a page for users, unless they start in the repository", () => {
+    expect(findingsOf('docs/a.md', 'app.mjs')).toEqual([]);
+    expect(findingsOf('docs/a.md', 'examples/app.mjs')).toHaveLength(1);
+  });
+});
 
 describe('links', () => {
   const other = page(
