@@ -295,47 +295,79 @@ export class Replica {
 
   receive(from: NodeId, message: PeerMessage, now: Now): void {
     this.#turn.now = now;
-    if (this.outdatedBy !== null) return;
-    if (this.#turn.versions.isTooOld(from)) return;
-    if (message.kind === 'announcement') {
-      if (this.#lives.receive(from, message.fields) || this.#issuedDots.receive(from, message.fields)) return;
-      if (this.#turn.disks.receive(from, message.fields)) return;
-      const { rememberedBy, receivingFrom } = message.fields;
-      if (receivingFrom !== undefined) return this.#turn.routes.recordData(receivingFrom);
-      return rememberedBy === undefined
-        ? this.#upgrade.receive(from, message.fields)
-        : this.#voters.rejoin(rememberedBy);
+    if (this.outdatedBy !== null || this.#turn.versions.isTooOld(from)) return;
+    switch (message.kind) {
+      case 'announcement':
+        return this.#upgrade.receive(from, message.fields);
+      case 'applicant':
+      case 'admitted':
+      case 'standing':
+        return this.#lives.receive(from, message);
+      case 'rememberedBy':
+        return this.#voters.rejoin(message.region);
+      case 'lastDotsAsk':
+        return this.#issuedDots.onRequest(from, message.writer);
+      case 'lastDots':
+        return this.#issuedDots.onResponse(from, message.sequences);
+      case 'slowDisk':
+        return this.#turn.disks.recordSlowPeer(from, message.syncMs);
+      case 'receivingFrom':
+        return this.#turn.routes.recordData(message.region);
+      case 'clockAsk':
+        return this.#turn.clocks.onRequest(from, message.sentMs);
+      case 'clock':
+        this.#turn.roundTrips.recordSample(from, message.sentMs);
+        return this.#turn.clocks.onResponse(from, message);
+      case 'times':
+        return this.#host.regionState.time.receive(from, message);
+      case 'epoch':
+        return this.#turn.epoch.adopt(message.epoch);
+      case 'gossip':
+        return this.#gossipMembership.receive(from, message.message);
+      case 'unreached':
+        return this.#leaderBalancer.connectivity.receive(from, message.members);
+      case 'removed':
+        return this.#admin.receiveRemoved(message.index);
+      case 'synchronized':
+        return this.#regions.synchronization.onPeerReport();
+      case 'peerState':
+        if (message.storageFull) this.#turn.peersFull.add(from);
+        else this.#turn.peersFull.delete(from);
+        return;
+      case 'groups':
+        if (this.#places.receiveReports(from, message.groups)) this.#admin.topologyChanged();
+        return;
+      case 'ask':
+      case 'asked':
+      case 'told':
+        return this.#router.subRequests.receive(from, message);
+      default:
+        // This compiles only if every message without a partition has a case above.
+        return this.#receiveForPartition(from, message);
     }
-    if (message.kind === 'clockAsk') return this.#turn.clocks.onRequest(from, message.sentMs);
-    if (message.kind === 'clock') {
-      this.#turn.roundTrips.recordSample(from, message.sentMs);
-      return this.#turn.clocks.onResponse(from, message);
-    }
-    if (message.kind === 'times') return this.#host.regionState.time.receive(from, message);
-    if (message.kind === 'epoch') return this.#turn.epoch.adopt(message.epoch);
+  }
+
+  #receiveForPartition(from: NodeId, message: Extract<PeerMessage, { partition: PartitionId }>): void {
     if (message.kind === 'relay' && isVoterFrame(message.frame))
       return this.#voters.messenger.receive(message.region, message.frame, message.note);
-    if (message.kind === 'gossip') return this.#gossipMembership.receive(from, message.message);
-    if (message.kind === 'unreached') return this.#leaderBalancer.connectivity.receive(from, message.members);
-    if (message.kind === 'removed') return this.#admin.receiveRemoved(message.index);
-    if (message.kind === 'synchronized') return this.#regions.synchronization.onPeerReport();
-    if (message.kind === 'peerState') {
-      if (message.storageFull) this.#turn.peersFull.add(from);
-      else this.#turn.peersFull.delete(from);
-      return;
-    }
-    if (message.kind === 'groups') {
-      if (this.#places.receiveReports(from, message.groups)) this.#admin.topologyChanged();
-      return;
-    }
-    if (this.#router.subRequests.receive(from, message)) return;
     const { slices } = this.#turn;
     const partition =
       this.#partitions[isRaftGroupMessage(message) ? message.partition : (slices.idOf(message.partition) ?? -1)];
     if (partition === undefined || !slices.has(partition.id) || !this.#places.acceptsMessage(partition.id, message))
       return;
-    if (message.kind === 'progress') return this.#regions.progress.receive(partition.id, message);
-    if (!this.#keyReads.receive(partition, from, message)) partition.receive(from, message);
+    switch (message.kind) {
+      case 'progress':
+        return this.#regions.progress.receive(partition.id, message);
+      case 'viewAsk':
+      case 'replicaView':
+      case 'repair':
+      case 'repaired':
+      case 'readAsk':
+      case 'read':
+        return this.#keyReads.receive(partition, from, message);
+      default:
+        return partition.receive(from, message);
+    }
   }
 
   /** The tokens that this node adds to its handshake, for the {@link acceptsReplacement} of its peers. */

@@ -213,7 +213,7 @@ export class RegionDirectory {
     if (now.monoMs - (this.#receivingToldMs.get(region) ?? -Infinity) < receivingEveryMs / 2) return;
     this.#receivingToldMs.set(region, now.monoMs);
     routes.recordData(region);
-    for (const peer of connected) this.#turn.send(peer, { kind: 'announcement', fields: { receivingFrom: region } });
+    for (const peer of connected) this.#turn.send(peer, { kind: 'receivingFrom', region });
   }
 
   /** Any node accepts a frame, and relays it to the leader of its partition. */

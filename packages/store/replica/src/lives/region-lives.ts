@@ -4,7 +4,7 @@ import type { LinkedLives, LinkVerdict, RegionCaller } from '../ports/link.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Removals } from '../state/regions/departure-records.ts';
 import { hasNewRemovedLives, noLife, removedLivesOf } from '../state/regions/removed-lives.ts';
-import type { Announcement } from '../messages/announcement.ts';
+import type { LifeNotice } from '../messages/notice.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import { Admissions } from './admissions.ts';
@@ -49,7 +49,7 @@ export class RegionLives {
     const standing = (this.#standing = new Standing(turn));
     const lasting = (this.#lasting = new LastingRefusals(turn));
     const decides = (): boolean => this.#decides;
-    const forward = (applicant: RegionCaller): void => this.#sendToLeader({ applicant });
+    const forward = (caller: RegionCaller): void => this.#sendToLeader({ kind: 'applicant', caller });
     this.#gate = new Gate({ voters, known, admissions, standing, lasting, decides, forward });
     this.#seen = { leader: null, own: noLife, removals: undefined };
   }
@@ -89,19 +89,21 @@ export class RegionLives {
     return refusal ?? { pairing: introduction === null ? null : pairing };
   }
 
-  /** Handles the fields of a peer's announcement that concern lives. Returns false if it has none. */
-  receive(from: NodeId, { applicant, admitted, standing }: Announcement): boolean {
-    if (applicant === undefined && admitted === undefined && standing === undefined) return false;
+  receive(from: NodeId, notice: LifeNotice): void {
     const { isLeader, leader, regionState } = this.#first;
-    if (standing !== undefined && regionState.memberReleases().some(({ node }) => node === from))
-      this.#standing.raise(standing);
-    if (admitted !== undefined && from === leader) this.#admissions.replace(admitted);
-    if (applicant !== undefined && isLeader) {
-      this.admit(applicant);
-      this.#sendAdmitted(from);
+    switch (notice.kind) {
+      case 'standing':
+        if (regionState.memberReleases().some(({ node }) => node === from)) this.#standing.raise(notice.standing);
+        break;
+      case 'admitted':
+        if (from === leader) this.#admissions.replace(notice.lives);
+        break;
+      case 'applicant':
+        if (!isLeader) break;
+        this.admit(notice.caller);
+        this.#sendAdmitted(from);
     }
     this.#tell();
-    return true;
   }
 
   peerUp(node: NodeId): void {
@@ -232,14 +234,11 @@ export class RegionLives {
   }
 
   #sendAdmitted(node: NodeId): void {
-    this.#turn.send(node, {
-      kind: 'announcement',
-      fields: { admitted: this.#admissions.list({ withUnproven: true }) },
-    });
+    this.#turn.send(node, { kind: 'admitted', lives: this.#admissions.list({ withUnproven: true }) });
   }
 
-  #sendToLeader(fields: Announcement): void {
+  #sendToLeader(notice: LifeNotice): void {
     const { leader } = this.#first;
-    if (leader !== null && this.#turn.connected.has(leader)) this.#turn.send(leader, { kind: 'announcement', fields });
+    if (leader !== null && this.#turn.connected.has(leader)) this.#turn.send(leader, notice);
   }
 }

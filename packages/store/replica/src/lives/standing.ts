@@ -38,6 +38,6 @@ export class Standing {
   }
 
   sendTo(node: NodeId): void {
-    if (this.#value > 0) this.#turn.send(node, { kind: 'announcement', fields: { standing: this.#value } });
+    if (this.#value > 0) this.#turn.send(node, { kind: 'standing', standing: this.#value });
   }
 }

@@ -1,5 +1,4 @@
-import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
-import type { RegionCaller } from '../ports/link.ts';
+import type { NodeId, RegionId } from '@skerry/base';
 import {
   clusterVersionLayout,
   releaseText,
@@ -9,9 +8,8 @@ import {
   type Release,
 } from '../state/cluster-version.ts';
 import { features } from '../state/features.ts';
-import { count, list, map, node, oneOf, optional, record, region, replica, type Field } from '../state/record.ts';
+import { count, list, node, oneOf, optional, record, region, type Field } from '../state/record.ts';
 import { flag, tagged } from '../state/tagged.ts';
-import { admittedLivesLayout, callerLayout, type AdmittedLife } from './admitted-life.ts';
 
 export interface MemberRelease {
   readonly node: NodeId;
@@ -31,23 +29,6 @@ export interface Announcement {
   readonly members?: readonly MemberRelease[] | undefined;
   /** The other regions that are not evicted. */
   readonly regions?: readonly RegionId[] | undefined;
-  /**
-   * Sent by a node to the leader of partition 0. Names an unknown region that remembers an earlier incarnation of their
-   * region.
-   */
-  readonly rememberedBy?: RegionId | undefined;
-  /** Sent by a node to the leader of partition 0, which responds with `admitted`: a caller whose life is not the admitted one. */
-  readonly applicant?: RegionCaller | undefined;
-  readonly admitted?: readonly AdmittedLife[] | undefined;
-  /** Sent to peers; see `Standing`. */
-  readonly standing?: number | undefined;
-  /** Sent to peers after a start: the writer ID of the node's dots. A peer responds with `lastDots`; see `IssuedDots`. */
-  readonly writer?: ReplicaId | undefined;
-  readonly lastDots?: ReadonlyMap<number, number> | undefined;
-  /** Sent to peers while the node's disk is slow: the duration of a write. See `DiskHealth`. */
-  readonly slowSyncMs?: number | undefined;
-  /** Sent to peers while data of this other region arrives ahead of its overdue beats. See `RegionLiveness`. */
-  readonly receivingFrom?: RegionId | undefined;
 }
 
 /** The encoding dates from 0.4, which had two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
@@ -56,6 +37,7 @@ interface EncodedAnnouncement extends Omit<Announcement, 'lineage'> {
   readonly laterLineage?: Release | undefined;
 }
 
+/** The tags from 12 on belong to the notices in `peer-frame.ts`. */
 const encodedLayout = tagged<EncodedAnnouncement>({
   clusterVersion: [1, clusterVersionLayout],
   lineage: [2, oneOf<'new' | 'upgraded'>('lineage', ['new', 'upgraded'])],
@@ -63,14 +45,6 @@ const encodedLayout = tagged<EncodedAnnouncement>({
   members: [4, list(record<MemberRelease>({ node, release: optional(count) }))],
   regions: [5, list(region)],
   laterLineage: [6, count],
-  rememberedBy: [12, region],
-  applicant: [13, callerLayout],
-  admitted: [14, admittedLivesLayout],
-  standing: [15, count],
-  writer: [16, replica],
-  lastDots: [17, map(count, count)],
-  slowSyncMs: [18, count],
-  receivingFrom: [21, region],
 });
 
 export const announcementLayout: Field<Announcement> = {

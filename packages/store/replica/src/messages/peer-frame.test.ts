@@ -51,6 +51,25 @@ const frames = [
   [{ kind: 'settled', partition, dots: [dot] }, '0118010201000000000007ac02'],
   [{ kind: 'gossip', message: gossip }, '01190400000100'],
   [{ kind: 'unreached', members: ['n1'] }, '011a01026e31'],
+  [{ kind: 'rememberedBy', region: 'r2' }, '0133010c03027232'],
+  [
+    { kind: 'applicant', caller: { region: 'r2', introduction: Uint8Array.of(9), address: 'a', remembersUs: true } },
+    '0133010d09027232010109016101',
+  ],
+  [
+    { kind: 'admitted', lives: [{ region: 'r2', life: 7, rank: 1, isHeard: true }] },
+    '0133010e0c010272320000000000070101',
+  ],
+  [{ kind: 'standing', standing: 0 }, '0133010f0100'],
+  [{ kind: 'lastDotsAsk', writer: 7 }, '0133011006000000000007'],
+  [{ kind: 'lastDots', sequences: new Map([[1, 300]]) }, '01330111040101ac02'],
+  [{ kind: 'slowDisk', syncMs: 700 }, '0133011202bc05'],
+  [{ kind: 'receivingFrom', region: 'r2' }, '0133011503027232'],
+  [{ kind: 'announcement', fields: {} }, '013300'],
+  [
+    { kind: 'announcement', fields: { clusterVersion: { release: 5, isOrdered: true }, lineage: 5 } },
+    '01330301020501020100060105',
+  ],
 ] as unknown as readonly (readonly [PeerMessage, string])[];
 
 test.each(frames.map(([one, hex]) => [one.kind, one, hex] as const))(
@@ -60,3 +79,10 @@ test.each(frames.map(([one, hex]) => [one.kind, one, hex] as const))(
     expect(decodePeerFrame(fromHex(hex)!)).toEqual([one]);
   },
 );
+
+test('a notice of a later release reads as an empty announcement, and the rest of its frame is kept', () => {
+  expect(decodePeerFrame(fromHex('0233016302bc050a01')!)).toEqual([
+    { kind: 'announcement', fields: {} },
+    { kind: 'peerState', storageFull: true },
+  ]);
+});

@@ -20,9 +20,15 @@ import {
   decoded,
   encoded,
   keyValue,
+  map,
+  replica,
+  type Alternatives,
   type Field,
 } from '../state/record.ts';
 import { positionsLayout } from '../state/regions/region-record.ts';
+import { taggedUnion } from '../state/tagged.ts';
+import { admittedLivesLayout, callerLayout } from './admitted-life.ts';
+import type { Notice } from './notice.ts';
 import type { ReplicaValue, PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
 import { progressMessages } from './progress-message.ts';
@@ -43,52 +49,81 @@ const value: Field<Value> = {
 
 const replicaValue = record<ReplicaValue>({ value: optional(value), applied: count, positions: positionsLayout });
 
-const layout: Field<readonly PeerMessage[]> = list(
-  union<PeerMessage>('kind of peer message', {
-    raft: [0, { partition, message }],
-    forward: [1, { partition, number: count, commands: list(bytes) }],
-    forwardRefused: [2, { partition, number: count, ids }],
-    push: [3, { partition, writes }],
-    pushed: [4, { partition, dots }],
-    viewAsk: [5, { partition, ask: count, key: text }],
-    // Code 6 was the response to `viewAsk` for a node of 0.3. Do not reuse it.
-    chunk: [
-      7,
-      {
-        partition,
-        term: count,
-        meta: { write: encodeSnapshotMeta, read: decodeSnapshotMeta },
-        transfer: count,
-        number: count,
-        last: bool,
-        records: valuesLayout,
-      },
-    ],
-    chunked: [8, { partition, transfer: count, number: fromMinusOne }],
-    transfer: [9, { partition, to: optional(node) }],
-    peerState: [10, { storageFull: bool }],
-    relay: [11, { partition, region, frame: bytes, note: bool }],
-    clockAsk: [12, { sentMs: count }],
-    clock: [13, { sentMs: count, wallMs: count }],
-    replicaView: [60, { partition, ask: count, writes, copy: replicaValue }],
-    repair: [61, { partition, ask: count, key: text, copy: replicaValue }],
-    repaired: [62, { partition, ask: count }],
-    readAsk: [14, { partition, ask: count, key: text }],
-    read: [15, { partition, ask: count, applied: count, value: optional(value) }],
-    raftOf: [16, { partition, life: count, message }],
-    leave: [17, { partition, life: count }],
-    left: [18, { partition, life: count, term: count }],
-    ...placementMessages,
-    ...progressMessages,
-    settledAsk: [23, { partition, dots }],
-    settled: [24, { partition, dots }],
-    epoch: [50, { epoch: count }],
-    announcement: [51, { fields: announcementLayout }],
-    times: [52, { epoch: count, ...timeReportFields }],
-    gossip: [25, { message: { write: encodeGossip, read: decodeGossip } }],
-    unreached: [26, { members: list(node) }],
-  }),
-);
+const announcementCode = 51;
+
+const codedMessage = union<Exclude<PeerMessage, Notice>>('kind of peer message', {
+  raft: [0, { partition, message }],
+  forward: [1, { partition, number: count, commands: list(bytes) }],
+  forwardRefused: [2, { partition, number: count, ids }],
+  push: [3, { partition, writes }],
+  pushed: [4, { partition, dots }],
+  viewAsk: [5, { partition, ask: count, key: text }],
+  // Code 6 was the response to `viewAsk` for a node of 0.3. Do not reuse it.
+  chunk: [
+    7,
+    {
+      partition,
+      term: count,
+      meta: { write: encodeSnapshotMeta, read: decodeSnapshotMeta },
+      transfer: count,
+      number: count,
+      last: bool,
+      records: valuesLayout,
+    },
+  ],
+  chunked: [8, { partition, transfer: count, number: fromMinusOne }],
+  transfer: [9, { partition, to: optional(node) }],
+  peerState: [10, { storageFull: bool }],
+  relay: [11, { partition, region, frame: bytes, note: bool }],
+  clockAsk: [12, { sentMs: count }],
+  clock: [13, { sentMs: count, wallMs: count }],
+  replicaView: [60, { partition, ask: count, writes, copy: replicaValue }],
+  repair: [61, { partition, ask: count, key: text, copy: replicaValue }],
+  repaired: [62, { partition, ask: count }],
+  readAsk: [14, { partition, ask: count, key: text }],
+  read: [15, { partition, ask: count, applied: count, value: optional(value) }],
+  raftOf: [16, { partition, life: count, message }],
+  leave: [17, { partition, life: count }],
+  left: [18, { partition, life: count, term: count }],
+  ...placementMessages,
+  ...progressMessages,
+  settledAsk: [23, { partition, dots }],
+  settled: [24, { partition, dots }],
+  epoch: [50, { epoch: count }],
+  announcement: [announcementCode, { fields: announcementLayout }],
+  times: [52, { epoch: count, ...timeReportFields }],
+  gossip: [25, { message: { write: encodeGossip, read: decodeGossip } }],
+  unreached: [26, { members: list(node) }],
+});
+
+/**
+ * A notice travels as the only tagged field of an announcement, because a peer rejects an unknown message code, but skips an
+ * unknown field. These tags must therefore differ from those of `announcementLayout`.
+ */
+const notices: Alternatives<Notice> = {
+  rememberedBy: [12, { region }],
+  applicant: [13, { caller: callerLayout }],
+  admitted: [14, { lives: admittedLivesLayout }],
+  standing: [15, { standing: count }],
+  lastDotsAsk: [16, { writer: replica }],
+  lastDots: [17, { sequences: map(count, count) }],
+  slowDisk: [18, { syncMs: count }],
+  receivingFrom: [21, { region }],
+};
+const notice = taggedUnion(notices);
+
+function isNotice(one: PeerMessage): one is Notice {
+  return one.kind in notices;
+}
+
+const layout = list<PeerMessage>({
+  write: (w, one) => (isNotice(one) ? notice.write(w.u8(announcementCode), one) : codedMessage.write(w, one)),
+  read(r) {
+    if (!r.skipU8(announcementCode)) return codedMessage.read(r);
+    const start = r.offset;
+    return notice.read(r) ?? { kind: 'announcement', fields: decoded(announcementLayout, r.since(start)) };
+  },
+});
 
 const slab = new Slab();
 

@@ -4,6 +4,7 @@ import type { Message, SnapshotMeta } from '@skerry/raft';
 import type { GossipMessage } from '../gossip/message.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
+import type { Notice } from './notice.ts';
 import type { PlacementMessage } from './placement-message.ts';
 import type { ProgressMessage } from './progress-message.ts';
 import type { TimeReport } from './time-report.ts';
@@ -141,6 +142,7 @@ export type PeerMessage =
   | { readonly kind: 'raftOf'; readonly partition: PartitionId; readonly life: number; readonly message: Message }
   | { readonly kind: 'leave'; readonly partition: PartitionId; readonly life: number }
   | { readonly kind: 'left'; readonly partition: PartitionId; readonly life: number; readonly term: number }
+  | Notice
   | ProgressMessage
   | PlacementMessage;
 

@@ -1,6 +1,5 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { rankOf, writerIdForRank } from '../state/slice.ts';
-import type { Announcement } from '../messages/announcement.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { OfflineCore } from './core.ts';
 
@@ -52,17 +51,16 @@ export class IssuedDots {
   peerUp(node: NodeId): void {
     const { versions, restored } = this.#turn;
     if ((versions.releaseOf(node) ?? 6) < 6) this.#onHeard(node);
-    if (!this.#heard.has(node)) this.#turn.send(node, { kind: 'announcement', fields: { writer: restored.writer } });
+    if (!this.#heard.has(node)) this.#turn.send(node, { kind: 'lastDotsAsk', writer: restored.writer });
   }
 
-  /** Handles the fields of a peer's announcement that concern dots. Returns false if it has none. */
-  receive(from: NodeId, { writer, lastDots }: Announcement): boolean {
-    if (writer !== undefined)
-      this.#turn.send(from, { kind: 'announcement', fields: { lastDots: this.#lastDotsOf(writer) } });
-    if (lastDots === undefined) return writer !== undefined;
+  onRequest(from: NodeId, writer: ReplicaId): void {
+    this.#turn.send(from, { kind: 'lastDots', sequences: this.#lastDotsOf(writer) });
+  }
+
+  onResponse(from: NodeId, lastDots: ReadonlyMap<number, number>): void {
     for (const [slice, sequence] of lastDots) this.#reported.set(slice, Math.max(sequence, this.lastReportedIn(slice)));
     this.#onHeard(from);
-    return true;
   }
 
   #onHeard(node: NodeId): void {

@@ -1,6 +1,5 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/api';
-import type { PeerMessage } from '../messages/peer-message.ts';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { PlacementMessage } from '../messages/placement-message.ts';
 import type { NodeAnswer, RequestHandle, Seen } from '../replica-api.ts';
@@ -162,21 +161,18 @@ export class SubRequests {
     return this.#toSelf.length > 0;
   }
 
-  /** Returns false if the message is not about sub-requests. */
-  receive(from: NodeId, message: PeerMessage): message is SubRequestMessage {
+  receive(from: NodeId, message: SubRequestMessage): void {
     if (message.kind === 'told') this.#peerRequests.receive(from, message);
     else if (message.kind === 'asked') {
       const handle = this.#handles.get(handleKeyOf(from, message.ask));
       if (handle !== undefined && message.isOver) this.#drop(handle);
       else if (handle !== undefined) this.#server.ready(handle);
-    } else if (message.kind !== 'ask') return false;
-    else if (!this.#handles.has(handleKeyOf(from, message.ask))) {
+    } else if (!this.#handles.has(handleKeyOf(from, message.ask))) {
       const partitions = message.partitions.flatMap((number) => this.#turn.slices.idOf(number) ?? []);
       // One of the two nodes has not learned of a split yet.
       if (partitions.length < message.partitions.length) this.#respond(from, message.ask, null);
       else this.#serve(from, message.ask, { partitions, request: message.request as SubRequest });
     }
-    return true;
   }
 
   peerDown(node: NodeId): void {

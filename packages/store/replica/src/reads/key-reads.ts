@@ -2,7 +2,7 @@ import type { NodeId } from '@skerry/base';
 import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Partition } from '../partition.ts';
-import type { PeerMessage, ReadMessage } from '../messages/peer-message.ts';
+import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
 import type { Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
@@ -42,8 +42,7 @@ export class KeyReads {
     return () => fallback;
   }
 
-  /** Returns false if the message is not about reads. */
-  receive(partition: Partition, from: NodeId, message: PeerMessage): message is ReadMessage {
+  receive(partition: Partition, from: NodeId, message: ReadMessage): void {
     switch (message.kind) {
       case 'viewAsk':
       case 'repair':
@@ -66,11 +65,7 @@ export class KeyReads {
       case 'repaired':
       case 'read':
         this.#peerRequests.receive(from, message);
-        break;
-      default:
-        return false;
     }
-    return true;
   }
 
   read(

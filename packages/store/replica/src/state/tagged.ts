@@ -1,5 +1,5 @@
 import { ByteReader } from '@skerry/base';
-import { encoded, type Field } from './record.ts';
+import { encoded, record, type Alternatives, type Field } from './record.ts';
 
 /** The tag and the layout of each field. Never reuse a tag. */
 export type Tags<T> = { readonly [Name in keyof T]-?: readonly [tag: number, field: Field<NonNullable<T[Name]>>] };
@@ -28,6 +28,21 @@ export function tagged<T extends object>(tags: Tags<T>): Field<Partial<T>> {
         if (known !== undefined) value[known.name] = known.field.read(new ByteReader(bytes));
       }
       return value as Partial<T>;
+    },
+  };
+}
+
+/** Encodes a union as tagged fields, of which one is present. It decodes to null if no tag is known. */
+export function taggedUnion<T extends { readonly kind: string }>(alternatives: Alternatives<T>): Field<T | null> {
+  const tags = Object.entries<readonly [number, object]>(alternatives).map(
+    ([kind, [tag, fields]]) => [kind, [tag, record<object>(fields)]] as const,
+  );
+  const byKind = tagged<Record<string, object>>(Object.fromEntries(tags));
+  return {
+    write: (w, value) => byKind.write(w, value === null ? {} : { [value.kind]: value }),
+    read(r) {
+      const [known] = Object.entries(byKind.read(r));
+      return known === undefined ? null : ({ kind: known[0], ...known[1] } as T);
     },
   };
 }

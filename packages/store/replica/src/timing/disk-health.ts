@@ -1,5 +1,5 @@
 import type { NodeId } from '@skerry/base';
-import type { Announcement } from '../messages/announcement.ts';
+import type { Notice } from '../messages/notice.ts';
 import type { Now, ReplicaTiming } from '../replica-api.ts';
 
 /** The parts of `Turn` that `DiskHealth` uses. */
@@ -8,7 +8,7 @@ interface DiskTurn {
   readonly now: Now;
   readonly runningTime: { readonly ms: number };
   readonly connected: Iterable<NodeId>;
-  readonly send: (to: NodeId, message: { readonly kind: 'announcement'; readonly fields: Announcement }) => void;
+  readonly send: (to: NodeId, message: Notice) => void;
 }
 
 const reportEveryMs = 1_000;
@@ -96,13 +96,11 @@ export class DiskHealth {
     const slowSyncMs = Math.ceil(this.slowSyncMs);
     if (slowSyncMs === 0 || now.monoMs - this.#reportedAtMs < reportEveryMs) return;
     this.#reportedAtMs = now.monoMs;
-    for (const peer of connected) this.#turn.send(peer, { kind: 'announcement', fields: { slowSyncMs } });
+    for (const peer of connected) this.#turn.send(peer, { kind: 'slowDisk', syncMs: slowSyncMs });
   }
 
-  /** Returns true if the announcement was a report of a slow disk. */
-  receive(from: NodeId, { slowSyncMs }: Announcement): boolean {
-    if (slowSyncMs !== undefined) this.#reports.set(from, { syncMs: slowSyncMs, atMs: this.#turn.now.monoMs });
-    return slowSyncMs !== undefined;
+  recordSlowPeer(node: NodeId, syncMs: number): void {
+    this.#reports.set(node, { syncMs, atMs: this.#turn.now.monoMs });
   }
 
   peerDown(node: NodeId): void {

@@ -89,7 +89,7 @@ export class VotingRegions {
     const { isLeader, leader } = this.view.firstPartition;
     if (isLeader) this.rejoin(region);
     else if (leader !== null && this.#turn.connected.has(leader))
-      this.#turn.send(leader, { kind: 'announcement', fields: { rememberedBy: region } });
+      this.#turn.send(leader, { kind: 'rememberedBy', region });
   }
 
   rejoin(region: RegionId): void {

@@ -1,0 +1,24 @@
+import type { RegionId, ReplicaId } from '@skerry/base';
+import type { RegionCaller } from '../ports/link.ts';
+import type { AdmittedLife } from './admitted-life.ts';
+
+/** The peer messages about the lives of regions. */
+export type LifeNotice =
+  /** Sent to the leader of partition 0, which responds with `admitted`: a caller whose life is not the admitted one. */
+  | { readonly kind: 'applicant'; readonly caller: RegionCaller }
+  | { readonly kind: 'admitted'; readonly lives: readonly AdmittedLife[] }
+  /** See `Standing`. */
+  | { readonly kind: 'standing'; readonly standing: number };
+
+/** A peer message that a node may send at any cluster version, because a peer that does not know it ignores it. */
+export type Notice =
+  | LifeNotice
+  /** Sent to the leader of partition 0: an unknown region remembers an earlier incarnation of the sender's region. */
+  | { readonly kind: 'rememberedBy'; readonly region: RegionId }
+  /** Sent after a start, with the writer ID of the node's dots. A peer responds with `lastDots`; see `IssuedDots`. */
+  | { readonly kind: 'lastDotsAsk'; readonly writer: ReplicaId }
+  | { readonly kind: 'lastDots'; readonly sequences: ReadonlyMap<number, number> }
+  /** Sent while the node's disk is slow, with the duration of a write. See `DiskHealth`. */
+  | { readonly kind: 'slowDisk'; readonly syncMs: number }
+  /** Sent while data of this other region arrives ahead of its overdue beats. See `RegionLiveness`. */
+  | { readonly kind: 'receivingFrom'; readonly region: RegionId };
