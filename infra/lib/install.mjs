@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 import { alone } from './alone.mjs';
 import { generateEtcdCodec } from './etcd-codec.mjs';
 import { packageDirectories } from './packages.mjs';
@@ -52,7 +52,20 @@ async function installNow() {
     { quiet: true, env },
   );
   if (code !== 0) throw new CommandError(`the install failed (pnpm exited with code ${code}); its output is above`);
+  linkPackages();
   writeFileSync(stampFile, stamp);
+}
+
+/** The tests import packages through these links. pnpm creates them, but does not update them when a package is added or moves. */
+function linkPackages() {
+  const scope = join(root, 'node_modules', '@skerry');
+  mkdirSync(scope, { recursive: true });
+  for (const directory of packageDirectories()) {
+    const link = join(scope, basename(directory));
+    if (existsSync(join(link, 'package.json'))) continue;
+    if (lstatSync(link, { throwIfNoEntry: false }) !== undefined) unlinkSync(link);
+    symlinkSync(relative(scope, directory), link, 'junction');
+  }
 }
 
 function manifestFiles() {
