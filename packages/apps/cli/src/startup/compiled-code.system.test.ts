@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { CompiledCode } from './compiled-code.ts';
 
@@ -40,6 +40,15 @@ test('the next start uses the code cache, and does not rewrite it', () => {
   const { ino } = statSync(keptFile());
   expect(start()).toBe('main.cjs3');
   expect([readdirSync(kept).length, statSync(keptFile()).ino]).toEqual([1, ino]);
+});
+
+test('two releases of Node.js with the same version of V8 do not share a code cache', () => {
+  start();
+  const { versions } = process;
+  onTestFinished(() => void Object.defineProperty(process, 'versions', { value: versions }));
+  Object.defineProperty(process, 'versions', { value: { ...versions, node: '20.99.0' } });
+  start();
+  expect(readdirSync(kept)).toHaveLength(2);
 });
 
 test('a changed source file of the same length is recompiled', () => {

@@ -60,8 +60,8 @@ export class CompiledCode {
    */
   constructor(folder: string, purpose: string, folders: readonly string[]) {
     this.#folder = folder;
-    // The tag depends on the V8 version, the V8 flags and the CPU.
-    this.#files = folders.map((each) => join(each, `${purpose}-${cachedDataVersionTag().toString(36)}`));
+    const name = `${purpose}-${runtimeTag()}`;
+    this.#files = folders.map((each) => join(each, name));
     this.#require = createRequire(join(folder, 'index.cjs'));
     this.#cached = this.#files.reduce<ReadonlyMap<string, Compiled>>(
       (found, file) => (found.size > 0 ? found : readCompiled(file)),
@@ -131,6 +131,14 @@ export class CompiledCode {
     const body = Buffer.concat(codes);
     return Buffer.concat([Buffer.from(`${JSON.stringify({ parts, crc: crc32(body) } satisfies Header)}\n`), body]);
   }
+}
+
+/**
+ * V8's tag covers its version, its flags and the CPU, but not the patches and build options of Node.js. For example, 20.19.0 and
+ * 20.20.2 have the same tag, and the second crashes on the code of the first.
+ */
+function runtimeTag(): string {
+  return crc32(JSON.stringify([cachedDataVersionTag(), process.versions, process.config])).toString(36);
 }
 
 /** The bundle is ASCII. Node keeps a long Latin-1 string outside the heap, with one byte per character and without decoding it. */
