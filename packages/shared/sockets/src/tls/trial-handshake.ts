@@ -1,4 +1,4 @@
-import { duplexPair } from 'node:stream';
+import { Duplex } from 'node:stream';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import type { Certificates } from './certificates.ts';
 
@@ -12,7 +12,7 @@ export interface Rejections {
 export async function trialHandshake({ ca, cert, key }: Certificates): Promise<Rejections> {
   const options = { ca, cert, key, rejectUnauthorized: false };
   const server = createServer({ ...options, requestCert: true });
-  const [serverEnd, clientEnd] = duplexPair();
+  const [serverEnd, clientEnd] = connectedStreams();
   const client = connect({ ...options, socket: clientEnd, checkServerIdentity: () => undefined });
   try {
     const accepted = await new Promise<TLSSocket>((resolve, reject) => {
@@ -26,6 +26,23 @@ export async function trialHandshake({ ca, cert, key }: Certificates): Promise<R
     client.destroy();
     serverEnd.destroy();
   }
+}
+
+/** Replaces `stream.duplexPair`, which Node.js 22 lacks before 22.6. A handshake is too small to need backpressure. */
+function connectedStreams(): readonly [Duplex, Duplex] {
+  const writingTo = (other: 0 | 1): Duplex =>
+    new Duplex({
+      read: () => {},
+      write: (chunk: Buffer, _encoding, done) => {
+        // TLS must not receive the response while it is still writing.
+        process.nextTick(() => {
+          ends[other].push(chunk);
+          done();
+        });
+      },
+    });
+  const ends = [writingTo(1), writingTo(0)] as const;
+  return ends;
 }
 
 function rejectionOf(verifier: TLSSocket): string | null {
