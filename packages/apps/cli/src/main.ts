@@ -5,6 +5,7 @@ import type * as Program from './index.ts';
 import { holdHangUp } from './server/hang-up.ts';
 import { CompiledCode } from './startup/compiled-code.ts';
 import { fitHeapToMemoryLimit } from './startup/heap-size.ts';
+import { nodejsRefusal } from './startup/nodejs-version.ts';
 import { setServerFlags } from './startup/server-flags.ts';
 
 /** The delay before a node saves its code cache. By then it has run all its common code paths. */
@@ -15,6 +16,11 @@ const serverSaveCacheAfterMs = 15_000;
  * `server.cjs` for a node.
  */
 export function start(folder: string): Promise<void> {
+  const refusal = nodejsRefusal(process.versions.node);
+  if (refusal !== null) {
+    process.stderr.write(`skerry: ${refusal}\n`);
+    process.exit(1);
+  }
   const name = commandNamed(process.argv.slice(2));
   const isServer = name === 'server';
   if (isServer) fitHeapToMemoryLimit();
