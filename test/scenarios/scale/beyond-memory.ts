@@ -6,7 +6,7 @@ import type { RegionNode } from '../../support/harness/node.ts';
 import { withRegion, type Region } from '../../support/harness/region.ts';
 import { inParallel } from '../lib/in-parallel.ts';
 import { keyOf } from '../lib/many-keys.ts';
-import { MemoryLimit } from '../lib/memory-limit.ts';
+import { MemoryLimit } from '../../support/memory-limit.ts';
 import { memoryMiB } from '../lib/memory.ts';
 import { report, type Report, type Scenario, type ScenarioContext } from '../lib/scenario.ts';
 

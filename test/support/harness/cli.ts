@@ -20,6 +20,8 @@ export interface Launch {
   readonly script?: string;
   /** A command that runs its arguments, such as `unshare`. */
   readonly wrapper?: readonly string[];
+  /** The Node.js program. The default is that of this process. */
+  readonly runtime?: string;
   /** The flags of Node.js itself. */
   readonly nodeArgs?: readonly string[];
 }
@@ -34,10 +36,10 @@ export interface CommandResult {
 
 export function skerryCommand(
   args: readonly string[],
-  { bin, script, wrapper = [], nodeArgs = [] }: Launch = {},
+  { bin, script, wrapper = [], runtime = process.execPath, nodeArgs = [] }: Launch = {},
 ): string[] {
   if (script !== undefined) return [...wrapper, script, ...args];
-  return [...wrapper, process.execPath, ...nodeArgs, bin ?? (nodeArgs.length > 0 ? unbundledBin : skerryBin), ...args];
+  return [...wrapper, runtime, ...nodeArgs, bin ?? (nodeArgs.length > 0 ? unbundledBin : skerryBin), ...args];
 }
 
 /** Starts `skerry` with these arguments. */

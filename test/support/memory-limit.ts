@@ -35,6 +35,10 @@ export class MemoryLimit {
     return ['sh', '-c', 'echo $$ > "$0" && exec "$@"', join(this.#group, 'cgroup.procs')];
   }
 
+  get isEmpty(): boolean {
+    return readFileSync(join(this.#group, 'cgroup.procs'), 'utf8') === '';
+  }
+
   /** Once its processes have ended. */
   remove(): void {
     rmdirSync(this.#group);
