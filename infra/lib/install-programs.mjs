@@ -1,10 +1,14 @@
 // Installs the programs of `system-programs.mjs`. Only Debian packages change the system; all others go to `.cache`.
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { nodejsProgram } from './nodejs-versions.mjs';
 import { cacheDirectory, CommandError, run } from './process.mjs';
 import { localPrefixes, missingPrograms, systemPrograms } from './system-programs.mjs';
 
-/** @import { SystemProgram } from './system-programs.mjs' */
+/**
+ * @import { NodejsBuild } from './nodejs-versions.mjs'
+ * @import { SystemProgram } from './system-programs.mjs'
+ */
 
 /**
  * Installs the missing ones among `programs`, without starting a service.
@@ -23,6 +27,8 @@ export async function installPrograms(programs) {
     const packages = systemPrograms.filter(({ source }) => source === 'conda-forge').map((program) => program.package);
     await createCondaEnvironment(localPrefixes['conda-forge'], packages);
   }
+  for (const program of missing.filter(({ source }) => source === 'Node.js'))
+    await installNodejs({ version: program.package, source: 'conda-forge' });
   const python = missing.filter(({ source }) => source === 'PyPI').map((program) => program.package);
   if (python.length > 0) {
     await mustRun('python3', ['-m', 'venv', localPrefixes.PyPI]);
@@ -47,6 +53,27 @@ export async function installNewestNode() {
   const prefix = join(cacheDirectory, 'node');
   await createCondaEnvironment(prefix, ['nodejs>=26']);
   return join(prefix, 'bin');
+}
+
+/**
+ * Installs a version of Node.js under the name that `nodejsProgram` returns. A major version is always installed again, because it
+ * may have a newer release.
+ * @param {NodejsBuild} build
+ * @returns {Promise<void>}
+ */
+export async function installNodejs({ version, source }) {
+  const link = join(localPrefixes['Node.js'], nodejsProgram(version));
+  if (version.includes('.') && existsSync(link)) return;
+  rmSync(link, { force: true });
+  const prefix = join(localPrefixes['Node.js'], source, version);
+  if (source === 'conda-forge') {
+    await createCondaEnvironment(prefix, [`nodejs=${version}`]);
+    symlinkSync(join(prefix, 'bin', 'node'), link);
+  } else {
+    const name = `node-linux-${process.arch}`;
+    await mustRun('npm', ['install', '--prefix', prefix, '--ignore-scripts', '--no-audit', `${name}@${version}`]);
+    symlinkSync(join(prefix, 'node_modules', name, 'bin', 'node'), link);
+  }
 }
 
 /**

@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { compileTestProgram } from './build.mjs';
 import { installCompatPrograms, programsNeededBy } from './compat.mjs';
-import { installNewestNode } from './install-programs.mjs';
+import { noTests } from './counts.mjs';
+import { installNewestNode, installNodejs } from './install-programs.mjs';
+import { nodejsMatrix } from './nodejs-versions.mjs';
 import { root } from './process.mjs';
 import { countsByFile } from './report.mjs';
 import { runCounted } from './steps.mjs';
@@ -56,6 +58,10 @@ export function releaseParts() {
       run: runProperties,
     },
     node: ofCommand("the README's examples on the newest Node.js", onNewestNode),
+    runtimes: {
+      ...ofFiles(/^test\/integration\/runtimes\//, 'a secured node and an agent on old and new versions of Node.js'),
+      prepare: installNodejsMatrix,
+    },
     clients: {
       ...ofFiles(
         /^test\/compat\//,
@@ -124,6 +130,13 @@ async function onNewestNode() {
   const bin = await installNewestNode();
   const env = { PATH: [bin, process.env['PATH']].join(delimiter) };
   return runCounted([join(bin, 'node'), 'infra/run.mjs', 'test', readmeExamples], { env });
+}
+
+/** @returns {Promise<Counts>} */
+async function installNodejsMatrix() {
+  const { supported, refused } = nodejsMatrix();
+  for (const build of [...supported, ...refused]) await installNodejs(build);
+  return noTests;
 }
 
 async function onKubernetes() {

@@ -1,5 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { nodejsOfCi, nodejsProgram } from './nodejs-versions.mjs';
 import { cacheDirectory } from './process.mjs';
 
 /**
@@ -7,7 +8,7 @@ import { cacheDirectory } from './process.mjs';
  * @typedef {object} SystemProgram
  * @property {string} name
  * @property {string} tests The tests that are skipped without it.
- * @property {'Debian' | 'conda-forge' | 'Go' | 'PyPI'} source
+ * @property {'Debian' | 'conda-forge' | 'Go' | 'PyPI' | 'Node.js'} source
  * @property {string} package
  * @property {boolean} [isReleaseOnly] Only `npm run test:release` needs it, so CI does not install it.
  * @property {boolean} [isService] Installing the package would enable a service.
@@ -62,6 +63,7 @@ export const systemPrograms = [
   { name: 'shellcheck', tests: "the example's workflow", source: 'conda-forge', package: 'shellcheck' },
   { name: 'age', tests: 'secrets', source: 'conda-forge', package: 'age' },
   { name: 'sops', tests: 'secrets', source: 'conda-forge', package: 'go-sops' },
+  { name: nodejsProgram(nodejsOfCi), tests: 'the restart with a smaller heap', source: 'Node.js', package: nodejsOfCi },
 ];
 
 /** @param {'system' | 'release'} tier */
@@ -75,6 +77,7 @@ export const localPrefixes = {
   'conda-forge': join(cacheDirectory, 'conda'),
   Go: join(cacheDirectory, 'go'),
   PyPI: join(cacheDirectory, 'python'),
+  'Node.js': join(cacheDirectory, 'nodejs'),
 };
 
 /** Makes the unpacked programs and the system's `sbin` directories visible to this process and its children. */
@@ -83,6 +86,7 @@ export function extendPath() {
   const directories = [
     ...debian,
     ...[localPrefixes['conda-forge'], localPrefixes.PyPI].map((prefix) => join(prefix, 'bin')),
+    localPrefixes['Node.js'],
     '/usr/sbin',
     '/sbin',
   ];
@@ -96,7 +100,7 @@ export function missingPrograms(programs) {
 }
 
 /** @param {string} program */
-function isOnPath(program) {
+export function isOnPath(program) {
   return (process.env['PATH'] ?? '').split(delimiter).some((directory) => {
     try {
       accessSync(join(directory, program), constants.X_OK);
