@@ -16,6 +16,7 @@ const commits = {
   '0.3': '2dd01220bfe9140d9848df700ab84b69e6115a18',
   '0.4': 'a1783d9a42f11aefa8802824596f87cdae528a66',
   '0.5': '35f64d05f88a34671c13fd62c6fff4d7ecd5911d',
+  '0.6': 'ba651f456a76d31678db0f2b732b628e99c22152',
 } as const;
 
 export type Release = keyof typeof commits;
@@ -23,10 +24,10 @@ export type Release = keyof typeof commits;
 export const releases: readonly Release[] = Object.keys(commits) as Release[];
 
 /** The only release whose nodes and regions must work together with this version. */
-export const previousRelease = '0.5' satisfies Release;
+export const previousRelease = '0.6' satisfies Release;
 
 /** The version of this checkout. */
-export const thisVersion = '0.6';
+export const thisVersion = '0.7';
 
 export const thisCheckout: string = join(dirname(skerryBin), '..', '..');
 const run = promisify(execFile);

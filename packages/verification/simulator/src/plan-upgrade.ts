@@ -5,7 +5,7 @@ const upgradedShare = 0.4;
 
 /**
  * Draws whether a run starts as an upgraded cluster at cluster version 0.3. With `isForced`, all other runs start at
- * version 0.4 or 0.5, like a cluster that one of those releases has finalized.
+ * version 0.4, 0.5 or 0.6, like a cluster that one of those releases has finalized.
  */
 export function drawFinalization(
   seed: number,
@@ -15,5 +15,5 @@ export function drawFinalization(
   const isUpgraded = randomChance(random, upgradedShare);
   const finalizeShare = randomInt(random, 0, 90) / 100;
   if (isUpgraded) return { finalizeShare };
-  return isForced ? { finalizeShare, initialRelease: randomInt(random, 4, 5) } : {};
+  return isForced ? { finalizeShare, initialRelease: randomInt(random, 4, 6) } : {};
 }

@@ -12,7 +12,7 @@ export function votingWarnings(status: UpgradeStatus | null, voting: boolean): W
   return [
     {
       what: `The setting voting has no effect at cluster version ${status.clusterVersion}, so this region votes.`,
-      todo: 'Run skerry upgrade finalize once all nodes run 0.6.',
+      todo: `Run skerry upgrade finalize once all nodes run ${status.release}.`,
     },
   ];
 }

@@ -50,7 +50,7 @@ export interface ServerConfig {
   readonly join: boolean;
   readonly autoJoin: boolean;
   readonly history: boolean;
-  readonly clusterVersion: '0.3' | '0.4' | '0.5' | '0.6';
+  readonly clusterVersion: '0.3' | '0.4' | '0.5' | '0.6' | '0.7';
   readonly regions: readonly RegionAddress[];
   readonly voting: boolean;
   readonly link: LinkKind;
@@ -269,8 +269,8 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ),
   clusterVersion: optional(
     'text',
-    z.enum(['0.3', '0.4', '0.5', '0.6']),
-    '0.6',
+    z.enum(['0.3', '0.4', '0.5', '0.6', '0.7']),
+    '0.7',
     'A new region stays at this cluster version until skerry upgrade finalize, so it can join a cluster that has that version.',
   ),
   regions: optional(

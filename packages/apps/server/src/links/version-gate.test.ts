@@ -74,7 +74,7 @@ test.each([
     run(60);
     expect(delivered).toEqual([]);
     expect(rejected).toEqual([
-      `south: the region runs version ${version}: ${remedy}, or stop all nodes and start them on 0.6`,
+      `south: the region runs version ${version}: ${remedy}, or stop all nodes and start them on 0.7`,
     ]);
     expect(lines).toEqual([expect.stringMatching(`"region":"south".*runs version ${version}`)]);
   },

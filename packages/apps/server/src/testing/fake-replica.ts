@@ -226,7 +226,7 @@ export class FakeReplica implements ReplicaLike {
   }
 
   upgradeStatus(): UpgradeStatus {
-    return { release: '0.6', clusterVersion: '0.6', state: 'finalized', obstacles: [], regions: [] };
+    return { release: '0.7', clusterVersion: '0.7', state: 'finalized', obstacles: [], regions: [] };
   }
 
   msSinceOtherWriter(): number {

@@ -32,7 +32,7 @@ export function withIdentity(plan: Plan): Plan {
   return {
     ...withSites(plan, {
       sites,
-      release: randomChance(random, 0.25) ? 5 : 6,
+      release: randomChance(random, 0.25) ? 5 : 7,
       events: Array.from({ length: randomPick(random, [1, 1, 2]) }, () => randomPick(random, events)),
     }),
     partitionCount: randomChance(random, 0.25) ? 2 : 1,
