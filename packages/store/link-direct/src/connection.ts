@@ -24,7 +24,7 @@ export interface LinkConnectionOptions {
   /** The hello that the peer sent. */
   readonly hello: LinkHello;
   /** The lives that this connection was admitted for; see `LinkVerdict`. */
-  readonly pairing: string | null;
+  readonly pairing: string;
   /** The URL that this node dialed, or null if the peer dialed. */
   readonly url: string | null;
   readonly limits: DirectLinkLimits;
@@ -48,7 +48,7 @@ export interface LinkConnectionOptions {
  */
 export class LinkConnection {
   readonly hello: LinkHello;
-  readonly pairing: string | null;
+  readonly pairing: string;
   readonly url: string | null;
   readonly #socket: WebSocket;
   readonly #keepalive: Keepalive;
@@ -203,8 +203,6 @@ export class LinkConnection {
 
   #onComplete(): void {
     this.#hasCompleted = true;
-    // A node of 0.5, which has no pairing, never responds to a probe.
-    if (this.pairing === null) this.#roundTrip.endGrace();
     this.#setAlive();
   }
 

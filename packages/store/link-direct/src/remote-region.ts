@@ -29,7 +29,7 @@ const acceptGraceFactor = 3;
 /** A node of the other region that this node has admitted. */
 export interface AcceptedNode {
   readonly hello: LinkHello;
-  readonly pairing: string | null;
+  readonly pairing: string;
 }
 
 export interface RemoteRegionOptions {

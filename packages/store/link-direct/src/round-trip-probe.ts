@@ -53,17 +53,13 @@ export class RoundTripProbe {
     this.#options.ping(Uint8Array.of(this.#number));
   }
 
-  endGrace(): void {
-    this.#graceMs = 0;
-  }
-
   onPong(payload: Uint8Array, nowMs: number): void {
     if (!this.#isAwaited || payload[0] !== this.#number) return;
     this.#isAwaited = false;
     const isFirst = this.#estimate.roundTripMs === 0;
     const sampleMs = Math.max(Number.MIN_VALUE, nowMs - this.#probedMs);
     this.#estimate.record(sampleMs);
-    this.endGrace();
+    this.#graceMs = 0;
     // One sample cannot tell a long path from a pause.
     if (isFirst || sampleMs > 2 * this.roundTripMs + noiseMs) this.probe(nowMs);
   }

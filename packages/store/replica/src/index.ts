@@ -70,7 +70,6 @@ export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
 export { storedClusterVersion } from './downgrade.ts';
-export { revealsRelease } from './regions/announcements.ts';
 export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,

@@ -1,5 +1,4 @@
 import type { UpgradeStatus } from '@skerry/replica';
-import { rejectionWarning } from '../links/rejection-warning.ts';
 import type { Warning } from '../runtime/warning.ts';
 
 export function peerWarning({ node, detail }: { readonly node: string; readonly detail: string }): Warning {
@@ -21,7 +20,9 @@ export function votingWarnings(status: UpgradeStatus | null, voting: boolean): W
 export function upgradeWarnings(status: UpgradeStatus | null, configuredVersion: string): Warning[] {
   if (status === null) return [];
   const rejected = status.regions.flatMap(({ region, rejection }) =>
-    rejection === null ? [] : rejectionWarning(region, rejection),
+    rejection === null
+      ? []
+      : { what: `Replication with ${region} is stopped: ${rejection}.`, todo: 'See docs/upgrading.md.' },
   );
   if (configuredVersion < status.clusterVersion)
     rejected.push({

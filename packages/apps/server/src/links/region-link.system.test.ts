@@ -61,7 +61,7 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
       published: (...args) => heard.push(['published', ...args]),
       regionUp: (region) => heard.push(['up', region]),
       introduce: () => Uint8Array.of(0),
-      admit: () => ({ pairing: null }),
+      admit: () => ({ pairing: 'any' }),
       regionDown: (region) => heard.push(['down', region]),
     },
     silentLog(),
@@ -72,7 +72,7 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
 test('the inter-region link is given all other regions, including evicted ones, which must learn of their eviction when they return', () => {
   const { links, told } = fakeLink();
   links.setRegions([entry(r1, { self: true }), entry(r2), entry(r3, { evicted: true })]);
-  const admitted = [r2, r3].map((region) => ({ region, pairing: `1.${region}`, unintroduced: false }));
+  const admitted = [r2, r3].map((region) => ({ region, pairing: `1.${region}` }));
   for (const life of [0, 1]) links.setLives({ life, isRemoved: false, admitted, refused: [] });
   const contacts = admitted.map((admits) => ({ region: admits.region, urls: [`ws://${admits.region}:1`], admits }));
   // Nobody is dialed before this region has a life to show.

@@ -12,7 +12,6 @@ import type { ServerConfig } from '../config/config.ts';
 import type { Warning } from '../runtime/warning.ts';
 import { lifeMetrics, refusalWarning, removalWarning } from './life-warnings.ts';
 import type { MakeLink, NodeLink } from './node-link.ts';
-import { rejectionWarning } from './rejection-warning.ts';
 import { VersionGate } from './version-gate.ts';
 
 /** Regions announce themselves every second, so a region that was upgraded while it was down is accepted within this time. */
@@ -53,11 +52,7 @@ export class LinkedRegions {
   readonly #uninformed: Set<RegionId> = new Set();
 
   constructor(make: (events: LinkEvents) => NodeLink, events: LinkEvents, log: Logger) {
-    const gate = new VersionGate(events, {
-      log,
-      nowMs: () => performance.now(),
-      onRejected: (region, detail) => this.carrier.reportRejection(region, detail),
-    });
+    const gate = new VersionGate(events);
     this.gate = gate;
     this.#log = log;
     this.carrier = make({
@@ -152,12 +147,11 @@ export class LinkedRegions {
   /** The link's error and the regions that it refuses, in the form that `skerry status` and the console show. */
   warnings(): Warning[] {
     const error = this.carrier.error();
-    const rejected = this.gate.rejections().map(({ region, detail }) => rejectionWarning(region, detail));
     const removal = removalWarning(this.#lives, this.carrier.removedBy());
-    rejected.push(
+    const rejected = [
       ...(removal === null ? [] : [removal]),
       ...this.#lives.refused.map((one) => this.#refusalWarning(one)),
-    );
+    ];
     if (error === null) return [...(this.carrier.warnings?.() ?? []), ...rejected];
     return [
       { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },

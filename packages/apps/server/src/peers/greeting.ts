@@ -12,7 +12,6 @@ import {
 import type { Logger } from 'pino';
 import type { RawData, WebSocket } from 'ws';
 import type { PeerLimits } from '../config/limits.ts';
-import { unsupportedVersion } from './unsupported-version.ts';
 import type { PeerFeatures } from './features.ts';
 import { readHello, type PeerHello, type PeerRefusal } from './handshake.ts';
 
@@ -89,7 +88,7 @@ export async function runHandshake(
       return { code: 'TIMEOUT', detail: 'disconnected by fault injection' };
     }
     if (features === null || releaseOf(features) < previousRelease) {
-      const detail = unsupportedVersion('node', features === null ? '0.1' : releaseText(releaseOf(features)));
+      const detail = unsupportedVersion(features === null ? '0.1' : releaseText(releaseOf(features)));
       return refuse(socket, { code: 'PROTOCOL_VERSION', detail, node: hello.node });
     }
     if (dialed !== undefined && hello.node !== dialed.node)
@@ -112,6 +111,12 @@ export async function runHandshake(
   } finally {
     reader.stop();
   }
+}
+
+/** The other side receives the text as a WebSocket close reason, which leaves 105 bytes after the code. */
+function unsupportedVersion(version: string): string {
+  const steps = version === '0.5' ? 'do a rolling upgrade to 0.6 first' : 'upgrade one release at a time';
+  return `the node runs version ${version}: ${steps}, or stop all nodes and start them on 0.7`;
 }
 
 function refuse(socket: WebSocket, refusal: PeerRefusal): PeerRefusal {

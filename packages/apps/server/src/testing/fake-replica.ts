@@ -139,7 +139,7 @@ export class FakeReplica implements ReplicaLike {
   }
 
   admit(): ReturnType<ReplicaLike['admit']> {
-    return { pairing: null };
+    return { pairing: 'any' };
   }
 
   regionDown(region: RegionId): void {

@@ -9,14 +9,11 @@ const introductionHeader = 'Skerry-Introduction';
 export const establishedHeader = 'Skerry-Established';
 /** Set on the empty response that refuses a ping, as `CODE: detail`. */
 const refusalHeader = 'Skerry-Refusal';
-/** The reason for the code `REGION_REMOVED`, which is the only refusal that 0.5 sends and reads. */
-const removedHeader = 'Skerry-Removed';
 
 export function headersWith(introduction: Uint8Array, refusal?: LinkRefusal): MsgHdrs {
   const made = headers();
   made.set(introductionHeader, Buffer.from(introduction).toString('base64'));
   if (refusal !== undefined) made.set(refusalHeader, `${refusal.code}: ${refusal.detail}`);
-  if (refusal?.code === 'REGION_REMOVED') made.set(removedHeader, refusal.detail);
   return made;
 }
 
@@ -31,7 +28,6 @@ export function callerOf(region: RegionId, { headers: found }: Msg): RegionCalle
 
 /** Returns null unless the response refuses the ping. */
 export function refusalIn({ headers: found }: Msg): { readonly code: string; readonly detail: string } | null {
-  if (found?.has(removedHeader) === true) return { code: 'REGION_REMOVED', detail: found.get(removedHeader) };
   const [, code, detail = ''] = /^([A-Z_]{1,40}): (.{0,200})/.exec(found?.get(refusalHeader) ?? '') ?? [];
   return code === undefined ? null : { code, detail };
 }

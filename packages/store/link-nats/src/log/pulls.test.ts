@@ -59,7 +59,7 @@ describe('I29: the pulls of all logs', () => {
     { logCount: 1, messageCount: 128, messageBytes: partBytes + 400 },
     { logCount: 32, messageCount: 4, messageBytes: partBytes + 400 },
     { logCount: 8, messageCount: 250, messageBytes: 1_000 },
-    // The parts of a region that runs 0.5.
+    // The parts that 0.5 has left in a stream.
     { logCount: 8, messageCount: 4, messageBytes: 4 * partBytes + 400 },
   ])('fill a line of 1 Mbit/s, and delay a heartbeat by less than 2 s, with %j', (burst) => {
     for (const roundTripMs of [20, 700]) {

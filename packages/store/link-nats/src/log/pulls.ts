@@ -75,7 +75,7 @@ export class Pulls {
   #lastId = 0;
   /** The number of messages that are known to wait in the stream. */
   #pendingCount: number;
-  /** A pull of this size has room for any message so far. A publisher of 0.5 uses larger parts. */
+  /** A pull of this size has room for any message so far. A stream can still hold the larger parts that 0.5 published. */
   #messageBytesMax: number;
   #lastMessageBytes: number;
   /** The bytes that recent traffic has earned for spare pulls. */

@@ -1,9 +1,9 @@
 import type { RegionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
-import { currentRelease, isAtLeast, releaseText, unversionedRelease } from '../state/cluster-version.ts';
+import { currentRelease, isAtLeast, releaseText } from '../state/cluster-version.ts';
 import type { MemberRelease } from '../messages/announcement.ts';
-import { rosterAgeMsMax } from '../versions/region-versions.ts';
+import { rosterAgeMsMax, unintroducedReleases } from '../versions/region-versions.ts';
 
 /** Returns the versions of all regions and nodes, as far as this node knows them. `first` is partition 0. */
 export function upgradeStatus(first: PartitionCore): UpgradeStatus {
@@ -34,10 +34,8 @@ function statusOf({ turn, regionState }: PartitionCore, region: RegionId, sinceM
   const roster = announced?.roster ?? null;
   const isUp = announced !== null && announced.atMs >= sinceMs;
   const listed = roster?.members ?? record?.nodes ?? [];
-  // A leader of 0.3 does not announce its name, so only a region's sole node is known to be that leader.
-  const release = isUp && !announced.readsAnnouncements && listed.length === 1 ? unversionedRelease : null;
   const members =
-    roster !== null && roster.atMs >= sinceMs ? roster.members : listed.map(({ node }) => ({ node, release }));
+    roster !== null && roster.atMs >= sinceMs ? roster.members : listed.map(({ node }) => ({ node, release: null }));
   return {
     region,
     state: record?.evicted === true ? 'evicted' : isUp ? 'up' : 'down',
@@ -66,8 +64,8 @@ export function obstaclesOf({ turn, regionState }: PartitionCore, sinceMs: numbe
     if (announced?.roster != null && announced.roster.atMs >= sinceMs) {
       obstacles.push(...obstaclesIn(region, announced.roster.members));
       for (const named of announced.roster.regions) regions.add(named);
-    } else if (announced?.readsAnnouncements === false && announced.atMs >= sinceMs)
-      obstacles.push(`a node of ${region} runs ${releaseText(unversionedRelease)}`);
+    } else if (turn.regionVersions.isUnintroduced(region))
+      obstacles.push(`a node of ${region} runs ${unintroducedReleases}`);
     else obstacles.push(`region ${region} is unreachable`);
   }
   return obstacles;

@@ -1,6 +1,5 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { anyAddress, type LinkRefusal, type RegionCaller } from '../ports/link.ts';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { noLife } from '../state/regions/removed-lives.ts';
 import { regionDownAfterMs } from '../traffic/region-timing.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
@@ -44,21 +43,10 @@ export class Gate {
     return this.#parts.known.barOf(region, this.#parts.admissions.lifeOf(region));
   }
 
-  /**
-   * A node of 0.5 shows no life. At cluster version 0.6 it cannot replicate anyway. It then connects only to learn that, unless it
-   * could be mistaken for the admitted life.
-   */
-  acceptsUnintroduced(region: RegionId): boolean {
-    const { voters, admissions, standing } = this.#parts;
-    const { clusterVersion, removals } = voters.view.firstPartition.state.header;
-    if (standing.isRemoved) return false;
-    return !isAtLeast(clusterVersion, 6) || (!admissions.isUp(region) && removals?.has(region) !== true);
-  }
-
   refusalOf(caller: RegionCaller): LinkRefusal | null {
     const { known, standing, lasting } = this.#parts;
     const { region, introduction } = caller;
-    if (introduction === null) return this.#refusalOfUnintroduced(caller);
+    if (introduction === null) return refusals.unintroduced;
     const shown = tryDecodeIntroduction(introduction);
     if (shown === null) return refusals.malformed;
     if (shown.life === noLife || known.own === noLife) return refusals.pending;
@@ -76,12 +64,6 @@ export class Gate {
     return shown.isAdmittedUp === true && shown.admitted !== known.own ? lasting.record(candidate, 'replaced') : null;
   }
 
-  #refusalOfUnintroduced(caller: RegionCaller): LinkRefusal | null {
-    if (this.#parts.standing.isRemoved) return refusals.stopped;
-    const refusal = this.#refusalOfName({ ...caller, isRelated: false });
-    return refusal ?? (this.acceptsUnintroduced(caller.region) ? null : refusals.unintroduced);
-  }
-
   /** A region that was removed may have removed the others in turn. Its word must not stop them. */
   #wasEverRemoved(region: RegionId, life: ReplicaId): boolean {
     const { removedLives } = this.#parts.voters.view.firstPartition.state.header;
@@ -90,7 +72,7 @@ export class Gate {
   }
 
   /** An unknown name is added only if it shares this region's history, or if this may be a rebuilt founder whose settings name nobody. */
-  #refusalOfName(candidate: Omit<Candidate, 'shown'> & Partial<Candidate>): LinkRefusal | null {
+  #refusalOfName(candidate: Candidate): LinkRefusal | null {
     const { region, remembersUs, isRelated } = candidate;
     const { voters, known, lasting } = this.#parts;
     const { generation } = this.barOf(region);

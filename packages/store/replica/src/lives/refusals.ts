@@ -2,6 +2,7 @@ import type { RegionId } from '@skerry/base';
 import type { LinkRefusal, RefusalReason, RefusedRegion } from '../ports/link.ts';
 import { regionDownAfterMs } from '../traffic/region-timing.ts';
 import type { Now } from '../replica-api.ts';
+import { unintroducedRejection } from '../versions/region-versions.ts';
 
 /** What the other side's link logs. A WebSocket close reason leaves about 100 bytes. */
 export const refusals: Readonly<
@@ -22,7 +23,7 @@ export const refusals: Readonly<
   stopped: { code: 'REGION_STOPPED', detail: 'the called region was removed from its cluster' },
   pending: { code: 'NOT_ADMITTED', detail: 'the admission is in progress' },
   malformed: { code: 'MALFORMED_HELLO', detail: 'the introduction is invalid' },
-  unintroduced: { code: 'PROTOCOL_VERSION', detail: 'the cluster version is 0.6, and the calling node is older' },
+  unintroduced: { code: 'PROTOCOL_VERSION', detail: unintroducedRejection },
 };
 
 /** A rebuilt region is refused until its previous life counts as down, which needs no operator. */
@@ -40,7 +41,7 @@ interface Attempts extends RefusedRegion {
 
 interface Refused {
   readonly region: RegionId;
-  readonly shown?: { readonly peerUrl: string };
+  readonly shown: { readonly peerUrl: string };
 }
 
 /** The text comes from the refused side and is shown to operators, so only a plain host and port are kept. */
@@ -62,7 +63,7 @@ export class LastingRefusals {
     const key = `${region} ${reason}`;
     const known = this.#attempts.get(key);
     if (known !== undefined || this.#attempts.size < refusalsMax) {
-      const { firstMs = monoMs, lastMs = monoMs, endMs = 0, address = addressIn(shown?.peerUrl ?? '') } = known ?? {};
+      const { firstMs = monoMs, lastMs = monoMs, endMs = 0, address = addressIn(shown.peerUrl) } = known ?? {};
       const nextEndMs = Math.max(endMs, monoMs + Math.max(endedAfterMsMin, 4 * (monoMs - lastMs)));
       this.#attempts.set(key, { region, reason, address, firstMs, lastMs: monoMs, endMs: nextEndMs });
     }

@@ -30,7 +30,7 @@ export class RegionLives {
   readonly #standing: Standing;
   readonly #lasting: LastingRefusals;
   readonly #gate: Gate;
-  /** False until a region has introduced itself. Until then, no other node or region is known to read the admitted lives. */
+  /** False until a region has introduced itself. Until then, no other node or region needs the admitted lives. */
   #isInUse = false;
   #mayHaveChanged = true;
   #tickedMs: number;
@@ -48,7 +48,7 @@ export class RegionLives {
     const admissions = (this.#admissions = new Admissions(turn));
     const standing = (this.#standing = new Standing(turn));
     const lasting = (this.#lasting = new LastingRefusals(turn));
-    const decides = (): boolean => this.#decides;
+    const decides = (): boolean => this.#first.isLeader;
     const forward = (caller: RegionCaller): void => this.#sendToLeader({ kind: 'applicant', caller });
     this.#gate = new Gate({ voters, known, admissions, standing, lasting, decides, forward });
     this.#seen = { leader: null, own: noLife, removals: undefined };
@@ -79,14 +79,16 @@ export class RegionLives {
   admit(caller: RegionCaller): LinkVerdict {
     const { region, introduction } = caller;
     const before = this.#pairingWith(region);
-    this.#isInUse ||= introduction !== null;
+    if (introduction !== null) this.#isInUse = true;
+    else if (this.#voters.view.otherRegions.includes(region))
+      this.#turn.regionVersions.recordUnintroduced(region, this.#turn.now.monoMs);
     this.#noticeInterruption();
     this.#observeRemovals();
     if (!this.#admissions.isUp(region)) this.#observe([region]);
     const refusal = this.#gate.refusalOf(caller);
     const pairing = this.#pairingWith(region);
     if (pairing !== before) this.#tell();
-    return refusal ?? { pairing: introduction === null ? null : pairing };
+    return refusal ?? { pairing };
   }
 
   receive(from: NodeId, notice: LifeNotice): void {
@@ -134,7 +136,6 @@ export class RegionLives {
     const admitted = this.#voters.view.otherRegions.map((region) => ({
       region,
       pairing: this.#pairingWith(region),
-      unintroduced: this.#gate.acceptsUnintroduced(region),
     }));
     const lives = { life: this.#known.own, isRemoved: this.isRemoved, admitted, refused: this.#lasting.list() };
     return this.#isNews('link', lives) ? lives : undefined;
@@ -142,12 +143,6 @@ export class RegionLives {
 
   get #first(): Partition {
     return this.#voters.view.firstPartition;
-  }
-
-  /** A leader of 0.5 admits no lives, so each of its followers decides for itself. */
-  get #decides(): boolean {
-    const { isLeader, leader } = this.#first;
-    return isLeader || (leader !== null && (this.#turn.versions.releaseOf(leader) ?? 6) < 6);
   }
 
   /** Heartbeats arrive only while the process runs and partition 0 has a leader. */
@@ -192,10 +187,10 @@ export class RegionLives {
         if (mayAdmit(region, committed)) admissions.admit(region, committed, { isProven: true });
       }
       const heard = this.#known.latestHeard(region);
-      if (heard !== null && admissions.onHeard(region, heard) && this.#decides && mayAdmit(region, heard.life))
+      if (heard !== null && admissions.onHeard(region, heard) && this.#first.isLeader && mayAdmit(region, heard.life))
         admissions.admit(region, heard.life, { isProven: true });
     }
-    for (const reporter of this.#decides ? regions.keys() : []) {
+    for (const reporter of this.#first.isLeader ? regions.keys() : []) {
       if (!links.heartbeats.isFresh(reporter)) continue;
       for (const other of links.beats.copies.of(reporter)?.items.lives ?? [])
         if (!admissions.agreesWith(other) && observed.has(other.region) && mayAdmit(other.region, other.life))

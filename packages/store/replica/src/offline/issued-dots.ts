@@ -15,7 +15,7 @@ export class IssuedDots {
   readonly #partitions: readonly OfflineCore[];
   readonly #members: () => readonly { readonly node: NodeId }[];
   readonly #untilMs: number;
-  /** The peers that have responded, or are too old to. */
+  /** The peers that have responded. */
   readonly #heard: Set<NodeId> = new Set();
   /** The highest sequence number that a peer has reported, by the number of the hash range. */
   readonly #reported: Map<number, number> = new Map();
@@ -49,8 +49,7 @@ export class IssuedDots {
   }
 
   peerUp(node: NodeId): void {
-    const { versions, restored } = this.#turn;
-    if ((versions.releaseOf(node) ?? 6) < 6) this.#onHeard(node);
+    const { restored } = this.#turn;
     if (!this.#heard.has(node)) this.#turn.send(node, { kind: 'lastDotsAsk', writer: restored.writer });
   }
 

@@ -58,7 +58,7 @@ export interface LogBatch extends LogOrigin {
 /** A node of another region that has called this one, or has responded to its call. */
 export interface RegionCaller {
   readonly region: RegionId;
-  /** The result of {@link LinkEvents.introduce} on that node. Null if it runs 0.5 or earlier. */
+  /** The result of {@link LinkEvents.introduce} on that node. Null if it runs 0.5 or earlier, and is therefore refused. */
   readonly introduction: Uint8Array | null;
   /** The address that this node dialed. It is empty if the other node dialed, and {@link anyAddress} if the link has no addresses. */
   readonly address: string;
@@ -84,8 +84,8 @@ export interface LinkRefusal {
   readonly detail: string;
 }
 
-/** `pairing` names the two lives that may exchange frames. It is null for a caller without an introduction. */
-export type LinkVerdict = LinkRefusal | { readonly pairing: string | null };
+/** `pairing` names the two lives that may exchange frames. */
+export type LinkVerdict = LinkRefusal | { readonly pairing: string };
 
 /**
  * The callbacks of a link. They are called from the event loop. Only `introduce` may be called from inside a call of
@@ -119,12 +119,10 @@ export interface LinkEvents {
 /** The earlier verdicts that still hold for a region. The link ends all other connections. */
 export interface LinkAdmission {
   readonly pairing: string;
-  /** Whether nodes without an introduction may stay. */
-  readonly unintroduced: boolean;
 }
 
 export function isAdmitted(pairing: string | null, admits: LinkAdmission | undefined): boolean {
-  return admits === undefined || (pairing === null ? admits.unintroduced : pairing === admits.pairing);
+  return admits === undefined || pairing === admits.pairing;
 }
 
 /**

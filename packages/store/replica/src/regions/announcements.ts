@@ -1,11 +1,11 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import { isAtLeast, previousRelease } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { usesCausalMerge } from '../state/features.ts';
-import { featuresPull, readsAnnouncements } from '../state/legacy/features-log.ts';
+import { featuresPull } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../messages/announcement.ts';
 import type { Beats } from './beats.ts';
-import { tryDecodeLinkFrame, type LinkMessage } from './link-message.ts';
+import type { LinkMessage } from './link-message.ts';
 
 const announceEveryMs = 1_000;
 /** A change is announced immediately, but at most once in this interval. */
@@ -13,10 +13,10 @@ const checkEveryMs = 20;
 
 export type AnnouncementMessage = Extract<LinkMessage, { kind: 'announcement' | 'pull' }>;
 
-/** What this leader last announced to a region, and whether that region was known to read announcements. */
+/** What this leader last announced to a region, and whether that region had announced itself by then. */
 interface SentAnnouncement {
   readonly fingerprint: string;
-  readonly isRead: boolean | undefined;
+  readonly isKnown: boolean;
   readonly atMs: number;
 }
 
@@ -42,10 +42,9 @@ export class Announcements {
 
   receive(from: RegionId, message: AnnouncementMessage): void {
     const { regionVersions, now } = this.#partition.turn;
-    // Version 0.3 has no `announcement`, and encodes its features in a special `pull`, where `again` means
-    // causal-context merge.
+    // At cluster version 0.3, a region first sends its features in a special `pull`, where `again` means causal-context merge.
     if (message.kind === 'announcement') regionVersions.recordAnnouncement(from, message.fields, now.monoMs);
-    else regionVersions.recordFeatures(from, { isCurrent: readsAnnouncements(message.from), atMs: now.monoMs });
+    else regionVersions.recordFeatures(from, now.monoMs);
     if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again)
       this.#causalMergeRegions.add(from);
   }
@@ -58,8 +57,7 @@ export class Announcements {
     for (const region of state.header.regions.keys()) {
       const sent = this.#sent.get(region);
       const elapsedMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
-      const isChanged =
-        sent?.fingerprint !== fingerprint || sent.isRead !== turn.regionVersions.of(region)?.readsAnnouncements;
+      const isChanged = sent?.fingerprint !== fingerprint || sent.isKnown !== (turn.regionVersions.of(region) !== null);
       const isDue = elapsedMs >= announceEveryMs && !beats.isAcknowledgedBy(region);
       if (isDue || (isChanged && elapsedMs >= checkEveryMs)) this.announce(region, (fields ??= this.own()));
     }
@@ -69,11 +67,11 @@ export class Announcements {
   announce(region: RegionId, fields: Announcement = this.own()): void {
     const { turn, state, regionState } = this.#partition;
     const other = turn.regionVersions.of(region);
-    const isRead = other?.readsAnnouncements;
-    this.#sent.set(region, { fingerprint: this.#fingerprint(), isRead, atMs: turn.now.monoMs });
+    const isKnown = other !== null;
+    this.#sent.set(region, { fingerprint: this.#fingerprint(), isKnown, atMs: turn.now.monoMs });
     const isFinal = isAtLeast(regionState.header.clusterVersion, 4);
     const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= 4) === true;
-    if (isFinal || other?.readsAnnouncements === true) this.#send(region, { kind: 'announcement', fields });
+    if (isFinal || isKnown) this.#send(region, { kind: 'announcement', fields });
     if (!isFinal && !isCurrent) this.#send(region, featuresPull(usesCausalMerge(state.header)));
   }
 
@@ -97,16 +95,4 @@ export class Announcements {
     const lineage = turn.versions.lineageOfRegion(config.voters);
     return `${clusterVersion.release} ${clusterVersion.isOrdered} ${lineage}`;
   }
-}
-
-/**
- * For a frame of 0.3 or later, whether it tells if the sender's region has a node older than the previous release. Below
- * the cluster version of that release, only the leader of partition 0 reports this.
- */
-export function revealsRelease(frame: Uint8Array): boolean {
-  const message = tryDecodeLinkFrame(frame);
-  if (message?.kind === 'pull') return !readsAnnouncements(message.from);
-  if (message?.kind !== 'announcement') return message?.kind === 'beat' || message?.kind === 'parcels';
-  const { members, clusterVersion, lineage = 0 } = message.fields;
-  return members !== undefined || Math.max(clusterVersion?.release ?? 0, lineage) >= previousRelease;
 }

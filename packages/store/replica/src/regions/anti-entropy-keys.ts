@@ -19,7 +19,7 @@ export type KeysPage = Extract<LinkMessage, { kind: 'keys' }>;
 
 /**
  * The digest under which a page lists a value. A tombstone has a checksum, so that a region fetches it only once, however
- * often anti-entropy starts. Version 0.5 lists every tombstone as zero, which matches no checksum.
+ * often anti-entropy starts.
  */
 export function listedDigest(key: string, value: Value): Digest {
   if (!isTombstone(value)) return valueDigest(key, value);

@@ -201,7 +201,7 @@ export interface PageFields {
   readonly release?: number;
   /** The page may reflect these positions, although the sender has not reached them. */
   readonly ahead?: Positions;
-  /** Like `collected` in the digests, as of this page. Version 0.5 sends neither this field nor the next. */
+  /** Like `collected` in the digests, as of this page. */
   readonly collected?: Stamp;
   /** The leader that sends this page has also sent the digests of the exchange. */
   readonly sentDigests?: true;

@@ -2,7 +2,7 @@ import type { Part } from '@skerry/crdt';
 
 /**
  * The features up to 0.3, in the order of their introduction. The list is closed: later features need a cluster version instead. Nodes
- * still announce these names, because 0.5 uses causal-context merge only if its peers do. A state header lists the ones in use.
+ * still announce these names, because a node uses causal-context merge only if its peers do. A state header lists the ones in use.
  */
 export const features: readonly string[] = [
   'boundedCounter',

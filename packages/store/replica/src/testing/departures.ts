@@ -33,9 +33,10 @@ export function rebuild(world: RegionsWorld, region: string): void {
   world.startRegion(region);
 }
 
-/** A node of 0.5 that calls from `region`, and has known the called region before. */
-export function rememberingCaller(region: string): RegionCaller {
-  return { region: regionId(region), introduction: null, address: '', remembersUs: true };
+/** A node that calls `called` from `region`, and has known it before. */
+export function rememberingCaller(world: RegionsWorld, region: string, called: string): RegionCaller {
+  const introduction = world.world(region).replica('n1').introduce(regionId(called));
+  return { region: regionId(region), introduction, address: '', remembersUs: true };
 }
 
 /** Cuts all links of the region. */

@@ -112,7 +112,7 @@ export class RecordingEndpoint implements LinkEvents {
   admitOnly(...all: readonly [RecordingEndpoint, ...RecordingEndpoint[]]): void {
     const [{ region, life }] = all;
     this.admitted = life;
-    const admits = { pairing: this.#pairingWith(life), unintroduced: false };
+    const admits = { pairing: this.#pairingWith(life) };
     this.call((link) => link.setRegions([{ region, urls: all.map(({ url }) => url), admits }]));
   }
 

@@ -5,7 +5,6 @@ import {
   isAtLeast,
   previousRelease,
   releaseText,
-  unversionedRelease,
   type ClusterVersion,
   type Release,
 } from '../state/cluster-version.ts';
@@ -22,8 +21,6 @@ export interface Roster {
 }
 
 export interface RegionVersion {
-  /** False if a leader in that region runs 0.3, and announces only its features. */
-  readonly readsAnnouncements: boolean;
   readonly clusterVersion: ClusterVersion;
   /** The highest version that the region has or reaches without an operator's command. Undefined while it does not know. */
   readonly lineage: Release | undefined;
@@ -37,16 +34,19 @@ export const rosterAgeMsMax = 3_000;
 
 /** Why two regions do not replicate. The other side gets the text as a WebSocket close reason, which leaves 105 bytes. */
 const rejections = {
-  unsupported: (release: Release): string =>
-    `the region has a node of ${releaseText(release)}, which ${releaseText(currentRelease)} does not support: upgrade all of its nodes`,
+  unsupported: (release: string): string =>
+    `the region has a node of ${release}, which ${releaseText(currentRelease)} does not support: upgrade all of its nodes`,
   oldRegion: (version: string): string =>
     `the cluster version is ${version}, and the region has an older node: upgrade all of its nodes to ${version}`,
   olderCluster: (version: string): string =>
     `a new region cannot join an older cluster: finalize that, or recreate the region with clusterVersion=${version}`,
 } as const;
 
+/** The releases whose nodes send no introduction. Their link handshakes do not differ. */
+export const unintroducedReleases = '0.5 or earlier';
+export const unintroducedRejection: string = rejections.unsupported(unintroducedReleases);
+
 const unannounced: RegionVersion = {
-  readsAnnouncements: false,
   clusterVersion: initialVersion,
   lineage: undefined,
   roster: null,
@@ -60,6 +60,7 @@ const unannounced: RegionVersion = {
 export class RegionVersions {
   readonly #own: Versions;
   readonly #byRegion: Map<RegionId, RegionVersion> = new Map();
+  readonly #unintroduced: Set<RegionId> = new Set();
 
   constructor(own: Versions) {
     this.#own = own;
@@ -73,23 +74,30 @@ export class RegionVersions {
     const { clusterVersion = initialVersion, members, regions = [] } = announcement;
     const lineage = isAtLeast(clusterVersion, 4) ? clusterVersion.release : announcement.lineage;
     const known = this.of(region) ?? unannounced;
+    this.#unintroduced.delete(region);
     // The leaders of other partitions may lag, so they count only until partition 0 has sent a roster.
     if (members === undefined && known.roster !== null) return;
     const roster = members === undefined ? null : { members, regions, atMs };
-    this.#byRegion.set(region, { readsAnnouncements: true, clusterVersion, lineage, roster, atMs });
+    this.#byRegion.set(region, { clusterVersion, lineage, roster, atMs });
+  }
+
+  /** Records that a leader in `region` has announced only its features, as it first does at cluster version 0.3. */
+  recordFeatures(region: RegionId, atMs: number): void {
+    this.#unintroduced.delete(region);
+    this.#byRegion.set(region, { ...(this.of(region) ?? unannounced), atMs });
   }
 
   /**
-   * Records that a leader in `region` has announced its features in the format of 0.3. `isCurrent` means that it also
-   * reads announcements.
+   * Records that the link has refused a node of 0.5 or earlier. While the region announces itself, its roster decides instead,
+   * because that node may belong to another cluster.
    */
-  recordFeatures(region: RegionId, { isCurrent, atMs }: { isCurrent: boolean; atMs: number }): void {
-    const known = this.of(region) ?? unannounced;
-    if (isCurrent) return void this.#byRegion.set(region, { ...known, readsAnnouncements: true, atMs });
-    // A recent roster that names an old node already accounts for this leader.
-    const { roster } = known;
-    if (roster === null || atMs - roster.atMs > rosterAgeMsMax || oldestRelease(roster) > unversionedRelease)
-      this.#byRegion.set(region, { ...unannounced, lineage: unversionedRelease, atMs });
+  recordUnintroduced(region: RegionId, atMs: number): void {
+    if (atMs - (this.of(region)?.atMs ?? Number.NEGATIVE_INFINITY) > rosterAgeMsMax) this.#unintroduced.add(region);
+  }
+
+  /** True if only nodes of 0.5 or earlier have been heard since the region's last announcement. */
+  isUnintroduced(region: RegionId): boolean {
+    return this.#unintroduced.has(region);
   }
 
   /** True if every node of the region accepts entries and pages in parts, and probes a stream instead of repeating it. */
@@ -99,13 +107,14 @@ export class RegionVersions {
 
   /** The reason why the region is rejected, or null if it is not. */
   rejectionOf(region: RegionId): string | null {
+    if (this.isUnintroduced(region)) return unintroducedRejection;
     const other = this.#byRegion.get(region);
     if (other === undefined) return null;
     const { cluster, lineage } = this.#own;
     const theirs = other.clusterVersion;
-    const oldest = other.readsAnnouncements ? oldestRelease(other.roster) : unversionedRelease;
+    const oldest = oldestRelease(other.roster);
     // A region excludes the nodes that are older than its own cluster version, so those do not count.
-    if (Math.max(oldest, theirs.release) < previousRelease) return rejections.unsupported(oldest);
+    if (Math.max(oldest, theirs.release) < previousRelease) return rejections.unsupported(releaseText(oldest));
     if (theirs.release === cluster.release) return null;
     // A version that no operator has ordered binds only the new regions that chose it.
     if (theirs.release > cluster.release)
@@ -124,7 +133,7 @@ export class RegionVersions {
   isLinked(region: RegionId): boolean {
     const other = this.#byRegion.get(region);
     const { cluster } = this.#own;
-    if (other === undefined) return true;
+    if (other === undefined) return !this.isUnintroduced(region);
     const isUndecided = cluster.isOrdered ? other.roster === null : other.lineage === undefined;
     return (!isUndecided || isAtLeast(other.clusterVersion, cluster.release)) && this.rejectionOf(region) === null;
   }

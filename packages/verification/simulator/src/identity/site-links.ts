@@ -24,7 +24,7 @@ interface End {
 interface Connection {
   readonly from: End;
   readonly to: End;
-  readonly pairing: string | null;
+  readonly pairing: string;
   lastArrivalMs: number;
   isOpen: boolean;
   back: Connection | null;

@@ -174,7 +174,7 @@ describe('I29: anti-entropy', () => {
     expect(requests[0]?.kind).toBe('valuesAsk');
   });
 
-  it('starts again after an interruption with a region of 0.5, whose pages cannot show that nothing has changed', () => {
+  it('starts again after an interruption if the pages do not show that nothing has changed', () => {
     const world = start(2);
     world.cut('r1', 'r2');
     createAndDelete(world, ['by-r1', ...keysOf('k', 30)]);
@@ -183,8 +183,7 @@ describe('I29: anti-entropy', () => {
     const record = world.passes;
     world.passes = (from, to, message, partition) => {
       if (message.kind !== 'keys' && message.kind !== 'values') return record(from, to, message, partition);
-      const keys = message.kind === 'keys' && message.keys.map(({ key }) => ({ key, digest: { high: 0, low: 0 } }));
-      const frame = encodeLinkFrame(partitionId(0), { ...message, ...(keys && { keys }), fields: { release: 5 } });
+      const frame = encodeLinkFrame(partitionId(0), { ...message, fields: { release: 5 } });
       world.world(to).linkEvent('n1', (replica, now) => replica.receiveFrame(from, frame, now));
       return false;
     };

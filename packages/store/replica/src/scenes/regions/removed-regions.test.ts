@@ -85,7 +85,7 @@ describe('removing a region', () => {
       world.heal();
       world.cut('r1', 'r3');
       for (const at of ['r1', 'r2'])
-        world.world(at).linkEvent('n1', (replica, now) => replica.admit(rememberingCaller('r3'), now));
+        world.world(at).linkEvent('n1', (replica, now) => replica.admit(rememberingCaller(world, 'r3', at), now));
       world.run(4_000);
       for (const at of ['r1', 'r2']) {
         expect(listedIn(world, at)).toEqual(['r1', 'r2']);

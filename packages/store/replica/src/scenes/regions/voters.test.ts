@@ -272,7 +272,7 @@ describe('the voting regions', () => {
     expect(world.ask('r1', set('lone', 'v'), majority)).toMatchObject({ replicatedTo: ['r1'] });
     const r1 = world.world('r1');
     const follower = r1.names.find((name) => name !== r1.leader(0)) ?? 'n1';
-    r1.linkEvent(follower, (replica, now) => replica.admit(rememberingCaller('r2'), now));
+    r1.linkEvent(follower, (replica, now) => replica.admit(rememberingCaller(world, 'r2', 'r1'), now));
     world.until(() => r1.replica('n1').regions().length > 1);
     expect(votersOf(world, 'r1')).toMatchObject({ version: 0, mayVote: false });
     world.heal();

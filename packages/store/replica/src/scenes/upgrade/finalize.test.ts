@@ -1,8 +1,6 @@
-import { partitionId, regionId, type NodeId } from '@skerry/base';
+import { regionId, type NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { features } from '../../state/features.ts';
-import { featuresLog } from '../../state/legacy/features-log.ts';
-import { encodeLinkFrame } from '../../regions/link-message.ts';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { finalize, rebuild, started, statusOf, untilFinalized, versionsIn } from '../../testing/upgrades.ts';
@@ -137,25 +135,5 @@ describe('a finalized cluster', () => {
     old = null;
     restart();
     expect(valueOf(world.settle(world.call(follower, get('k', false))))).toBe('v');
-  });
-
-  it('rejects a region whose handshake is that of version 0.3, and says to upgrade that region', () => {
-    const world = started({ nodes: [1, 1], partitionCount: 1, upgraded: all });
-    world.ask('r1', finalize);
-    world.passes = (from, _, { kind }) => from !== 'r2' || !['announcement', 'beat'].includes(kind);
-    const frame = encodeLinkFrame(partitionId(0), {
-      kind: 'pull',
-      origin: featuresLog,
-      from: features.length,
-      again: true,
-    });
-    world.run(100);
-    world.world('r1').linkEvent('n1', (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
-    world.ask('r1', set('k', 'v'));
-    world.run(3_000);
-    expect(statusOf(world, 'r1').regions[1]?.rejection).toMatch(/has a node of 0\.3, .* upgrade all of its nodes/);
-    expect(valueOf(world.ask('r2', get('k')))).toBeNull();
-    world.passes = () => true;
-    world.until(() => valueOf(world.ask('r2', get('k'))) === 'v');
   });
 });

@@ -231,6 +231,38 @@ it.each([3, 4, 5])(
   },
 );
 
+describe.each([3, 5, 6, 7])('at cluster version 0.%i, a caller of 0.5 or earlier', (upgradedFrom) => {
+  const detail = 'the region has a node of 0.5 or earlier, which 0.7 does not support: upgrade all of its nodes';
+  const start = (): RegionsWorld => started({ nodes: [1, 1], upgraded: ['r1', 'r2'], upgradedFrom, linkHasLog: true });
+  const rejectionIn = (world: RegionsWorld): unknown => statusOf(world, 'r1').regions[1]?.rejection;
+
+  function verdictIn(world: RegionsWorld): unknown {
+    const caller = { region: regionId('r2'), introduction: null, address: '', remembersUs: true };
+    let verdict: unknown;
+    world.world('r1').linkEvent('n1', (replica, now) => void (verdict = replica.admit(caller, now)));
+    return verdict;
+  }
+
+  it('is refused, and nothing from the stream of its region is applied until that region is upgraded', () => {
+    const world = start();
+    world.passes = () => false;
+    restart(world, ['r1']);
+    expect(verdictIn(world)).toEqual({ code: 'PROTOCOL_VERSION', detail });
+    world.ask('r2', set('k', 'v'));
+    world.run(3_000);
+    expect([rejectionIn(world), valueOf(world.ask('r1', get('k')))]).toEqual([detail, null]);
+    expect(statusOf(world, 'r1').obstacles).toEqual(upgradedFrom === 7 ? [] : ['a node of r2 runs 0.5 or earlier']);
+    world.passes = () => true;
+    world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
+    expect(rejectionIn(world)).toBeNull();
+  });
+
+  it('does not stop the replication with a running region of the same name', () => {
+    const world = start();
+    expect([verdictIn(world), rejectionIn(world)]).toEqual([{ code: 'PROTOCOL_VERSION', detail }, null]);
+  });
+});
+
 describe('the stored record of the cluster version', () => {
   it.each([
     [3, 'upgraded'],

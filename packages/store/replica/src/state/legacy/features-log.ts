@@ -17,7 +17,3 @@ export function featuresPull(hasCausalMerge: boolean): {
 } {
   return { kind: 'pull', origin: featuresLog, from: features.length + 1, again: hasCausalMerge };
 }
-
-export function readsAnnouncements(featureCount: number): boolean {
-  return featureCount > features.length;
-}
