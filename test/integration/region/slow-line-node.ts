@@ -14,8 +14,8 @@ import { Lane, type LineQuality } from '../../support/lane.ts';
 export interface SlowLineOptions extends LineQuality {
   /** The client's socket exposes only complete messages. */
   readonly isBrowser?: boolean;
-  /** The node does not announce pacing, like a node of 0.5. */
-  readonly isReleasedNode?: boolean;
+  /** The node does not announce pacing, which gives a baseline for its cost. */
+  readonly isUnpaced?: boolean;
 }
 
 /** A receiver notices data in steps of this size. */
@@ -45,7 +45,7 @@ export class SlowLineNode {
     this.#options = options;
     this.lanes = { up: new Lane(options), down: new Lane(options) };
     const announced = new MembersView('region-1' as never, 1).features;
-    const isKept = (feature: string): boolean => feature !== pacingFeature || options.isReleasedNode !== true;
+    const isKept = (feature: string): boolean => feature !== pacingFeature || options.isUnpaced !== true;
     const features = { ...announced, features: announced.features.filter(isKept) };
     const schedule = (delayMs: number, run: () => void): void => void clock.setTimer(delayMs, run);
     const requests = new OpenRequests(

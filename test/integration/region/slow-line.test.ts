@@ -125,10 +125,10 @@ describe('on a slow line', () => {
 });
 
 describe('on a fast line', () => {
-  test('an idle client with a lease sends and receives no more frames than with a node of 0.5', async () => {
+  test('an idle client with a lease sends and receives no more frames than without pacing', async () => {
     const frames: number[] = [];
-    for (const isReleasedNode of [false, true]) {
-      const [node, db] = await start({ ...fast, isReleasedNode });
+    for (const isUnpaced of [false, true]) {
+      const [node, db] = await start({ ...fast, isUnpaced });
       await node.run(db.lease(15_000, { key: 'report' }));
       await node.clock.advance(120_000);
       frames.push(node.passed.frames);
@@ -136,8 +136,8 @@ describe('on a fast line', () => {
     expect(frames[0]).toBe(frames[1]);
   });
 
-  test('a node of 0.5 receives a large value in one frame', async () => {
-    const [node, db] = await start({ ...fast, isReleasedNode: true });
+  test('a node that announces no pacing receives a large value in one frame', async () => {
+    const [node, db] = await start({ ...fast, isUnpaced: true });
     await node.run(db.set('k', large));
     expect(node.passed.frames).toBe(2);
   });

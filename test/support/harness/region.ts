@@ -27,7 +27,7 @@ export interface RegionOptions {
   readonly frontEnds?: readonly FrontEnd[];
   /** The `skerry` command of another build, which runs all nodes. Default: `BASELINE_SKERRY_BIN`, or else this build's. */
   readonly bin?: string;
-  /** The client library of {@link Region.client}. Default: this build's, which rejects nodes of 0.4 and earlier. */
+  /** The client library of {@link Region.client}. Default: this build's, which rejects nodes of 0.5 and earlier. */
   readonly connect?: typeof connect;
   /** Environment of a node's process. */
   readonly env?: (node: string) => Readonly<Record<string, string>>;

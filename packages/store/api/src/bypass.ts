@@ -22,7 +22,7 @@ export function bypassing<O extends Operation | ControlOperation>(operation: O, 
   return changesKeys ? { ...operation, bypass } : operation;
 }
 
-/** Removes the fields that only the check of the rules needs, and that a node of 0.5 rejects. The reason of a bypass moves to the message. */
+/** Removes the fields that only the check of the rules needs. The reason of a bypass moves to the message. */
 export function withoutRuleFields(operation: Operation | ControlOperation): Operation | ControlOperation {
   if ('toDelete' in operation) {
     const { toDelete: _, ...plain } = operation;

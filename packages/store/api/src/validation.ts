@@ -20,7 +20,7 @@ export function jsonSchemaConflict(format: ValueFormat | null | undefined): stri
     : null;
 }
 
-/** The format that the key's extension names, and otherwise JSON. `.env` names none, because the nodes of 0.5 must reach the same verdict. */
+/** The format that the key's extension names, and otherwise JSON. `.env` names none, because the nodes of every release must reach the same verdict. */
 export function formatOfKey(key: string): PlainFormat {
   const extension = /\.(ya?ml|toml|txt)$/i.exec(key)?.[1]?.toLowerCase();
   if (extension === undefined) return 'json';

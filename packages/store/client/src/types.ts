@@ -162,7 +162,7 @@ export interface RegionIdentity {
   readonly cluster: string;
   /** The name of the region. */
   readonly region: string;
-  /** Changes when the region is rebuilt, restored or created again. It is null on a node of 0.5. */
+  /** Changes when the region is rebuilt, restored or created again. It is null if the node does not report it. */
   readonly life: number | null;
   /** The number of partitions before any split. */
   readonly initialPartitions: number;

@@ -19,13 +19,13 @@ export const regionsFeature = 'regions';
 export const historyFeature = 'history';
 
 /** The node accepts `whole` on a watch. Responses have that field only in reply to it. */
-export const wholeFeature = 'whole';
+const wholeFeature = 'whole';
 
 /** The node refuses a change of members that would cost a quorum, and accepts `force` to override that. */
-export const forceFeature = 'force';
+const forceFeature = 'force';
 
 /** The node accepts `afterRevisions` on a query of the history. */
-export const afterRevisionsFeature = 'afterRevisions';
+const afterRevisionsFeature = 'afterRevisions';
 
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write. */
 export const schemasFeature = 'schemas';

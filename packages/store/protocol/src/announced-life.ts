@@ -6,7 +6,7 @@ export function lifeField(life: number): string {
   return `life=${life}`;
 }
 
-/** Null if the node announces no life, as in 0.5. */
+/** Null if the node announces no life. */
 export function lifeIn(features: readonly string[]): number | null {
   for (const feature of features) {
     const [, life] = /^life=(\d{1,15})$/.exec(feature) ?? [];

@@ -1,6 +1,6 @@
 import type { Answer } from '@skerry/api';
 import { expect, test } from 'vitest';
-import { errorDetailsLayout, withInferredDetails, withoutDetails } from './error-details.ts';
+import { errorDetailsLayout, withoutDetails } from './error-details.ts';
 
 const violation = { schema: 's', path: '', line: null, rule: 'encryption' };
 const validation = (message: string, encryption: 'age' | 'sops'): Answer => ({
@@ -30,15 +30,11 @@ test.each<Answer>([
   },
   validation('the value is not encrypted with age: it is empty', 'age'),
   validation('the value is not encrypted with SOPS: it is empty', 'sops'),
-])('a response in the form of 0.5 has no details, and a client derives them from its text (%#)', (answer) => {
+])('a response for a client of 0.5 has its text, but no details (%#)', (answer) => {
   const earlier = withoutDetails(answer);
   expect(JSON.stringify(earlier)).not.toMatch(/"(details|waitsForTurn|encryption)":/);
-  expect(withInferredDetails(earlier)).toEqual(answer);
-});
-
-test('the details of a node take precedence over its text', () => {
-  const answer: Answer = { kind: 'error', code: 'WRONG_TYPE', detail: 'the key is a set', details: { type: 'flag' } };
-  expect(withInferredDetails(answer)).toEqual(answer);
+  expect(answer).toMatchObject(earlier);
+  expect(JSON.stringify(earlier)).toMatch(/"(detail|pending|message)":/);
 });
 
 test('a client skips the details of a later release, and those of an unexpected type', () => {

@@ -36,8 +36,6 @@ export {
 } from './messages.ts';
 export {
   afterFeature,
-  afterRevisionsFeature,
-  forceFeature,
   historyFeature,
   indirectFeature,
   knowsRemovalHeader,
@@ -47,7 +45,6 @@ export {
   renewalTimeIn,
   rulesFeature,
   schemasFeature,
-  wholeFeature,
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,
@@ -70,7 +67,7 @@ export {
   sendsSecretInHeader,
   standardResponse,
 } from './login-providers.ts';
-export { detailsFeature, inferredDetails, withInferredDetails, withoutDetails } from './error-details.ts';
+export { detailsFeature, withoutDetails } from './error-details.ts';
 export { lifeField, lifeIn } from './announced-life.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';

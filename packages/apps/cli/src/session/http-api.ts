@@ -1,4 +1,4 @@
-import { inferredDetails, loginPath, type ErrorDetails, type HttpViolation, type LoginOptions } from '@skerry/protocol';
+import { loginPath, type ErrorDetails, type HttpViolation, type LoginOptions } from '@skerry/protocol';
 import { currentToken, request, urlUnder } from '@skerry/sockets';
 import { CliError, exitCode } from '@skerry/processes';
 import { visible } from '../output/format.ts';
@@ -35,9 +35,10 @@ export class ApiError extends CliError {
 
   constructor(status: number, problem: CommonResponseFields) {
     const isRefusal = [403, 404].includes(status) || refusalCodes.includes(problem.code);
-    const details = problem.details ?? inferredDetails(problem);
-    const isUnknown = problem.code === 'UNKNOWN_FIELD' || details?.route !== undefined;
-    const hint = isUnknown ? '. If the node runs Skerry 0.4 or earlier, upgrade it, or use the CLI of its release' : '';
+    // A node of 0.5 or earlier names an unknown route only in the text.
+    const isUnknownRoute = problem.code === 'NOT_FOUND' && problem.detail?.startsWith('/v1/') === true;
+    const isUnknown = problem.code === 'UNKNOWN_FIELD' || isUnknownRoute;
+    const hint = isUnknown ? '. If the node runs Skerry 0.5 or earlier, upgrade it, or use the CLI of its release' : '';
     super(
       `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}${hint}`,
       isRefusal ? exitCode.refused : exitCode.failure,

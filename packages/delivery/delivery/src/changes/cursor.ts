@@ -52,7 +52,7 @@ export function decodeCursor(text: string, prefix: string): Cursor {
   return { origin: { cluster, region, life }, history, rollouts: { settledMs, count, listed, unlisted } };
 }
 
-/** Throws unless the cursor's revisions are those of this region. A node of 0.5 does not report its life, so that is not compared. */
+/** Throws unless the cursor's revisions are those of this region. A cursor that was read from a node of 0.5 has no life. */
 export function requireOrigin({ origin }: Cursor, { cluster, region, life }: RegionIdentity): void {
   if (origin.cluster !== cluster) throw refusal(`belongs to the cluster ${origin.cluster}, and this is ${cluster}`);
   if (origin.region !== region)

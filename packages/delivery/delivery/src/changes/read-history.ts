@@ -150,7 +150,7 @@ async function* writesAfter(
       unfinished.add(write.partition);
       yield write;
     } else unfinished.delete(write.partition);
-    // A node of 0.5 continues with the older writes.
+    // `afterRevisions` is only a hint, so older writes may follow.
     if (unfinished.size === 0) return;
   }
 }

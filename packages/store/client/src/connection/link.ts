@@ -1,9 +1,7 @@
 import {
-  afterRevisionsFeature,
   decodeServerFrame,
   detailsFeature,
   encodeFrame,
-  forceFeature,
   indirectFeature,
   isPacingMessage,
   isRenewal,
@@ -19,8 +17,6 @@ import {
   schemasFeature,
   smallPiecesFeature,
   votersIn,
-  wholeFeature,
-  withoutRuleFields,
   type AnnouncedVoters,
   type ClientMessage,
   type ErrorCode,
@@ -98,7 +94,7 @@ const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAM
 const unsupportedNode: GoodbyeMessage = {
   kind: 'goodbye',
   code: 'PROTOCOL_VERSION',
-  detail: 'the node runs Skerry 0.4 or earlier: upgrade it to 0.5 or later, or use a client or CLI of its release',
+  detail: 'the node runs Skerry 0.5 or earlier: upgrade it to 0.6 or later, or use a client or CLI of its release',
 };
 
 /**
@@ -118,7 +114,7 @@ export class Link {
   readonly #listener: LinkListener;
   readonly #socket: TokenSocket;
   #renewal: TokenRenewal | null = null;
-  /** Null unless the node has announced pacing, which 0.5 lacks. */
+  /** Null until the node has announced pacing. */
   #pacer: Pacer | null = null;
   #welcome: WelcomeMessage | null = null;
   #welcomedMs = 0;
@@ -127,10 +123,8 @@ export class Link {
   /** When the node was found to be silent, or null while it responds. */
   #silentSinceMs: number | null = null;
   #hasSentFeatures = false;
-  /** True once the node has announced the features of 0.5, the oldest release that this client supports. */
+  /** True once the node has announced the features of 0.6, the oldest release that this client supports. */
   #isSupported = false;
-  /** False for a node of 0.5. */
-  #acceptsNewFields = false;
   /** The welcome and the messages after it, while the node's features have not arrived. */
   #early: readonly ServerMessage[] = [];
   #queue: ClientMessage[] = [];
@@ -244,9 +238,8 @@ export class Link {
    * Queues a message until the end of the event-loop iteration. The queued messages share one frame, unless they reach
    * `frameTargetBytes` or `localReadsPerFrame` first.
    */
-  send(original: ClientMessage, estimateBytes: number): void {
+  send(message: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
-    const message = this.#acceptsNewFields ? original : forPreviousRelease(original);
     if (!this.#hasSentFeatures && message.kind === 'request') this.#sendFeatures();
     if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
     // A single request may be as large as the frame limit, so send the earlier messages in a separate frame.
@@ -392,10 +385,7 @@ export class Link {
     // requests that it sends on the welcome.
     for (const message of messages) {
       if (message.kind !== 'features') continue;
-      this.#isSupported ||= message.features.includes(wholeFeature);
-      this.#acceptsNewFields ||= [forceFeature, rulesFeature, afterRevisionsFeature].every((one) =>
-        message.features.includes(one),
-      );
+      this.#isSupported ||= message.features.includes(rulesFeature);
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
       this.life = lifeIn(message.features);
@@ -496,17 +486,4 @@ function isRenewalRequest(message: ClientMessage): boolean {
 /** The connection or a lease is lost if one of these is late, and none depends on an earlier message. */
 function isUrgent(message: ClientMessage): boolean {
   return message.kind === 'ping' || message.kind === 'token' || isRenewalRequest(message);
-}
-
-/** Removes the fields that a node of 0.5 rejects. Such a node has no protections or freezes, and forces every change of members. */
-function forPreviousRelease(message: ClientMessage): ClientMessage {
-  if (message.kind !== 'request') return message;
-  if (message.operation.kind === 'history') {
-    const { afterRevisions: _, ...operation } = message.operation;
-    return { ...message, operation };
-  }
-  if (message.operation.kind !== 'changeMembers')
-    return { ...message, operation: withoutRuleFields(message.operation) };
-  const { force: _, ...operation } = message.operation;
-  return { ...message, operation };
 }

@@ -1,6 +1,6 @@
 import { assert, backoffMs, type Random } from '@skerry/base';
 import { isAdmitRefusal } from '@skerry/delivery-records';
-import { errorEntry, withInferredDetails, type Answer, type ErrorCode, type ErrorDetails } from '@skerry/protocol';
+import { errorEntry, type Answer, type ErrorCode, type ErrorDetails } from '@skerry/protocol';
 import type { RetryBudget } from './retry-budget.ts';
 
 /**
@@ -55,9 +55,8 @@ export class Call {
     return timeoutMs === null && !retry ? sendBlocking : { kind: 'send', timeoutMs, retry };
   }
 
-  answered(received: Answer, nowMs: number): CallAction {
+  answered(answer: Answer, nowMs: number): CallAction {
     if (this.#phase !== 'inFlight') return this.tick(nowMs);
-    const answer = withInferredDetails(received);
     if (answer.kind !== 'error') return this.#settle({ kind: 'answer', answer });
     this.#phase = 'waiting';
     if (this.#options.write && (answer.ticket !== undefined || answer.code === 'STOPPING')) this.#mayBeApplied = true;

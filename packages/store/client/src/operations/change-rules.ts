@@ -19,7 +19,7 @@ import { listKeys } from './pages.ts';
 /** The result of `db.setChangeRule()` and `db.deleteChangeRule()`. With `regions`, `replicatedTo` names the regions that have the change. */
 export type ChangeRuleResponse = WriteResponse;
 
-/** Implements `Client.changeRules`. A node of 0.5 hides these keys, so it lists no rule. */
+/** Implements `Client.changeRules`. */
 export async function listChangeRules(calls: CallRunner, options: ConsistencyOptions): Promise<ChangeRule[]> {
   const rules: ChangeRule[] = [];
   for (let after: string | null = ''; after !== null;) {
@@ -62,19 +62,10 @@ function requireValid<Rule>(rule: Rule, problemOf: (rule: Rule) => string | null
   if (detail !== null) throw new SkerryError({ code: 'BAD_REQUEST', detail });
 }
 
-async function write(
+function write(
   calls: CallRunner,
   operation: Parameters<CallRunner['call']>[0],
   options: CallOptions,
 ): Promise<ChangeRuleResponse> {
-  try {
-    return await calls.call(operation, options, (answer) => responseOf<never>({ ...answer, value: null }, null));
-  } catch (error) {
-    // A node of 0.5 refuses the key as a system key. A later node names the action that the token lacks.
-    if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN' || error.details.action !== undefined)
-      throw error;
-    const detail =
-      'protections and freezes need cluster version 0.6 or later; upgrade every node, then run skerry upgrade finalize';
-    throw new SkerryError({ code: 'UPGRADE_FIRST', detail, definite: error.definite, region: error.region });
-  }
+  return calls.call(operation, options, (answer) => responseOf<never>({ ...answer, value: null }, null));
 }

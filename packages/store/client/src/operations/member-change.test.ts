@@ -1,5 +1,5 @@
 import { nodeId } from '@skerry/base';
-import { forceFeature, nodeFeatures, type ErrorCode } from '@skerry/protocol';
+import type { ErrorCode } from '@skerry/protocol';
 import { expect, it } from 'vitest';
 import { SkerryError } from '../errors.ts';
 import { FakeCluster, track } from '../testing/fake-cluster.ts';
@@ -42,12 +42,8 @@ it('a membership change fails on any error that is not explained by an earlier a
   await expect(asked(['CONNECTION_LOST', 'NO_LEADER'])).rejects.toMatchObject({ code: 'NO_LEADER' });
 });
 
-it.each([
-  ['a node that announces it', nodeFeatures.features, { force: true }],
-  ['no node of 0.5', nodeFeatures.features.filter((feature) => feature !== forceFeature), {}],
-])('the option force is sent to %s', async (_, features, sent) => {
+it('the option force is sent to the node', async () => {
   const cluster = new FakeCluster();
-  cluster.afterWelcome = () => [{ kind: 'features', features }];
   const db = await cluster.connect();
   track(db.changeMembers({ remove: ['b'], force: true }));
   await cluster.host.settle();
@@ -55,6 +51,6 @@ it.each([
     kind: 'changeMembers',
     add: [],
     remove: ['b'],
-    ...sent,
+    force: true,
   });
 });

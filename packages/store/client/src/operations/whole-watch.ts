@@ -1,3 +1,4 @@
+import { assert } from '@skerry/base';
 import { wholePrefixesMax, type WatchEvent } from '@skerry/protocol';
 import type { StreamRequest } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
@@ -132,7 +133,7 @@ export class WholeWatcher implements WholeWatch {
     const awaited = new SessionToken();
     awaited.merge(this.#token);
     if (this.#joinsSession) awaited.add(after.partitions);
-    // The positions of a node of 0.5 include entries that it holds back, so only the node can tell whether its state covers the token.
+    // Only the node can tell whether a new state covers the token, so it gets the whole token.
     const partitions = this.#isForeign
       ? []
       : awaited.lackedBy(operation.cursor === '' || this.#coverage !== 'complete' ? null : node);
@@ -195,13 +196,7 @@ export class WholeWatcher implements WholeWatch {
   }
 
   #completeState({ behind, whole, node }: RawBatch): void {
-    // A node of 0.5 sends such a state if a node of 0.4 hosts one of the partitions.
-    if (whole === undefined)
-      throw new SkerryError({
-        code: 'UPGRADE_FIRST',
-        detail:
-          'a node of 0.4 serves a part of the watch, and marks no transactions: upgrade all nodes to 0.5 or later',
-      });
+    assert(whole !== undefined, 'the state of a whole watch names no partitions');
     (this.#state as PendingState).isComplete = true;
     this.#gate = new TransactionGate(whole.parts);
     this.#partitions = whole.parts.map(({ partition }) => partition);

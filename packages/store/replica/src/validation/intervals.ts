@@ -1,16 +1,12 @@
 import { compareText, isWellFormed, utf8Length } from '@skerry/base';
 import { boundBytesMax, intervalOf, prefixInterval, type ChangesOperation, type RangeOperation } from '@skerry/api';
+import type { Refusal } from './refusals.ts';
 
 /*
  * Validates the operations that read an *interval*: the keys from `key` up to but excluding `end`, like a range in
  * etcd. `changes` watches an interval by revision. `range` with `select` reads one, with a limit, filters and a sort
  * order. `within` restricts either operation to the prefixes that the caller may read.
  */
-
-interface Refusal {
-  readonly code: 'BAD_REQUEST' | 'KEY_NOT_UTF8' | 'KEY_TOO_LONG';
-  readonly detail: string;
-}
 
 /** The most prefixes in `within`. This is as many as one caller's access rules can list in practice. */
 const withinMax = 10_000;
@@ -42,7 +38,11 @@ export function refusalOfBound(bound: string): Refusal | null {
     return { code: 'KEY_NOT_UTF8', detail: 'a bound of the interval contains a lone surrogate' };
   const bytes = utf8Length(bound);
   if (bytes <= boundBytesMax) return null;
-  return { code: 'KEY_TOO_LONG', detail: `a bound of the interval has ${bytes} bytes, the limit is ${boundBytesMax}` };
+  return {
+    code: 'KEY_TOO_LONG',
+    detail: `a bound of the interval has ${bytes} bytes, the limit is ${boundBytesMax}`,
+    details: { bytesMax: boundBytesMax },
+  };
 }
 
 function problemOfRange(operation: RangeOperation): string | null {

@@ -1,5 +1,5 @@
 import { decodeSchemaRecord, patternProblem, schemaRecordLimits, type SchemaRecord } from '@skerry/delivery-records';
-import { jsonSchemaConflict, type TxnOperation } from '@skerry/protocol';
+import { jsonSchemaConflict, type ErrorDetails, type TxnOperation } from '@skerry/protocol';
 import { isChange, placeOf, type RecordPlace } from '../record-access/schema-changes.ts';
 
 /** A well-formed change. A null record deletes the key. */
@@ -11,6 +11,7 @@ export interface Malformed {
   readonly kind: 'error';
   readonly code: 'BAD_REQUEST' | 'LIMIT_EXCEEDED';
   readonly detail: string;
+  readonly details?: ErrorDetails;
 }
 
 /** Checks everything about the changes of one branch, except that their schemas compile. */
@@ -34,7 +35,10 @@ export function parseChanges(steps: readonly TxnOperation[]): ParsedChange[] | M
 function parseRecord(value: Uint8Array, subject: string): SchemaRecord | Malformed {
   const { bytesMax, schemasMax } = schemaRecordLimits;
   if (value.length > bytesMax)
-    return malformed(`${subject} has ${value.length} bytes, the limit is ${bytesMax}`, 'LIMIT_EXCEEDED');
+    return {
+      ...malformed(`${subject} has ${value.length} bytes, the limit is ${bytesMax}`, 'LIMIT_EXCEEDED'),
+      details: { bytesMax },
+    };
   const record = decodeSchemaRecord(value);
   if (record === null) return malformed(`${subject} is malformed, or has a format that this node does not know`);
   if (record.schemas.length > schemasMax)

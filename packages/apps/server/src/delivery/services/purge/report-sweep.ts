@@ -15,7 +15,7 @@ const intervalMsMax = 30_000;
 
 /**
  * Deletes the reports of instances that have no lease, or a lease above `reportLeaseMsMax`. Such a report would count as an instance,
- * or block a restart slot, long after its token was revoked. A node of 0.5 accepts it, and a lease that was granted with another key can have any TTL.
+ * or block a restart slot, long after its token was revoked. The data of 0.5 can contain it, and a lease that was granted with another key can have any TTL.
  */
 export class ReportSweep {
   readonly #options: ReportSweepOptions;
