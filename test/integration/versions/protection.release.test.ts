@@ -8,11 +8,11 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
   'under protections and freezes (skipped without the git history)',
   () => {
     test('a rollout of 0.5 passes if it lasts long enough and otherwise stays open, and 0.5 reads an abort for a freeze', async () => {
-      const region = await startNode('0.6');
+      const region = await startNode('0.7');
       const service = await Service.in(region);
       const instances = [await service.binding('0.5')];
       const protect = (time: string): Promise<string> =>
-        outputOf(service.run('0.6', `protect set shop --keys shop/** --min-rollout ${time}`));
+        outputOf(service.run('0.7', `protect set shop --keys shop/** --min-rollout ${time}`));
       await expect.poll(async () => (await region.nodes[0]?.status())?.upgrade?.state, patience).toBe('finalized');
 
       // The bake time is a second.
@@ -33,9 +33,9 @@ describe.skipIf(whyNoBuilds(...earlierVersions) !== null)(
       expect(await jsonOf(service.rollout('0.5', 'promote'))).toMatchObject({ state: 'promoted' });
       await service.settled();
 
-      const controller = service.apply('0.6', '4', '100% --gate');
+      const controller = service.apply('0.7', '4', '100% --gate');
       await service.atGate(controller);
-      await outputOf(service.run('0.6', 'freeze set launch --keys shop/** --until 1h'));
+      await outputOf(service.run('0.7', 'freeze set launch --keys shop/** --until 1h'));
       expect(await controller.ended).toMatchObject({ code: 2, stdout: expect.stringContaining('"reason":"frozen"') });
       expect((await service.status('0.5')).summaries[0]).toMatchObject({ state: 'aborted', reason: 'frozen' });
       expect(await outputOf(service.run('0.5', 'rollout status shop/'))).toContain('launch');

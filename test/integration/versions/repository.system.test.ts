@@ -19,13 +19,13 @@ describe.each(['release-0.5-manifest'])('the repository of %s', (fixture) => {
       commit(withSchemas, 'old');
       if (source === 'backup')
         await outputOf(
-          run('0.6', `backup restore ${join(fixturePath(fixture), 'backup.jsonl')} --as new --with-access`),
+          run('0.7', `backup restore ${join(fixturePath(fixture), 'backup.jsonl')} --as new --with-access`),
         );
       expect((await db.get(recordKey('apply', 'shop/'))).value).toContain(hash);
       expect(await required()).toBe('old');
-      await outputOf(run('0.6', 'plan --check', token));
+      await outputOf(run('0.7', 'plan --check', token));
       commit(withSchemas, 'next');
-      await outputOf(run('0.6', 'apply', token));
+      await outputOf(run('0.7', 'apply', token));
       expect([(await db.get('shop/app.json')).value, await required()]).toEqual(['{"next":1}', 'next']);
     },
   );

@@ -40,13 +40,13 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   const returning = await region.leader();
   await restart(previous, returning);
   await expect(upgrade(region, 'finalize')).rejects.toThrow(
-    new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.5`),
+    new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.6`),
   );
   await restart(skerryBin, returning);
   expect(await versionsIn(region)).toEqual([clusterVersion, clusterVersion, clusterVersion]);
 
-  expect(await upgrade(region, 'finalize')).toBe('The cluster version is 0.6: the upgrade is finalized.\n');
-  await expect.poll(() => versionsIn(region), eventually).toEqual(['0.6', '0.6', '0.6']);
+  expect(await upgrade(region, 'finalize')).toBe('The cluster version is 0.7: the upgrade is finalized.\n');
+  await expect.poll(() => versionsIn(region), eventually).toEqual(['0.7', '0.7', '0.7']);
   await callers.progress();
 
   await callers.finish();
@@ -83,13 +83,13 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   for (const db of [near, far]) await db.evictRegion(old.name);
   await upgrade(first, 'finalize');
   await near.set('new', 'v', { message: 'finalized' });
-  await expect.poll(() => versionsIn(third), eventually).toEqual(['0.6']);
+  await expect.poll(() => versionsIn(third), eventually).toEqual(['0.7']);
   late.start();
   await old.ready();
   const inOld = await clientIn(old);
   await inOld.set('old', 'v');
   const told = link === 'direct' ? [node, late] : [node];
-  await until('the rejection', () => told.every(({ log }) => log.includes('upgrade all of its nodes to 0.6')));
+  await until('the rejection', () => told.every(({ log }) => log.includes('upgrade all of its nodes to 0.7')));
   expect((await near.get('old')).value).toBeNull();
   // Over NATS, the old region reads the other's stream from the broker by itself (docs/reference/old-releases.md).
   if (link === 'direct') expect((await inOld.get('new')).value).toBeNull();

@@ -18,7 +18,7 @@ import { packagePath } from '../../support/package-path.mjs';
 export type Version = Release | typeof thisVersion;
 
 /** The releases that have agents, bindings and rollouts. */
-export const earlierVersions = ['0.4', '0.5'] as const;
+export const earlierVersions = ['0.4', '0.5', '0.6'] as const;
 export const versions: readonly Version[] = [...earlierVersions, thisVersion];
 export const patience = { timeout: 60_000, interval: 200 };
 export const schema = {
@@ -159,8 +159,8 @@ export class Service {
     return { loads: () => this.lines(`${name}.loads`), stop: () => agent.kill() };
   }
 
-  /** Starts an agent of this version that supervises a command, and so has a budget of one. The command needs half a second to start. */
-  async supervisor(name: string): Promise<Instance> {
+  /** Starts an agent that supervises a command, and so has a budget of one. The command needs half a second to start. */
+  async supervisor(version: Version, name: string): Promise<Instance> {
     const script = [
       `trap 'rm ${name}.ready; echo down >> outages; exit' TERM`,
       `(cat ${name}/default/app; echo) >> ${name}.loads`,
@@ -169,7 +169,7 @@ export class Service {
     ].join('\n');
     const flags = `--prefix ${this.prefix} --dir ${name} --instance ${name} --min-healthy 1s`.split(' ');
     const command = ['--health', `test -e ${name}.ready`, '--', 'sh', '-c', script];
-    const agent = killedAtEnd(startAgent([...flags, ...command], this.#optionsOf(thisVersion)));
+    const agent = killedAtEnd(startAgent([...flags, ...command], this.#optionsOf(version)));
     await this.#awaitReport(name);
     return { loads: () => this.lines(`${name}.loads`), stop: () => agent.kill() };
   }

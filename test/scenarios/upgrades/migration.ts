@@ -5,7 +5,7 @@ import type { RegionNode } from '../../support/harness/node.ts';
 import { withRegion, type Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { removeTestDirectory } from '../../support/directories.mjs';
-import { binOf, clientOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, clientOf, whyNoBuilds } from '../../support/harness/builds.ts';
 import { missingPrograms } from '../lib/disks.ts';
 import { dyingAtSyncs } from '../lib/dying-at-syncs.ts';
 import { inParallel } from '../lib/in-parallel.ts';
@@ -23,10 +23,11 @@ export const migration: Scenario = {
   summary: 'data directories of 0.1 are converted, and the nodes are killed before and after each sync',
   trials: 100,
   run: async (context) => {
-    const skipped = missingPrograms(['cc']).length > 0 ? 'there is no C compiler' : whyNoBuilds('0.1', previousRelease);
+    const skipped = missingPrograms(['cc']).length > 0 ? 'there is no C compiler' : whyNoBuilds('0.1', '0.5');
     if (skipped !== null) return { figures: [], violations: [], skipped };
+    // The client of 0.5 is the last that works with nodes of 0.1.
     return withRegion(
-      { bin: await binOf('0.1'), connect: await clientOf(previousRelease), settings: { partitions: 3 } },
+      { bin: await binOf('0.1'), connect: await clientOf('0.5'), settings: { partitions: 3 } },
       (region) => run(region, context),
     );
   },

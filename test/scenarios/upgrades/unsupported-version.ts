@@ -1,19 +1,21 @@
 import { connect as ownConnect } from '@skerry/client';
-import { skerryBin } from '../../support/harness/cli.ts';
+import { skerryBin, startCli } from '../../support/harness/cli.ts';
 import { withCluster, type Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
+import { outputOf } from '../../support/harness/program.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
-import { binOf, clientOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, clientOf, whyNoBuilds } from '../../support/harness/builds.ts';
 import { fill, missing } from '../lib/kept.ts';
 import { report, type Report, type Scenario } from '../lib/scenario.ts';
 
 const remedies = {
-  '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.6',
-  '0.2': 'runs version 0.2: upgrade one release at a time, or stop all nodes and start them on 0.6',
-  '0.3': 'runs version 0.3: upgrade one release at a time, or stop all nodes and start them on 0.6',
-  '0.4': 'runs version 0.4: do a rolling upgrade to 0.5 first, or stop all nodes and start them on 0.6',
+  '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.7',
+  '0.2': 'runs version 0.2: upgrade one release at a time, or stop all nodes and start them on 0.7',
+  '0.3': 'runs version 0.3: upgrade one release at a time, or stop all nodes and start them on 0.7',
+  '0.4': 'runs version 0.4: upgrade one release at a time, or stop all nodes and start them on 0.7',
+  '0.5': 'runs version 0.5: do a rolling upgrade to 0.6 first, or stop all nodes and start them on 0.7',
 } as const;
 
 type Old = keyof typeof remedies;
@@ -30,20 +32,19 @@ const observeMs = 3_000;
 /** A node reports a rejection at most once for each direction and each of the three nodes that it can meet. */
 const linesMax = 6;
 
-/** Fault F13: the nodes and regions of 0.1 to 0.4 are rejected, and their clients and data keep working. */
+/** Fault F13: the nodes and regions of 0.1 to 0.5 are rejected, and their clients and data keep working. */
 export const unsupportedVersion: Scenario = {
   name: 'unsupported-version',
   summary:
-    'for 0.1 to 0.4: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
+    'for 0.1 to 0.5: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
   trials: 1,
   run: async ({ link = 'direct', only = '', say }) => {
     const chosen = releases.filter((release) => release.includes(only));
-    const skipped =
-      link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(...chosen, previousRelease);
+    const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(...chosen, '0.5');
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const violations: string[] = [];
     // This client works with the nodes of every release.
-    const connect = await clientOf(previousRelease);
+    const connect = await clientOf('0.5');
     for (const release of chosen) {
       const options = { sizes: [3, 1], link, connect, bin: await binOf(release), settings: { partitions: 2 } };
       const found = await withCluster(options, (cluster) => run(cluster, { release, link }, say));
@@ -83,7 +84,7 @@ async function ownClientRefuses({ nodes }: Region): Promise<string[]> {
     (db) => db.close().then(() => 'a connection'),
     String,
   );
-  return outcome.includes('the node runs Skerry 0.4 or earlier') ? [] : [`this version's client got ${outcome}`];
+  return outcome.includes('the node runs Skerry 0.5 or earlier') ? [] : [`this version's client got ${outcome}`];
 }
 
 /** Starts the stopped region with its last node still on the old release, and upgrades that node afterwards. */
@@ -105,21 +106,20 @@ async function nodeIsRejected(region: Region, release: Old): Promise<string[]> {
 
 async function regionIsRejected(
   { upgraded, old }: Record<'upgraded' | 'old', Region>,
-  { release, link }: Trial,
+  { link }: Trial,
 ): Promise<string[]> {
   for (const node of old.nodes) node.start();
   await old.ready();
-  const text =
-    release >= '0.3'
-      ? `the region has a node of ${release}, which 0.6 does not support`
-      : `the region ${remedies[release]}`;
+  const text = 'the region has a node of 0.5 or earlier, which 0.7 does not support: upgrade all of its nodes';
   const logs = ({ nodes }: Region): boolean => nodes.some(({ log }) => log.includes(text));
-  // Over NATS, there is no connection that could be closed with a reason.
+  // Over NATS, the old releases do not read the reason of a refusal.
   await until('the rejection to be logged', () => logs(upgraded) && (link === 'nats' || logs(old)), 60_000);
   await (await old.client(old.nodes, { discover: false })).set('from/old', 'written');
   await (await upgraded.client(upgraded.nodes, { discover: false })).set('from/new', 'written');
   await pause(observeMs);
   const problems = floods([...upgraded.nodes, ...old.nodes], text);
+  const status = await outputOf(startCli(['upgrade', 'status', '--endpoint', upgraded.nodes[0]?.clientUrl ?? '']));
+  if (!status.includes(text)) problems.push(`upgrade status does not name the rejection: ${status}`);
   if ((await keysOf(upgraded)).includes('from/old')) problems.push('a write of the rejected region was applied');
   // Over NATS, a region reads the other region's stream without asking it.
   if (link === 'direct' && (await keysOf(old)).includes('from/new'))
