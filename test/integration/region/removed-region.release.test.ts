@@ -1,3 +1,4 @@
 import { testRegionRemoval } from './removed-region.ts';
 
-testRegionRemoval('nats');
+// A client of 0.5 does not know about removals, and fails over only because its connections are refused.
+testRegionRemoval('nats', '0.5');

@@ -1,3 +1,4 @@
+import { previousRelease } from '../../support/harness/builds.ts';
 import { testRegionRemoval } from './removed-region.ts';
 
-testRegionRemoval('direct');
+testRegionRemoval('direct', previousRelease);
