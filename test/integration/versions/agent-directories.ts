@@ -1,4 +1,4 @@
-// The fixtures `release-VERSION-agent-*`: the directory of an agent in each layout, which was killed on a candidate, and one with a secret.
+// The fixtures `release-VERSION-agent-*`: the directory of an agent in each layout, which was killed on a candidate, one with a secret, and a `--cache`.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { flagsOf, runAs, writeRelease } from '../../scenarios/lib/delivery.ts';
@@ -20,7 +20,7 @@ export async function recordAgentDirectories(fixture: string, bin: string): Prom
       writeRelease(region, 1);
       await runAs(region, operator, 'apply config --prefix shop/');
       const flags = `--prefix shop/ --dir agent/files --layout ${layout} --instance web --reload true`.split(' ');
-      const agent = startAgent([...flags, ...flagsOf(region, operator)], { cwd: region.folder });
+      const agent = startAgent([...flags, ...flagsOf(region, operator)], { bin, cwd: region.folder });
       try {
         await agent.until('the report', async () =>
           (await runAs(region, operator, 'rollout status shop/ -o json')).includes('"healthy"'),
@@ -47,8 +47,24 @@ async function recordSecretDirectory(fixture: string, bin: string): Promise<void
     writeFileSync(join(region.folder, 'config/token.age'), ageEncrypt('example', [identity], { armor: true }));
     await runAs(region, operator, 'apply config --prefix shop/');
     const flags = '--prefix shop/ --dir agent/files --layout volume --age-identity age.key --once --reload true';
-    await outputOf(startAgent([...flags.split(' '), ...flagsOf(region, operator)], { cwd: region.folder }));
+    await outputOf(startAgent([...flags.split(' '), ...flagsOf(region, operator)], { bin, cwd: region.folder }));
     mkdirSync(fixturePath(fixture));
     packAgent(fixture, join(region.folder, 'agent'), ['files']);
+  });
+}
+
+/** The cache holds `shop/default/app.json` and `shop/north/token.age` of the cluster `fixture`. The identity protects nothing else. */
+export async function recordAgentCache(fixture: string, bin: string): Promise<void> {
+  await withRegion({ name: 'north', nodes: 1, bin, settings: { cluster: 'fixture' } }, async (region) => {
+    const identity = createIdentity(region.folder, 'example');
+    const db = await region.client();
+    await db.set('shop/default/app.json', '{"release":1}');
+    await db.set('shop/north/token.age', ageEncrypt('example', [identity]));
+    const flags =
+      '--prefix shop/ --dir files --cache cache --layers default,{region} --age-identity example.key --once';
+    const endpoint = ['--endpoint', region.nodes[0]?.clientUrl ?? ''];
+    await outputOf(startAgent([...flags.split(' '), ...endpoint], { bin, cwd: region.folder }));
+    mkdirSync(fixturePath(fixture));
+    packAgent(fixture, region.folder, ['cache', 'example.key']);
   });
 }

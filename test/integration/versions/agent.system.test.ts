@@ -31,7 +31,7 @@ test('an agent takes over a directory of version 0.4 without switching files or 
 });
 
 /** A commit before the release wrote `agent-0.5-*`. */
-const fixtures = ['agent-0.5', 'release-0.5-agent'];
+const fixtures = ['agent-0.5', 'release-0.5-agent', 'release-0.6-agent'];
 
 test.each(fixtures.flatMap((fixture) => layouts.map((layout) => `${fixture}-${layout}`)))(
   'an offline agent reverts an unfinished rollout to the stored configuration in the directory %s',
@@ -57,20 +57,24 @@ test.each(fixtures)(
   },
 );
 
-/** A commit before the release wrote the cache, in cluster `fixture`. It holds `shop/default/app.json` and `shop/north/token.age`. */
-test('an offline agent fills an empty directory from the cache agent-0.6-cache, and decrypts its secret', async () => {
-  const root = temporaryDirectory();
-  const cache = unpackAgent('agent-0.6-cache', root);
-  const flags = `--cache ${cache} --layers default,{region} --age-identity example.key`;
-  expect(await runOffline(root, 'files', `${flags} --cluster fixture`)).toContain('keeping the version on disk');
-  const contents = ['app.json', 'token'].map((name) => readFileSync(join(root, 'files', name), 'utf8'));
-  expect(contents).toEqual(['{"release":1}', 'example']);
-});
+/** A commit before the release wrote `agent-0.6-cache`, with the content that `recordAgentCache` describes. */
+test.each(['agent-0.6-cache', 'release-0.6-agent-cache'])(
+  'an offline agent fills an empty directory from the cache %s, and decrypts its secret',
+  async (fixture) => {
+    const root = temporaryDirectory();
+    const cache = unpackAgent(fixture, root);
+    const flags = `--cache ${cache} --layers default,{region} --age-identity example.key`;
+    expect(await runOffline(root, 'files', `${flags} --cluster fixture`)).toContain('keeping the version on disk');
+    const contents = ['app.json', 'token'].map((name) => readFileSync(join(root, 'files', name), 'utf8'));
+    expect(contents).toEqual(['{"release":1}', 'example']);
+  },
+);
 
 /** A commit before the release wrote `agent-0.6-volume`. */
 test.each([
   ['release-0.5-agent-volume', 'saved without the name of their cluster'],
   ['agent-0.6-volume', 'expects cluster skerry-faults'],
+  ['release-0.6-agent-volume', 'expects cluster skerry-faults'],
 ])('an agent keeps the files of the directory %s when another cluster responds', async (fixture, cause) => {
   const root = temporaryDirectory();
   const dir = unpackAgent(fixture, root);

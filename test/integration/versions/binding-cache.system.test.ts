@@ -10,7 +10,12 @@ import { fixturePath } from './folders.ts';
 const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 
 /* A binding wrote each fixture in the region `north`, from `port` and `mode` under `default/`, and `mode` under `north/`. */
-test.each(['binding-caches/0.4.cache', 'binding-caches/0.5.cache', 'release-0.5-binding/cache'])(
+test.each([
+  'binding-caches/0.4.cache',
+  'binding-caches/0.5.cache',
+  'release-0.5-binding/cache',
+  'release-0.6-binding/cache',
+])(
   'the configuration cache %s survives an empty cluster, and is loaded without an update',
   { timeout: 60_000 },
   async (fixture) => {

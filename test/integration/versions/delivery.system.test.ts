@@ -13,7 +13,7 @@ import { startRegion } from './regions.ts';
 
 const operator = { bin: skerryBin, accessToken: bootstrapToken };
 
-describe.each(['0.4', '0.5'])('data written by version %s', { timeout: 120_000 }, (release) => {
+describe.each(['0.4', '0.5', '0.6'])('data written by version %s', { timeout: 120_000 }, (release) => {
   const fixture = `release-${release}-delivery`;
   const { user, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const pipeline = { bin: skerryBin, accessToken: user.accessToken };

@@ -1,4 +1,5 @@
 // The fixture `release-VERSION-delivery`: a node with an issuer, a schema and an open rollout, its backup, and the directory of an agent.
+import { isUtf8 } from 'node:buffer';
 import {
   chmodSync,
   lstatSync,
@@ -38,7 +39,7 @@ interface Entry {
   readonly mode: number;
   readonly link?: string;
   readonly text?: string;
-  /** The content of a compressed file. */
+  /** The content of a binary file. */
   readonly base64?: string;
 }
 
@@ -90,8 +91,10 @@ function entriesOf(root: string, path: string): Entry[] {
   const entry = { path, mode: stats.mode & 0o777 };
   if (stats.isSymbolicLink()) return [{ ...entry, link: readlinkSync(join(root, path)) }];
   if (stats.isFIFO()) return [];
-  if (path.endsWith('.gz')) return [{ ...entry, base64: readFileSync(join(root, path), 'base64') }];
-  if (stats.isFile()) return [{ ...entry, text: readFileSync(join(root, path), 'utf8') }];
+  if (stats.isFile()) {
+    const bytes = readFileSync(join(root, path));
+    return [isUtf8(bytes) ? { ...entry, text: bytes.toString() } : { ...entry, base64: bytes.toString('base64') }];
+  }
   const names = readdirSync(join(root, path)).filter((name) => !name.startsWith('LOCK'));
   return [entry, ...names.flatMap((name) => entriesOf(root, join(path, name)))];
 }

@@ -1,5 +1,5 @@
 // The fixture `format-9-discarded`: the records of a region that has discarded held-back entries of a lost region.
-// Only virtual time can lose a region at exactly that moment, so the fixture has the records without a data directory.
+// It was recorded in virtual time, and has no data directory. `lost-region.ts` records one with the nodes of a release.
 import { mkdirSync } from 'node:fs';
 import { regionId } from '@skerry/base';
 import { expect, test } from 'vitest';

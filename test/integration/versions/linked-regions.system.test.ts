@@ -9,6 +9,7 @@ import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { bootstrapToken, leases, linkedRegions, listingsOf, type Recorded } from './linked-regions.ts';
 import { startRegion } from './regions.ts';
+import { storedHeader } from './stored-header.ts';
 
 const asOperator = { accessToken: bootstrapToken };
 const everywhere = { regions: 'all' } as const;
@@ -20,10 +21,11 @@ const fixtures = [
   { fixture: 'release-0.4-regions', hasRoles: false },
   { fixture: 'format-9-directory', hasRoles: false },
   { fixture: 'release-0.5-regions', hasRoles: true },
-  { fixture: 'format-9-lives', hasRoles: true, isFinalized: true },
+  { fixture: 'format-9-lives', hasRoles: true },
+  { fixture: 'release-0.6-regions', hasRoles: true },
 ];
 
-describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles, isFinalized = false }) => {
+describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles }) => {
   const { tokens, fencingToken, listings } = readJson<Recorded>(fixture, 'recorded.json');
   const options = linkedRegions(hasRoles);
 
@@ -58,7 +60,7 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles, isFinal
 
     // Finalizing needs a recent announcement from every region.
     const status = () => outputIn(third, ['upgrade', 'status', '--access-token', bootstrapToken]);
-    await expect.poll(status, eventually).toContain(isFinalized ? 'the upgrade is finalized' : 'all nodes run');
+    await expect.poll(status, eventually).toContain('all nodes run');
     await outputIn(third, ['upgrade', 'finalize', '--access-token', bootstrapToken]);
     expect((await operator.history('shop/mode')).entries).toHaveLength(3);
     const hold = await lock(await third.client(third.nodes, asOperator), 'shop/job', { scope: 'global' });
@@ -98,4 +100,9 @@ describe.each(fixtures)('the regions of $fixture', ({ fixture, hasRoles, isFinal
     ]);
     await expect(deploy.get('bank/mode')).rejects.toMatchObject({ code: 'FORBIDDEN' });
   });
+});
+
+test('the regions of release-0.6-regions have a record of the life that the removal ended', async () => {
+  const { removedLives = [] } = await storedHeader(join(unpack('release-0.6-regions'), 'region-1', 'region-1-1'), 0);
+  expect([...removedLives]).toMatchObject([['region-5', { generation: 1, lives: { length: 1 } }]]);
 });

@@ -5,10 +5,12 @@ import { binOf, type Release } from '../../support/harness/builds.ts';
 import { addLeaseAndConflict } from '../../scenarios/lib/kept-extras.ts';
 import { fill, largeValue } from '../../scenarios/lib/kept.ts';
 import { withRegion, type RegionOptions } from '../../support/harness/region.ts';
-import { recordAgentDirectories } from './agent-directories.ts';
+import { recordAgentCache, recordAgentDirectories } from './agent-directories.ts';
 import { recordDelivery } from './delivery.ts';
 import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';
+import { recordGuards } from './guards.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
+import { recordLostRegion } from './lost-region.ts';
 import { recordManifest } from './repository.ts';
 import { librariesOf, schema } from './service.ts';
 
@@ -72,6 +74,11 @@ export async function recordRelease(release: Release): Promise<void> {
     await recordManifest(`${fixture}-manifest`, release);
     await recordAgentDirectories(`${fixture}-agent`, bin);
     await recordBindingCache(`${fixture}-binding`, release);
+  }
+  if (release >= '0.6') {
+    await recordAgentCache(`${fixture}-agent-cache`, bin);
+    await recordGuards(`${fixture}-guards`, release);
+    await recordLostRegion(`${fixture}-discarded`, release);
   }
 }
 

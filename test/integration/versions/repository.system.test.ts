@@ -6,7 +6,7 @@ import { outputOf } from '../../support/harness/program.ts';
 import { fixturePath, readJson, unpack } from './folders.ts';
 import { startRepository, withSchemas } from './repository.ts';
 
-describe.each(['release-0.5-manifest'])('the repository of %s', (fixture) => {
+describe.each(['release-0.5-manifest', 'release-0.6-manifest'])('the repository of %s', (fixture) => {
   const { token, hash } = readJson<{ token: string; hash: string }>(fixture, 'recorded.json');
 
   test.each(['data directory', 'backup'])(

@@ -1,0 +1,30 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { inThisProcess } from '../../support/harness/in-this-process.ts';
+import { readJson, unpack } from './folders.ts';
+import { discarded, survivingRegion, type Sessions } from './lost-region.ts';
+import { startRegion } from './regions.ts';
+import { storedHeader } from './stored-header.ts';
+
+test.each(['release-0.6-discarded'])(
+  'the region of %s marks a session that saw its discarded entry as behind, before and after finalizing',
+  async (fixture) => {
+    const folder = unpack(fixture);
+    const { discardedFrom } = await storedHeader(join(folder, 'region-2-1'), discarded.partition);
+    expect(discardedFrom?.size).toBe(1);
+
+    const region = await startRegion({ ...survivingRegion, folder, launcher: inThisProcess });
+    const { before, after } = readJson<Sessions>(fixture, 'recorded.json');
+    const read = async (token: string): Promise<string> => {
+      const db = await region.client(region.nodes, { token, timing: { catchUpMs: 100 } });
+      const { value, behind } = await db.get(discarded.key);
+      return behind === true ? `${value}, behind` : `${value}`;
+    };
+    expect([await read(before), await read(after)]).toEqual(['old', 'old, behind']);
+    await region.nodes[0]?.order('/admin/upgrade', { finalize: true });
+    expect([await read(before), await read(after)]).toEqual(['old', 'old, behind']);
+    expect((await (await region.client()).conflicts(discarded.key)).entries).toMatchObject([
+      { loser: { value: 'new' } },
+    ]);
+  },
+);
