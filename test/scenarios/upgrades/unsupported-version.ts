@@ -108,6 +108,8 @@ async function regionIsRejected(
   { upgraded, old }: Record<'upgraded' | 'old', Region>,
   { link }: Trial,
 ): Promise<string[]> {
+  const callCount = (): number => old.nodes.flatMap(({ log }) => log.match(/connected to a region/g) ?? []).length;
+  const callsBefore = callCount();
   for (const node of old.nodes) node.start();
   await old.ready();
   const text = 'the region has a node of 0.5 or earlier, which 0.7 does not support: upgrade all of its nodes';
@@ -117,7 +119,10 @@ async function regionIsRejected(
   await (await old.client(old.nodes, { discover: false })).set('from/old', 'written');
   await (await upgraded.client(upgraded.nodes, { discover: false })).set('from/new', 'written');
   await pause(observeMs);
-  const problems = floods([...upgraded.nodes, ...old.nodes], text);
+  const problems = floods(upgraded.nodes, text);
+  // An old node accepts every call, and then logs all refusals again, so the calls determine the size of its log.
+  const calls = callCount() - callsBefore;
+  if (calls > upgraded.nodes.length) problems.push(`the rejected region was called ${calls} times`);
   const status = await outputOf(startCli(['upgrade', 'status', '--endpoint', upgraded.nodes[0]?.clientUrl ?? '']));
   if (!status.includes(text)) problems.push(`upgrade status does not name the rejection: ${status}`);
   if ((await keysOf(upgraded)).includes('from/old')) problems.push('a write of the rejected region was applied');

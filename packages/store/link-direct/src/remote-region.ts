@@ -1,6 +1,6 @@
 import { silenceAllowanceMs, type Random, type RegionId } from '@skerry/base';
 import { isAdmitted, type LinkEvents, type RegionContacts } from '@skerry/replica';
-import { Dialer, problemWith, proofOf, type Dialed, type LiveCertificates } from '@skerry/sockets';
+import { closeWithReason, Dialer, problemWith, proofOf, type Dialed, type LiveCertificates } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { LinkConnection } from './connection.ts';
 import type { LinkCounters } from './counters.ts';
@@ -25,6 +25,9 @@ const duplicateKeepMs = 3_000;
 
 /** The accepting side cannot estimate the round trip, so it waits this many times `handshakeMs` longer for the first bytes. */
 const acceptGraceFactor = 3;
+
+/** A node of 0.5 or earlier accepts and logs every call, so its address rests for this long. */
+const oldNodeRestMs = 30_000;
 
 /** A node of the other region that this node has admitted. */
 export interface AcceptedNode {
@@ -59,6 +62,9 @@ export class RemoteRegion {
   readonly region: RegionId;
   readonly #options: RemoteRegionOptions;
   readonly #dialer: Dialer;
+  #urls: readonly string[] = [];
+  /** The addresses at which an unsupported node has responded within {@link oldNodeRestMs}. */
+  readonly #resting: Set<string> = new Set();
   #dialled: LinkConnection | null = null;
   /** The inbound connections, by node name. A node has one connection at a time, so a second one replaces the first. */
   readonly #accepted: Map<string, LinkConnection> = new Map();
@@ -70,6 +76,7 @@ export class RemoteRegion {
   #roundTripMs = 0;
   #duplicateTimer: NodeJS.Timeout | undefined;
   #isEstablished = false;
+  #isRejected = false;
   #pairing: string | undefined;
   #cut = false;
   #stopped = false;
@@ -134,9 +141,13 @@ export class RemoteRegion {
     return this.#sender === null ? null : `${this.#sender.hello.region}/${this.#sender.hello.node}`;
   }
 
-  setContacts({ urls, isEstablished, admits }: RegionContacts): void {
+  setContacts({ urls, isEstablished, isRejected, admits }: RegionContacts): void {
     this.#isEstablished = isEstablished === true;
-    this.#dialer.setAddresses(urls);
+    // The region was upgraded, and has called some node of this region.
+    if (this.#isRejected && isRejected !== true) this.#resting.clear();
+    this.#isRejected = isRejected === true;
+    this.#urls = urls;
+    this.#updateAddresses();
     const { url } = this.#dialled ?? {};
     if (typeof url === 'string' && !urls.includes(url))
       this.#dialled?.close('MOVED', 'the address is no longer listed for the region');
@@ -234,14 +245,18 @@ export class RemoteRegion {
     const introduction = readIntroduction(headers);
     const verdict = this.#options.events.admit({ region: this.region, introduction, address: url, remembersUs: false });
     if (!('code' in verdict)) return { hello, pairing: verdict.pairing };
+    if (verdict.code === 'PROTOCOL_VERSION') return verdict;
     return { code: 'NOT_ADMITTED', detail: `this node refuses the region at that address with ${verdict.code}` };
   }
 
   #opened({ socket, url, response, elapsedMs }: Dialed): boolean {
     const node = this.#judge(url, response);
     if ('code' in node) {
-      socket.terminate();
       this.#refused(url, node);
+      if (node.code === 'PROTOCOL_VERSION') {
+        closeWithReason(socket, node.code, node.detail);
+        this.#rest(url);
+      } else socket.terminate();
       return false;
     }
     const before = this.#dialled;
@@ -249,6 +264,19 @@ export class RemoteRegion {
     this.#connected(this.#dialled);
     before?.terminate('it was silent, and a new connection has replaced it');
     return true;
+  }
+
+  #rest(url: string): void {
+    this.#resting.add(url);
+    this.#updateAddresses();
+    setTimeout(() => {
+      this.#resting.delete(url);
+      this.#updateAddresses();
+    }, oldNodeRestMs).unref();
+  }
+
+  #updateAddresses(): void {
+    this.#dialer.setAddresses(this.#urls.filter((url) => !this.#resting.has(url)));
   }
 
   #connected(connection: LinkConnection): void {
