@@ -30,6 +30,8 @@ process.on('SIGINT', () => process.exit(130));
 process.on('SIGTERM', () => process.exit(143));
 
 process.exitCode = await main();
+// A closed etcd3 client keeps reconnecting the watches that `churn` abandons on purpose, so the event loop would never end.
+process.stdout.write('', () => process.exit());
 
 async function main(): Promise<number> {
   const flags = readFlags();
