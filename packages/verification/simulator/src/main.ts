@@ -1,5 +1,5 @@
 import { judgeHistory } from '@skerry/checkers';
-import { historyIn } from './judge.ts';
+import { historyIn } from './judges/judge.ts';
 import { adjustOf, modeNames } from './modes.ts';
 import { runSeed, type RunResult } from './run-seed.ts';
 import { parseRegression, replay, shrinkSeed, type Regression } from './shrink.ts';

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '@skerry/base';
-import { Faults } from './faults.ts';
-import { LinkFaults } from './link-faults.ts';
+import { Faults } from './faults/node-faults.ts';
+import { LinkFaults } from './faults/link-faults.ts';
 import type { System } from './system.ts';
 import type { World } from './world.ts';
 

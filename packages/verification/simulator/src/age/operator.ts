@@ -1,7 +1,7 @@
 import { randomChance, randomPick, type SeededRandom } from '@skerry/base';
 import { ask } from '../clients/retrying-read.ts';
-import { Faults } from '../faults.ts';
-import { LinkFaults } from '../link-faults.ts';
+import { Faults } from '../faults/node-faults.ts';
+import { LinkFaults } from '../faults/link-faults.ts';
 import { unsettled } from '../liveness.ts';
 import type { Machine } from '../machine.ts';
 import type { IdleStep } from '../plan-age.ts';

@@ -1,8 +1,8 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Journal } from '../clients/journal.ts';
 import { judgeHistories } from '../history/judge-history.ts';
-import type { Conflict } from '../judge-merges.ts';
-import { conflictIn, judge, type Verdict } from '../judge.ts';
+import type { Conflict } from '../judges/judge-merges.ts';
+import { conflictIn, judge, type Verdict } from '../judges/judge.ts';
 import { storedLedger } from '../placement.ts';
 import type { AgePlan, Cycle } from '../plan-age.ts';
 import type { System } from '../system.ts';

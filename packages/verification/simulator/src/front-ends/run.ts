@@ -1,7 +1,7 @@
 import { assertPresent, randomChance, randomInt, randomPick, regionId, type SeededRandom } from '@skerry/base';
 import type { LockRegionRule } from '@skerry/replica';
-import { Faults } from '../faults.ts';
-import { LinkFaults } from '../link-faults.ts';
+import { Faults } from '../faults/node-faults.ts';
+import { LinkFaults } from '../faults/link-faults.ts';
 import type { VotersPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';

@@ -1,5 +1,5 @@
 import { assertPresent, randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
-import { Faults } from '../faults.ts';
+import { Faults } from '../faults/node-faults.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { IdentityEvent, IdentityPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';

@@ -1,6 +1,6 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import { Faults } from '../faults.ts';
-import { LinkFaults } from '../link-faults.ts';
+import { Faults } from '../faults/node-faults.ts';
+import { LinkFaults } from '../faults/link-faults.ts';
 import type { World } from '../world.ts';
 import type { Instance } from './instance.ts';
 import type { Stage } from './stage.ts';

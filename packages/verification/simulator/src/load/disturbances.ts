@@ -2,7 +2,7 @@ import { assertPresent, randomInt, randomPick, randomShuffle, type SeededRandom 
 import type { Client } from '@skerry/client';
 import type { Machine } from '../machine.ts';
 import type { Disturbance } from '../plan-load.ts';
-import { Probes } from '../probes.ts';
+import { Probes } from '../faults/probes.ts';
 import type { System } from '../system.ts';
 import type { Callers } from '../voters/callers.ts';
 import type { World } from '../world.ts';

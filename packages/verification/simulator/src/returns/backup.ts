@@ -3,7 +3,7 @@ import { storedConflicts, storedPartitions, type StorageReader, type StorageReco
 import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
 import type { Machine } from '../machine.ts';
-import { MemberFaults } from '../member-faults.ts';
+import { MemberFaults } from '../faults/member-faults.ts';
 import { headerFacts, type HeaderFacts } from '../state-header.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';

@@ -1,7 +1,7 @@
 import { judgeByRule, type RuledWrite } from '@skerry/checkers';
 import { dotToText, stampToText, removedWrites, valueDots, type OperationBody, type Value } from '@skerry/crdt';
 import { textOf } from '../clients/caller.ts';
-import type { Conflict } from '../judge-merges.ts';
+import type { Conflict } from '../judges/judge-merges.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { OwnWrite } from './own-writes.ts';

@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { ControlOperation, Replica } from '@skerry/replica';
 import { ask } from '../clients/retrying-read.ts';
-import { Faults } from '../faults.ts';
+import { Faults } from '../faults/node-faults.ts';
 import { loseDisks } from '../lost-disks.ts';
 import type { RegionEvent, TopologiesPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';

@@ -1,5 +1,5 @@
 import { assertPresent, randomInt, randomPick, randomShuffle, type RegionId, type SeededRandom } from '@skerry/base';
-import { LinkFaults } from '../link-faults.ts';
+import { LinkFaults } from '../faults/link-faults.ts';
 import type { Links } from '../links.ts';
 import { difference } from '../liveness.ts';
 import type { TopologiesPlan } from '../plan-regions.ts';

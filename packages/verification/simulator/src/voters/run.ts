@@ -1,6 +1,6 @@
 import { assertPresent, randomInt, type SeededRandom } from '@skerry/base';
-import { Faults } from '../faults.ts';
-import { LinkFaults } from '../link-faults.ts';
+import { Faults } from '../faults/node-faults.ts';
+import { LinkFaults } from '../faults/link-faults.ts';
 import type { VotersPlan } from '../plan-regions.ts';
 import { askForSplits } from '../splits.ts';
 import { regionRandom, type System } from '../system.ts';

@@ -1,9 +1,9 @@
 import { hashText } from '@skerry/base';
 import type { WatchEvent } from '@skerry/replica';
-import { textOf } from './clients/caller.ts';
-import type { Delivery, Watcher } from './clients/watcher.ts';
-import type { Committed } from './observer.ts';
-import type { Plan } from './plan.ts';
+import { textOf } from '../clients/caller.ts';
+import type { Delivery, Watcher } from '../clients/watcher.ts';
+import type { Committed } from '../observer.ts';
+import type { Plan } from '../plan.ts';
 
 type Change = Pick<Committed, 'value' | 'typed'> & { readonly version: string | null };
 

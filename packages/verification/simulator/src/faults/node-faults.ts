@@ -1,10 +1,10 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { Machine } from './machine.ts';
+import type { Machine } from '../machine.ts';
 import { MemberFaults } from './member-faults.ts';
-import { calmLeftMs, type FaultKind } from './plan.ts';
-import { holdersIn } from './placement.ts';
-import type { World } from './world.ts';
-import { partitionCountIn } from './splits.ts';
+import { calmLeftMs, type FaultKind } from '../plan.ts';
+import { holdersIn } from '../placement.ts';
+import type { World } from '../world.ts';
+import { partitionCountIn } from '../splits.ts';
 
 const failureNames = {
   torn: 'write torn',

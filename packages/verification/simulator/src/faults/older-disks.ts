@@ -1,4 +1,4 @@
-import { olderDiskFaultKind, type Plan } from './plan.ts';
+import { olderDiskFaultKind, type Plan } from '../plan.ts';
 
 /**
  * Adds the fault that sets a node's disk back to an older copy. The region must be quiet both when the copy is taken and

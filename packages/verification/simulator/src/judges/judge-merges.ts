@@ -1,10 +1,10 @@
 import type { RegionId } from '@skerry/base';
 import { judgeKey, type PlainWrite, type Shown } from '@skerry/checkers';
 import type { ListEntry, ValueView } from '@skerry/replica';
-import { wordOf } from './clients/caller.ts';
-import type { Journal, Update } from './clients/journal.ts';
-import { deletedSuffix } from './clients/updates.ts';
-import type { RunViolation } from './violation.ts';
+import { wordOf } from '../clients/caller.ts';
+import type { Journal, Update } from '../clients/journal.ts';
+import { deletedSuffix } from '../clients/updates.ts';
+import type { RunViolation } from '../violation.ts';
 
 export interface Conflict {
   /** The region in which the conflict was recorded. */

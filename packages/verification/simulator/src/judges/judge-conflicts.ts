@@ -9,11 +9,11 @@ import {
   type RefusedCall,
   type Sighting,
 } from '@skerry/checkers';
-import type { Entry, Journal } from './clients/journal.ts';
+import type { Entry, Journal } from '../clients/journal.ts';
 import { isTyped, type Conflict } from './judge-merges.ts';
-import type { Committed } from './observer.ts';
-import type { RunViolation } from './violation.ts';
-import type { World } from './world.ts';
+import type { Committed } from '../observer.ts';
+import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
 
 /**
  * Checks I7 and I8 in the region that accepted each write. In a restored region, only writes after the restore count.

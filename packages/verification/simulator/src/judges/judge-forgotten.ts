@@ -1,8 +1,8 @@
 import type { Facts, History } from '@skerry/checkers';
-import type { Committed } from './observer.ts';
-import type { System } from './system.ts';
-import type { RunViolation } from './violation.ts';
-import type { World } from './world.ts';
+import type { Committed } from '../observer.ts';
+import type { System } from '../system.ts';
+import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
 
 /**
  * The keys at which an evicted region's older write arrived after a tombstone was collected, each with the version from

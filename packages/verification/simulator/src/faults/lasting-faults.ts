@@ -1,10 +1,10 @@
 import { randomChance, randomInt, randomPick, randomShuffle, SeededRandom, type NodeId } from '@skerry/base';
-import type { Plan } from './plan.ts';
+import type { Plan } from '../plan.ts';
 import { Probes } from './probes.ts';
-import type { Range } from './range.ts';
-import type { System } from './system.ts';
-import type { RunViolation } from './violation.ts';
-import type { World } from './world.ts';
+import type { Range } from '../range.ts';
+import type { System } from '../system.ts';
+import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
 
 const planSalt = 97 * 2 ** 33;
 const faultSalt = 101 * 2 ** 33;

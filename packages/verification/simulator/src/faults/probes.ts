@@ -1,7 +1,7 @@
 import { clientId, hashText, randomHex, utf8Encode, type NodeId, type SeededRandom } from '@skerry/base';
 import type { Operation } from '@skerry/replica';
-import { startWallMs } from './wall-clock.ts';
-import type { World } from './world.ts';
+import { startWallMs } from '../wall-clock.ts';
+import type { World } from '../world.ts';
 
 /** No key ever has this value, so a write that expects it goes through the log and changes nothing. */
 const absent = utf8Encode('absent');

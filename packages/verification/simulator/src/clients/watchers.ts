@@ -1,9 +1,9 @@
 import { randomPick, SeededRandom } from '@skerry/base';
-import { Watcher } from './clients/watcher.ts';
-import { judgeCopy, judgeWatch } from './judge-watches.ts';
-import { storedCopies } from './placement.ts';
-import type { System } from './system.ts';
-import type { RunViolation } from './violation.ts';
+import { Watcher } from './watcher.ts';
+import { judgeCopy, judgeWatch } from '../judges/judge-watches.ts';
+import { storedCopies } from '../placement.ts';
+import type { System } from '../system.ts';
+import type { RunViolation } from '../violation.ts';
 
 const salt = 0x3a7c4;
 /**

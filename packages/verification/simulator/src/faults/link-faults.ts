@@ -1,10 +1,10 @@
 import { randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
-import { ask } from './clients/retrying-read.ts';
-import type { Links } from './links.ts';
-import type { LinkFaultKind } from './plan-regions.ts';
-import { calmLeftMs } from './plan.ts';
-import type { System } from './system.ts';
-import type { World } from './world.ts';
+import { ask } from '../clients/retrying-read.ts';
+import type { Links } from '../links.ts';
+import type { LinkFaultKind } from '../plan-regions.ts';
+import { calmLeftMs } from '../plan.ts';
+import type { System } from '../system.ts';
+import type { World } from '../world.ts';
 
 /** Injects random faults between regions, until {@link heal} is called. */
 export class LinkFaults {
