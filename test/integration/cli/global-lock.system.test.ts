@@ -20,14 +20,14 @@ function urlOf(region: number): string {
   return `ws://${new URL(dev.nodes()[region - 1]?.client ?? '').host}`;
 }
 
-async function clientOf(region: number, options: Partial<ConnectOptions> = {}): Promise<Client> {
+async function connectTo(region: number, options: Partial<ConnectOptions> = {}): Promise<Client> {
   const db = await connect({ endpoints: [urlOf(region)], accessToken, ...options });
   onTestFinished(() => db.close());
   return db;
 }
 
 test('skerry lock --global is refused while a client in another region holds the lock, and skerry lock without --global warns', async () => {
-  const hold = await lock(await clientOf(1), 'job', { scope: 'global', holder: 'web-1' });
+  const hold = await lock(await connectTo(1), 'job', { scope: 'global', holder: 'web-1' });
   const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> =>
     dev.skerry('lock', 'job', '--endpoint', urlOf(2), ...words, '--', 'printenv', 'SKERRY_LOCK_TOKEN');
   expect(await skerry('--global', '--no-wait')).toEqual({
@@ -54,23 +54,23 @@ test('a token that is limited to the prefix of a lock can take that global lock 
   const limited = (await runOn(dev, 'access', 'token', 'create', 'nightly', '--role', 'nightly')).out.trim();
   for (const region of [1, 2, 3])
     await vi.waitFor(
-      async () => (await clientOf(region, { accessToken: limited })).get('skerry/lock/nightly'),
+      async () => (await connectTo(region, { accessToken: limited })).get('skerry/lock/nightly'),
       eventually,
     );
-  const db = await clientOf(1, { accessToken: limited });
+  const db = await connectTo(1, { accessToken: limited });
   expect(await (await lock(db, 'nightly', { scope: 'global' })).release()).toBe(true);
   await expect(lock(db, 'other', { scope: 'global' })).rejects.toMatchObject({ code: 'FORBIDDEN' });
 });
 
 test('a global lock fails with REGION_UNKNOWN if the client has discover: false and knows only one region', async () => {
-  await expect(lock(await clientOf(1, { discover: false }), 'job', { scope: 'global' })).rejects.toMatchObject({
+  await expect(lock(await connectTo(1, { discover: false }), 'job', { scope: 'global' })).rejects.toMatchObject({
     code: 'REGION_UNKNOWN',
     detail: expect.stringContaining('needs a majority of the voting regions') as string,
   });
 });
 
 test('when a region dies, a global election gets a new leader automatically, and a regional lock waits until setHome names another region', async () => {
-  const [first, second, survivor] = [await clientOf(1), await clientOf(2), await clientOf(1)];
+  const [first, second, survivor] = [await connectTo(1), await connectTo(2), await connectTo(1)];
   const elect = (db: Client, name: string): ReturnType<typeof election> => election(db, 'e', name, { scope: 'global' });
   const old = await elect(first, 'first').campaign({ ttlMs: 3_000 });
   const waits: Waiting[] = [];

@@ -17,14 +17,14 @@ function urlOf(region: number, scheme: string): string {
   return `${scheme}://${new URL(dev.nodes()[region - 1]?.client ?? '').host}`;
 }
 
-async function clientOf(region: number, options: Partial<ConnectOptions> = {}): Promise<Client> {
+async function connectTo(region: number, options: Partial<ConnectOptions> = {}): Promise<Client> {
   const db = await connect({ endpoints: [urlOf(region, 'ws')], failover: false, ...options });
   onTestFinished(() => db.close());
   return db;
 }
 
 test('the client can wait for regions as a default option, for a receipt, and in a barrier', async () => {
-  const [db, far] = [await clientOf(1, { regions: 'all' }), await clientOf(3)];
+  const [db, far] = [await connectTo(1, { regions: 'all' }), await connectTo(3)];
   expect(await db.counter('hits').add(2)).toMatchObject({ valid: true, replicatedTo: everywhere });
   expect((await far.counter('hits').get()).value).toBe(2n);
   expect(await db.set('plain', 'v', { regions: 1 })).not.toHaveProperty('replicatedTo');
@@ -40,7 +40,7 @@ test('the client can wait for regions as a default option, for a receipt, and in
 });
 
 test('writes of every data type can wait for replication to other regions, even if a repeated call has nothing left to write', async () => {
-  const db = await clientOf(1);
+  const db = await connectTo(1);
   const options = { regions: 'all' } as const;
   // The type is refused until the regions have announced their versions to each other.
   await vi.waitFor(() => db.boundedCounter('types/stock').add(100), 30_000);
@@ -57,7 +57,7 @@ test('writes of every data type can wait for replication to other regions, even 
     edit(),
   ]);
   for (const response of responses) expect(response).toMatchObject({ valid: true, replicatedTo: everywhere });
-  const far = await clientOf(3, options);
+  const far = await connectTo(3, options);
   expect((await far.list('types/')).entries).toHaveLength(7);
   expect(await db.deletePrefix('types/', options)).toMatchObject({ deleted: 7, timeout: false });
   const repeated = await fetch(`${urlOf(1, 'http')}/v1/kv?prefix=types%2F&regions=all`, { method: 'DELETE' });
@@ -65,7 +65,7 @@ test('writes of every data type can wait for replication to other regions, even 
 });
 
 test('a prefix delete that waits for other regions takes effect locally at once, and does not delete later local writes', async () => {
-  const [db, far] = [await clientOf(1), await clientOf(3)];
+  const [db, far] = [await connectTo(1), await connectTo(3)];
   const setAll = (client: Client, name: string, options = {}): Promise<unknown> =>
     Promise.all(['ws', 'http'].map((api) => client.set(`purged/${api}/${name}`, name, options)));
   const keysIn = async (client: Client, options = {}): Promise<string[]> =>
@@ -87,7 +87,7 @@ test('a prefix delete that waits for other regions takes effect locally at once,
 });
 
 test('region evict names the locks that it would free', async () => {
-  const far = await clientOf(3);
+  const far = await connectTo(3);
   const lease = await far.lease(60_000, { key: 'held' });
   await far.set('held', 'v', { lease: lease.id, regions: 'all' });
   const { out } = await runOn(dev, 'region', 'evict', 'region-3', '--dry-run', '--home', 'region-1');

@@ -14,7 +14,7 @@ function urlOf({ nodes }: TestRegion, port: 0 | 1): string {
   return `ws://127.0.0.1:${nodes[0]?.ports[port]}`;
 }
 
-async function clientOf(...regions: TestRegion[]): Promise<Client> {
+async function connectTo(...regions: TestRegion[]): Promise<Client> {
   const db = await connect({ endpoints: regions.map((region) => urlOf(region, 0)), region: 'r1', failover: false });
   onTestFinished(() => db.close());
   return db;
@@ -37,7 +37,7 @@ test('I19, I20: the first region of a cluster, rebuilt without its data, is no m
   };
   const [r1, r2, r3] = [await plan('r1'), await plan('r2'), await plan('r3')];
   await start(r1);
-  const old = await clientOf(r1);
+  const old = await connectTo(r1);
   await old.set('k', 'kept');
   const naming = (name: string, other: TestRegion): object => ({
     regions: [
@@ -65,9 +65,9 @@ test('I19, I20: the first region of a cluster, rebuilt without its data, is no m
   removeTestDirectory(r1.node('n1').dataFolder);
   await start(r1);
   // Nothing can tell this client that r1 is not alone.
-  const unaware = await clientOf(r1);
+  const unaware = await connectTo(r1);
   expect(await unaware.set('lone', 'v', majority)).toMatchObject({ valid: true, replicatedTo: ['r1'] });
-  const informed = [old, await clientOf(r1, r2, r3)];
+  const informed = [old, await connectTo(r1, r2, r3)];
   const refused = informed.map(async (db) => {
     expect(await db.set('k', 'lone', majority)).toMatchObject({ valid: false, outcome: 'notApplied' });
     expect(await db.get('k', majority)).toMatchObject({ timeout: true });

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { clientOf, type Release } from '../../support/harness/builds.ts';
+import { loadConnect, type Release } from '../../support/harness/builds.ts';
 import { Cluster, type LinkKind } from '../../support/harness/cluster.ts';
 import { skerry } from '../../support/harness/in-process.ts';
 import { hasNatsServer } from '../../support/harness/nats-broker.ts';
@@ -89,7 +89,7 @@ class Removal {
       await db.set(key, 'moved');
       expect(await valueAt(this.#first, key)).toBe('moved');
     };
-    await Promise.all([writeWith(connect, 'current'), writeWith(await clientOf(release), 'earlier')]);
+    await Promise.all([writeWith(connect, 'current'), writeWith(await loadConnect(release), 'earlier')]);
   }
 
   /** The removed region restarts meanwhile, so only its own disk can tell it of the removal. */

@@ -38,8 +38,8 @@ beforeAll(async () => {
     { prefix: 'prod/', allow: writing },
     { prefix: 'prod/hot/', allow: ['bypass'] },
   ]);
-  const clientOf = (accessToken: string, url = clientUrl) => connect({ endpoints: [url], accessToken });
-  [admin, pipeline, onCall] = await Promise.all([clientOf(bootstrapToken), clientOf(token), clientOf(onCallToken)]);
+  const connectAs = (accessToken: string, url = clientUrl) => connect({ endpoints: [url], accessToken });
+  [admin, pipeline, onCall] = await Promise.all([connectAs(bootstrapToken), connectAs(token), connectAs(onCallToken)]);
   const rule = { kind: 'protection', name: 'prod', keys: ['prod/**', 'billing/**'], except: ['billing/x'] } as const;
   const { replicatedTo } = await admin.setChangeRule({ ...rule, minRolloutMs: 1 }, { regions: 'all' });
   expect(replicatedTo?.toSorted()).toEqual(['north', 'south']);
@@ -49,7 +49,7 @@ beforeAll(async () => {
   const headers = { authorization: `Bearer ${token}`, connection: 'close' };
   const statusInSouth = async () => (await fetch(`${southUrl.replace('ws:', 'http:')}/v1/rules`, { headers })).status;
   await until('south accepts the token', async () => (await statusInSouth()) === 200, 60_000);
-  remote = await clientOf(token, southUrl);
+  remote = await connectAs(token, southUrl);
 }, 120_000);
 
 afterAll(async () => {

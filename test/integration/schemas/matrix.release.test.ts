@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Skerry } from '../../compat/lib/skerry.ts';
-import { binOf, clientOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, whyNoBuilds } from '../../support/harness/builds.ts';
 import { fixturePath, runCli } from '../versions/folders.ts';
 import { startRegion } from '../versions/regions.ts';
 import { invalid, runMatrix } from './matrix.ts';
@@ -15,7 +15,7 @@ describe.skipIf(whyNoBuilds('0.3') !== null)(
     const backup = join(fixturePath('format-9-schemas'), 'backup.jsonl');
 
     test('I21: a 0.3 client whose write violates a schema gets BAD_REQUEST and keeps its connection', async () => {
-      const connectEarlier = await clientOf('0.3');
+      const connectEarlier = await loadConnect('0.3');
       const servers = await Skerry.start({ sizes: [2], protocols: [] });
       onTestFinished(() => servers.stop());
       await runMatrix(servers, { connectEarlier, ways: ways.filter(({ api }) => api === 'client') });

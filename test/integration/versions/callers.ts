@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { expect, onTestFinished } from 'vitest';
-import { clientOf, previousRelease } from '../../support/harness/builds.ts';
+import { loadConnect, previousRelease } from '../../support/harness/builds.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
 
@@ -28,7 +28,7 @@ export class Callers {
     const callers = new Callers(region);
     const urls = region.nodes.map(({ clientUrl }) => clientUrl);
     for (const index of urls.keys()) {
-      const open = index === 0 ? await clientOf(previousRelease) : connect;
+      const open = index === 0 ? await loadConnect(previousRelease) : connect;
       const db = await open({ endpoints: [...urls.slice(index), ...urls.slice(0, index)] });
       onTestFinished(() => db.close());
       callers.#rounds.push(0);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { binOf, clientOf, releases, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, releases, whyNoBuilds } from '../../support/harness/builds.ts';
 import { skerryBin } from '../../support/harness/cli.ts';
 import { TwoRegions } from '../region/two-regions.ts';
 import { runCli } from './folders.ts';
@@ -22,7 +22,7 @@ describe.skipIf(noBuilds !== null)(
     afterAll(() => regions.stop());
 
     test.each(releases)('a client of %s reads its own writes, and is told when it is behind', async (release) => {
-      const open = await clientOf(release);
+      const open = await loadConnect(release);
       const prefix = `${release}/`;
       const keys = keysOf(prefix);
       const west = await regions.client('west', {}, open);

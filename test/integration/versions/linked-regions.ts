@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { connect as ownConnect } from '@skerry/client';
 import { lock } from '@skerry/recipes';
-import { binOf, clientOf, type Release } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, type Release } from '../../support/harness/builds.ts';
 import { askOnce } from '../../scenarios/lib/kept-extras.ts';
 import { skerryBin } from '../../support/harness/cli.ts';
 import { withCluster, type Cluster, type ClusterOptions } from '../../support/harness/cluster.ts';
@@ -83,7 +83,7 @@ export async function recordLinkedRegions(fixture: string, release: Release | nu
 
 /** Resolves to the global lock's last fencing token. */
 async function fill(cluster: Cluster, release: Release | null, tokens: Recorded['tokens']): Promise<string> {
-  const connect = release === null ? ownConnect : await clientOf(release);
+  const connect = release === null ? ownConnect : await loadConnect(release);
   const open = (index: number, accessToken: string): ReturnType<typeof connect> =>
     connect({ endpoints: cluster.region(index).nodes.map(({ clientUrl }) => clientUrl), accessToken });
   const [deploy, alice, operator] = [

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { onTestFinished } from 'vitest';
 import { k1, k2, partitionCount } from '../../../packages/store/replica/src/testing/spanning.ts';
-import { binOf, clientOf, type Release } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, type Release } from '../../support/harness/builds.ts';
 import type { RegionOptions } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { Line } from '../../support/line.ts';
@@ -23,7 +23,7 @@ export type Sessions = Readonly<Record<'before' | 'after', string>>;
 
 /** Kills region-1 when the small part of its transaction has crossed a slow link, and the large part has not. */
 export async function recordLostRegion(fixture: string, release: Release): Promise<void> {
-  const [bin, connect] = [await binOf(release), await clientOf(release)];
+  const [bin, connect] = [await binOf(release), await loadConnect(release)];
   // The data keeps these addresses, so they are outside the range from which other tests take their ports.
   const ports = [1, 2].map((region) => [0, 1, 2].map((use) => 10_700 + 10 * region + use));
   const lines = await Promise.all(ports.map(([, peer]) => Line.to(`ws://127.0.0.1:${peer}`, { mbitPerSecond: 1 })));

@@ -7,7 +7,7 @@ import { bindConfig } from '@skerry/config';
 import type { RolloutStatus } from '@skerry/delivery';
 import { recordKey } from '@skerry/delivery-records';
 import { expect, onTestFinished } from 'vitest';
-import { binOf, checkoutOf, clientOf, thisVersion, type Release } from '../../support/harness/builds.ts';
+import { binOf, checkoutOf, loadConnect, thisVersion, type Release } from '../../support/harness/builds.ts';
 import { killedAtEnd } from '../../support/harness/cleanup.ts';
 import { skerryBin, startAgent, startCli, type CliOptions } from '../../support/harness/cli.ts';
 import { outputOf, type Program } from '../../support/harness/program.ts';
@@ -32,7 +32,7 @@ interface Libraries {
 
 export async function librariesOf(version: Version): Promise<Libraries> {
   if (version === thisVersion) return { connect, bindConfig };
-  const open = await clientOf(version);
+  const open = await loadConnect(version);
   const library = pathToFileURL(packagePath(await checkoutOf(version), 'config', 'dist/index.js'));
   return { connect: open, bindConfig: ((await import(library.href)) as Libraries).bindConfig };
 }

@@ -3,7 +3,7 @@ import { lock } from '@skerry/recipes';
 import type { Cluster } from '../../support/harness/cluster.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
-import { clientOf, releases } from '../../support/harness/builds.ts';
+import { loadConnect, releases } from '../../support/harness/builds.ts';
 
 /** With less rest, the callers saturate two cores, and every restart takes much longer. */
 const restMs = 250;
@@ -46,7 +46,7 @@ export class FeatureLoad {
       const { name } = region;
       const db = await this.#connect(region, connect);
       const release = index === 0 ? undefined : releases.at(-index);
-      const writer = release === undefined ? db : await this.#connect(region, await clientOf(release));
+      const writer = release === undefined ? db : await this.#connect(region, await loadConnect(release));
       const lease = await db.lease(ttlMs, { key: `leased/${name}` });
       lease.lost.addEventListener('abort', () => this.#isStopped || this.problems.push(`${name} lost its lease`));
       this.#loop(`writer in ${name}`, (round) => this.#write(writer, `load/${name}/${round}`));

@@ -4,7 +4,7 @@ import { skerryBin } from '../../support/harness/cli.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { withRegion, type Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
-import { binOf, clientOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
 import { dumpsOf, judgeRound } from '../lib/judge.ts';
 import { Load, type Acknowledgement } from '../lib/load.ts';
 import { percentiles, type Figure, type Scenario } from '../lib/scenario.ts';
@@ -27,7 +27,7 @@ export const split: Scenario = {
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const count = short ? keyCount / 20 : keyCount;
     const bin = short ? skerryBin : await binOf(previousRelease);
-    const connectProgram = short ? connect : await clientOf('0.1');
+    const connectProgram = short ? connect : await loadConnect('0.1');
     return withRegion({ bin, spares: 2, settings: { partitions: 1 } }, async (region) => {
       await fill(await region.client(), count);
       for (const node of region.running) {

@@ -5,7 +5,7 @@ import type { RegionNode } from '../../support/harness/node.ts';
 import { withRegion, type Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { removeTestDirectory } from '../../support/directories.mjs';
-import { binOf, clientOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, whyNoBuilds } from '../../support/harness/builds.ts';
 import { missingPrograms } from '../lib/disks.ts';
 import { dyingAtSyncs } from '../lib/dying-at-syncs.ts';
 import { inParallel } from '../lib/in-parallel.ts';
@@ -27,7 +27,7 @@ export const migration: Scenario = {
     if (skipped !== null) return { figures: [], violations: [], skipped };
     // The client of 0.5 is the last that works with nodes of 0.1.
     return withRegion(
-      { bin: await binOf('0.1'), connect: await clientOf('0.5'), settings: { partitions: 3 } },
+      { bin: await binOf('0.1'), connect: await loadConnect('0.5'), settings: { partitions: 3 } },
       (region) => run(region, context),
     );
   },

@@ -6,7 +6,7 @@ import type { RegionNode } from '../../support/harness/node.ts';
 import { outputOf } from '../../support/harness/program.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { pause, until } from '../../support/harness/until.ts';
-import { binOf, clientOf, whyNoBuilds } from '../../support/harness/builds.ts';
+import { binOf, loadConnect, whyNoBuilds } from '../../support/harness/builds.ts';
 import { fill, missing } from '../lib/kept.ts';
 import { report, type Report, type Scenario } from '../lib/scenario.ts';
 
@@ -44,7 +44,7 @@ export const unsupportedVersion: Scenario = {
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const violations: string[] = [];
     // This client works with the nodes of every release.
-    const connect = await clientOf('0.5');
+    const connect = await loadConnect('0.5');
     for (const release of chosen) {
       const options = { sizes: [3, 1], link, connect, bin: await binOf(release), settings: { partitions: 2 } };
       const found = await withCluster(options, (cluster) => run(cluster, { release, link }, say));
@@ -133,7 +133,7 @@ async function regionIsRejected(
 }
 
 async function oldClientWorks(region: Region, release: Old, prefix: string): Promise<string[]> {
-  const connect = await clientOf(release);
+  const connect = await loadConnect(release);
   const db = await connect({ endpoints: region.nodes.map(({ clientUrl }) => clientUrl) });
   try {
     await db.set(`${prefix}text`, 'first');

@@ -2,7 +2,14 @@ import type { Client } from '@skerry/client';
 import { skerryBin } from '../../support/harness/cli.ts';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { withRegion, type Region } from '../../support/harness/region.ts';
-import { binOf, clientOf, previousRelease, releases, whyNoBuilds, type Release } from '../../support/harness/builds.ts';
+import {
+  binOf,
+  loadConnect,
+  previousRelease,
+  releases,
+  whyNoBuilds,
+  type Release,
+} from '../../support/harness/builds.ts';
 import { report, type Scenario } from '../lib/scenario.ts';
 
 const bootstrapToken = 'the-bootstrap-token-of-this-scenario';
@@ -38,7 +45,7 @@ async function upgrade(region: Region, release: Release): Promise<string[]> {
   const access = release === '0.1' ? {} : { accessToken: await createToken(first, 'shop') };
   const otherToken = release === '0.1' ? null : await createToken(first, 'other');
   const endpoints = region.nodes.map(({ clientUrl }) => clientUrl);
-  const connectOld = await clientOf(release);
+  const connectOld = await loadConnect(release);
   const old = await connectOld({ endpoints, ...access });
   try {
     const lease = await old.lease(20_000, { key: 'shop/lock' });

@@ -109,7 +109,7 @@ const compiledReleases = `export const resolve = (specifier, context, next) =>
   next(specifier, context.parentURL?.includes('/.cache/releases/') ? { ...context, conditions: ['node', 'import'] } : context);`;
 
 /** Resolves to the `connect` function of a release's client library. */
-export async function clientOf(release: Release): Promise<typeof connect> {
+export async function loadConnect(release: Release): Promise<typeof connect> {
   await checkoutOf(release);
   register(`data:text/javascript,${encodeURIComponent(compiledReleases)}`);
   const library = pathToFileURL(packagePath(directoryOf(release), 'client', 'dist/index.js'));

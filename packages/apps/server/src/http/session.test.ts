@@ -30,14 +30,14 @@ test('after a write with an undecided outcome, other HTTP writes use another ded
 
 test('a deduplication session is used for only one caller, and never for both consistent and quorum-less writes', () => {
   const sessions = new SessionPool({ timing: defaultTiming, clusterNowMs: () => 1, acknowledge: () => {} });
-  const clientOf = (caller: string, consistent: boolean): string => {
+  const clientIdOf = (caller: string, consistent: boolean): string => {
     const write = sessions.begin({ partition: 0, caller, consistent });
     write.release(applied);
     return write.id.client;
   };
-  const first = clientOf('shop', true);
-  expect([clientOf('admin', true), clientOf('shop', false)]).not.toContain(first);
-  expect(clientOf('shop', true)).toBe(first);
+  const first = clientIdOf('shop', true);
+  expect([clientIdOf('admin', true), clientIdOf('shop', false)]).not.toContain(first);
+  expect(clientIdOf('shop', true)).toBe(first);
 });
 
 test('a large write result is acknowledged by a separate request only if no later write acknowledges it', async () => {

@@ -15,9 +15,9 @@ describe('regressions found by adversarial testing', () => {
     world.isolate(other);
     const write = world.settle(world.call(other, set('k', 'v', false), { sequence: 1 }));
     const leader = world.awaitLeader();
-    expect(world.settle(world.call(leader, { kind: 'resolve', ticket: `r:0:${world.clientOf('a')}:1` }))).toMatchObject(
-      { outcome: 'notApplied' },
-    );
+    expect(
+      world.settle(world.call(leader, { kind: 'resolve', ticket: `r:0:${world.clientIdOf('a')}:1` })),
+    ).toMatchObject({ outcome: 'notApplied' });
     world.heal();
     world.until(() => world.replica(other).status().partitions[0]?.pending === 0);
     expect(world.settle(world.call(leader, { kind: 'receipt', receipt: receiptOf(write), wait: true }))).toMatchObject({
@@ -227,7 +227,7 @@ describe('regressions found by adversarial testing', () => {
     const world = new World({ limits: { valueBytesMax: 100 } });
     const leader = world.awaitLeader();
     const other = world.names.find((name) => name !== leader) as NodeId;
-    const id = { client: world.clientOf('x'), sequence: 1, answeredBelow: 0 };
+    const id = { client: world.clientIdOf('x'), sequence: 1, answeredBelow: 0 };
     // This simulates a command from a node with a larger limit.
     const command = commandBytes({
       kind: 'txn',
@@ -269,8 +269,8 @@ describe('regressions found by adversarial testing', () => {
     world.awaitLeader();
     world.settle(world.call('n1', set('x', 'y'), { client: 'z' }));
     const birth = 60_000;
-    const original = world.clientOf.bind(world);
-    world.clientOf = (name) =>
+    const original = world.clientIdOf.bind(world);
+    world.clientIdOf = (name) =>
       (name === 'c' || name === 'd'
         ? birth.toString(16).padStart(12, '0') + original(name).slice(12)
         : original(name)) as ClientId;

@@ -24,7 +24,7 @@ it('when many leases expire while the log is full, a lease whose renewal is wait
   world.step();
   for (let sequence = 1; world.nowMs < overMs; world.step()) {
     const fence = () =>
-      commandBytes({ kind: 'fence', id: { client: world.clientOf('f'), sequence: sequence++, answeredBelow: 0 } });
+      commandBytes({ kind: 'fence', id: { client: world.clientIdOf('f'), sequence: sequence++, answeredBelow: 0 } });
     while (proposals.add(fence(), null));
   }
   expect(renewal.answer).toBe(undefined);

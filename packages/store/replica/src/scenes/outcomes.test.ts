@@ -71,7 +71,7 @@ describe('outcomes', () => {
   it('a request has no effect if it arrives after its fence (the command that cancels it)', () => {
     const world = new World();
     world.awaitLeader();
-    const ticket = `r:0:${world.clientOf('a')}:7`;
+    const ticket = `r:0:${world.clientIdOf('a')}:7`;
     expect(world.settle(world.call('n1', { kind: 'resolve', ticket }))).toMatchObject({ outcome: 'notApplied' });
     // Otherwise n2 would apply the fence while the request waits, and respond with the fence's result.
     world.run(200);

@@ -117,7 +117,7 @@ describe('the ticket of a transaction over several partitions', () => {
     // The home partition decides, but partition 1 does not receive the decision.
     world.passes = (_, __, message) => !isForward(message, 1);
     world.until(() => partitionOf(0).crossPartition.decisions.size === 1);
-    const ticket = `r:0:${world.clientOf('t')}:1`;
+    const ticket = `r:0:${world.clientIdOf('t')}:1`;
     const calls = world.names.map((name) => world.call(name, { kind: 'resolve', ticket }, { client: name }));
     const short = world.call('n3', { kind: 'resolve', ticket }, { client: 'short', timeoutMs: 100 });
     expect(world.settle(short)).toMatchObject({ outcome: 'undecided' });

@@ -334,7 +334,7 @@ export class World {
     {
       timeoutMs = null,
       client = 'a',
-      clientId: id = this.clientOf(client),
+      clientId: id = this.clientIdOf(client),
       sequence,
       retry = false,
       answeredBelow = 0,
@@ -398,7 +398,7 @@ export class World {
     this.#machine(name).isIdle = false;
   }
 
-  clientOf(name: string): ClientId {
+  clientIdOf(name: string): ClientId {
     // Sessions may expire during skipped time, so each skip gives the clients new IDs.
     const birth = this.#skippedMs.toString(16).padStart(12, '0');
     return (birth +

@@ -111,7 +111,7 @@ describe('ending leases with many keys', () => {
     world.call('n1', { kind: 'leaseRevoke', lease: 'l', key: 'k' }, { client: 'gone', sequence: 1 });
     world.until(() => left(world, 'n2') < 590);
     world.crash('n1');
-    const ticket = `r:0:${world.clientOf('gone')}:1`;
+    const ticket = `r:0:${world.clientIdOf('gone')}:1`;
     expect(world.settle(world.call('n2', { kind: 'resolve', ticket }))).toMatchObject({ outcome: 'applied' });
     world.until(() => left(world, 'n2') === 0);
   });
@@ -121,7 +121,7 @@ describe('ending leases with many keys', () => {
     (what) => {
       const world = new World();
       expect(world.awaitLeader()).toBe('n1');
-      const id = { client: world.clientOf('a'), sequence: 1_000, answeredBelow: 0 };
+      const id = { client: world.clientIdOf('a'), sequence: 1_000, answeredBelow: 0 };
       const fill = (): void => {
         all(world, [grant('l', 60_000)]);
         all(
@@ -136,7 +136,7 @@ describe('ending leases with many keys', () => {
       const { proposals } = world.replica('n1').partitionsForTests[0]!;
       if (what === 'a late copy') proposals.add(commandBytes({ kind: 'leaseRevoke', id, lease: 'l' }), null);
       else {
-        const own = { client: world.clientOf('b'), sequence: 1, answeredBelow: 0 };
+        const own = { client: world.clientIdOf('b'), sequence: 1, answeredBelow: 0 };
         const note = `~${id.client}~${id.sequence}~l`;
         proposals.add(commandBytes({ kind: 'leaseGrant', id: own, lease: note, ttlMs: 60_000 }), null);
         world.run(100);

@@ -40,7 +40,7 @@ describe('a transaction over several partitions that are on different nodes', ()
     world.settle(world.call(asked, set(k0, 'old')));
     world.passes = (_, to, message) => to !== asked || !('partition' in message) || message.partition !== 0;
     world.settle(world.call(home!, txn([put(k1, 'new'), put(k0, 'new')]), { client: 't' }));
-    const resolved = world.call(asked, { kind: 'resolve', ticket: `r:1:${world.clientOf('t')}:1` });
+    const resolved = world.call(asked, { kind: 'resolve', ticket: `r:1:${world.clientIdOf('t')}:1` });
     world.run(50);
     expect(valueOf(world.settle(world.call(asked, get(k0, false))))).toBe('old');
     expect(resolved.answer).toBeUndefined();

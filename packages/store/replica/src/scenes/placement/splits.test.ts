@@ -71,7 +71,7 @@ describe('a partition that splits', () => {
       ticketText({
         region: world.replica('n1').regions()[0]!.region,
         partition: 0,
-        client: world.clientOf('a'),
+        client: world.clientIdOf('a'),
         sequence,
       });
     expect(ask(world, 'n3', { kind: 'resolve', ticket: ticket(2) })).toEqual(later);
@@ -170,7 +170,7 @@ describe('a partition that splits', () => {
     world.until(() => world.names.every((name) => world.replica(name).metrics()['pending_writes'] === 0));
     expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
     const { sessions } = world.replica('n1').partitionsForTests[partition]!.state;
-    expect(sessions.find(world.clientOf('a'))!.done.rangeCount).toBeLessThan(1_100);
+    expect(sessions.find(world.clientIdOf('a'))!.done.rangeCount).toBeLessThan(1_100);
   });
 });
 

@@ -224,7 +224,7 @@ describe('a lease in a cluster of two regions', () => {
     grant(world);
     world.ask('r1', onLease(set('lock', 'r1')));
     const [partition] = world.world('r1').replica('n1').partitionsForTests;
-    const id = { client: world.world('r1').clientOf('late'), sequence: 1, answeredBelow: 1 };
+    const id = { client: world.world('r1').clientIdOf('late'), sequence: 1, answeredBelow: 1 };
     partition!.proposals.proposeOwn({ kind: 'fence', id });
     partition!.proposals.proposeOwn({ kind: 'leaseRevoke', id, lease: 'l' });
     world.run(200);
