@@ -3,13 +3,15 @@ import { SkerryError, type Client } from '@skerry/client';
 import { bindConfig, type Config, type StandardSchema } from '@skerry/config';
 import { lock, type Hold } from '@skerry/recipes';
 import { textOf } from '../clients/caller.ts';
+import type { Caller, Fleet } from '../fleet/fleet.ts';
+import { Instance } from '../fleet/instance.ts';
+import { valuesText, type Values } from '../fleet/values.ts';
 import { storedCopies } from '../placement.ts';
-import { prefix as configPrefix, valuesText, type Values } from '../rollouts/values.ts';
-import type { Caller, Fleet } from '../rollouts/fleet.ts';
-import { Instance } from '../rollouts/instance.ts';
 import type { World } from '../world.ts';
 import { probePrefix } from './leases.ts';
 import type { Timeline } from './timeline.ts';
+
+export const configPrefix = 'app/';
 
 const schema: StandardSchema<Values> = {
   '~standard': {
@@ -25,7 +27,7 @@ export class Resident {
   readonly #fleet: Fleet;
   readonly #timeline: Timeline;
   /** A second process, which registers for rollouts under a lease. */
-  readonly #instance: Instance;
+  #instance: Instance | null = null;
   /** The copy that each watch maintains, by its prefix. */
   readonly #copies: Map<string, Map<string, string>> = new Map();
   /** The last fencing token of each lock. */
@@ -39,18 +41,6 @@ export class Resident {
     this.world = world;
     this.#fleet = fleet;
     this.#timeline = timeline;
-    const isBinding = (fleet.system.plan.seed + world.index) % 2 === 0;
-    const shape = {
-      name: `web-${world.region}`,
-      world,
-      isBinding,
-      scope: '',
-      layers: [],
-      isPicky: false,
-      recoveryMs: 0,
-      mayFailOver: false,
-    };
-    this.#instance = new Instance(fleet, shape);
   }
 
   get db(): Client {
@@ -59,13 +49,17 @@ export class Resident {
 
   /** The application's long-lived product objects, whose tables are measured for growth. */
   get objects(): object[] {
-    return [this.db, this.#config, this.#instance.caller?.db].flatMap((object) => object ?? []);
+    return [this.db, this.#config, this.#instance?.db].flatMap((object) => object ?? []);
   }
 
   async start(random: SeededRandom): Promise<void> {
     this.#caller = await this.#fleet.connect(this.world, random);
     this.#config = await bindConfig(this.db, { prefix: configPrefix, schema, format: 'text', startTimeoutMs: 120_000 });
-    await this.#instance.start(random);
+    const { region, index, plan } = this.world;
+    const shape = { name: `web-${region}`, home: this.world, prefix: configPrefix, layers: [], failover: true };
+    const [isBinding, checks] = [(plan.seed + index) % 2 === 0, { healthIntervalMs: 100 }];
+    this.#instance = new Instance(this.#fleet, { ...shape, isBinding, checks }, { random });
+    await this.#instance.start();
   }
 
   /** Watches two prefixes. It never returns, and rejects if a watch ends. */
@@ -90,8 +84,8 @@ export class Resident {
   setInstanceSuspended(isSuspended: boolean): void {
     if (isSuspended === this.#isInstanceSuspended) return;
     this.#isInstanceSuspended = isSuspended;
-    if (isSuspended) this.#instance.caller?.process.suspend();
-    else this.#instance.caller?.process.resume();
+    if (isSuspended) this.#instance?.process.process.suspend();
+    else this.#instance?.process.process.resume();
   }
 
   /**
@@ -114,7 +108,7 @@ export class Resident {
       ...Array.from(this.#copies, ([prefix, copy]): [string, string, Values] => ['the watch', prefix, copy]),
       ['the configuration', configPrefix, this.#config?.value],
     ];
-    if (!this.#isInstanceSuspended) views.push(['the instance', configPrefix, this.#instance.values]);
+    if (!this.#isInstanceSuspended) views.push(['the instance', configPrefix, this.#instance?.values ?? undefined]);
     for (const [what, prefix, values = new Map()] of views) {
       const stored = entries.filter(({ key }) => key.startsWith(prefix));
       const wanted = valuesText(

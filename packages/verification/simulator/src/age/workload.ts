@@ -4,17 +4,16 @@ import { Client, newClientId } from '../clients/client.ts';
 import type { Journal } from '../clients/journal.ts';
 import { findTwins } from '../clients/twins.ts';
 import { WriteCall } from '../clients/write-call.ts';
+import { Fleet } from '../fleet/fleet.ts';
 import type { Cycle } from '../plan-age.ts';
 import type { UsersPlan } from '../plan-users.ts';
-import { prefix as configPrefix } from '../rollouts/values.ts';
-import { Fleet } from '../rollouts/fleet.ts';
 import type { System } from '../system.ts';
 import { Users } from '../users/users.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { LeaseProbes, probePrefix } from './leases.ts';
 import { keysIn } from './replicas.ts';
-import { Resident } from './residents.ts';
+import { configPrefix, Resident } from './residents.ts';
 import { idempotencyKeepMs } from './retention.ts';
 import { AgeViolation, type Timeline } from './timeline.ts';
 
@@ -48,7 +47,7 @@ export class Workload {
   }
 
   get violations(): RunViolation[] {
-    return [...this.#violations, ...this.users.violations, ...this.#fleet.checker.violations];
+    return [...this.#violations, ...this.users.violations, ...this.#fleet.violations];
   }
 
   /** The long-lived objects of the product on the clients' side, and the nodes' connections to them. */

@@ -9,7 +9,7 @@ import {
 } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/delivery-records';
 import { expect, it } from 'vitest';
-import { tapped } from '../rollouts/fleet.ts';
+import { tapped } from '../fleet/fleet.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
 const options = { timing: { tickMs: 20 }, isNew: true, history: { enableAtMs: null, purgeEveryMs: null } };

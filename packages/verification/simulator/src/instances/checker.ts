@@ -1,4 +1,4 @@
-import type { Values } from '../rollouts/values.ts';
+import type { Values } from '../fleet/values.ts';
 import { describeWrite, type Ledger, type Write } from './ledger.ts';
 
 /** Values that start with this text come from rollouts. */

@@ -1,17 +1,17 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { ask } from '../clients/retrying-read.ts';
+import { commit, storedValues } from '../fleet/values.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { DisasterKind } from '../plan-regions.ts';
-import { storedValues } from '../rollouts/values.ts';
 import type { World } from '../world.ts';
-import type { Instance } from './instance.ts';
+import type { Host } from './host.ts';
 import type { Write } from './ledger.ts';
-import { commit, type Stage } from './stage.ts';
+import { prefix, type Stage } from './stage.ts';
 import type { Writers } from './writers.ts';
 
 interface DisasterOptions {
   readonly writers: Writers;
-  readonly instances: readonly Instance[];
+  readonly hosts: readonly Host[];
   readonly random: SeededRandom;
 }
 
@@ -23,13 +23,13 @@ interface DisasterOptions {
 export class Disaster {
   readonly #stage: Stage;
   readonly #writers: Writers;
-  readonly #instances: readonly Instance[];
+  readonly #hosts: readonly Host[];
   readonly #random: SeededRandom;
 
-  constructor(stage: Stage, { writers, instances, random }: DisasterOptions) {
+  constructor(stage: Stage, { writers, hosts, random }: DisasterOptions) {
     this.#stage = stage;
     this.#writers = writers;
-    this.#instances = instances;
+    this.#hosts = hosts;
     this.#random = random;
   }
 
@@ -45,7 +45,7 @@ export class Disaster {
   async #loseCluster(kind: DisasterKind): Promise<void> {
     const [stage, writers] = [this.#stage, this.#writers];
     const { worlds, trace } = stage.system;
-    const keys = await storedValues(await stage.clientIn(writers.pipeline));
+    const keys = await storedValues(await stage.clientIn(writers.pipeline), prefix);
     const disks = new Map(worlds.map((world) => [world, kind === 'clusterRewound' ? backupOf(world) : null]));
     const backedUp = stage.ledger.lastWrite;
     await this.#writeDoomed();
@@ -56,7 +56,7 @@ export class Disaster {
     if (kind === 'clusterReplaced') return writers.fill();
     if (kind === 'clusterEmptied') return;
     trace.line(`writer restores the keys as of write ${backedUp}`);
-    while ((await commit(await stage.clientIn(writers.pipeline), keys)) !== 'applied') await stage.sleep(100);
+    while ((await commit(await stage.clientIn(writers.pipeline), prefix, keys)) !== 'applied') await stage.sleep(100);
     await writers.settle();
   }
 
@@ -106,10 +106,10 @@ export class Disaster {
     for (const world of backups.keys()) for (const machine of world.machines.values()) world.start(machine);
     if (!this.#stage.plan.hasRestarts) return;
     // A restarted instance can detect the region's loss only from the state on its own disk.
-    for (const instance of this.#instances) {
-      if (!instance.isUp || !backups.has(instance.shape.home) || randomChance(this.#random, 0.6)) continue;
-      instance.crash();
-      instance.start();
+    for (const host of this.#hosts) {
+      if (!host.isUp || !backups.has(host.shape.home) || randomChance(this.#random, 0.6)) continue;
+      host.crash();
+      host.start();
     }
   }
 

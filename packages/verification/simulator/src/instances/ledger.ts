@@ -1,5 +1,4 @@
-/** Maps each key, without the prefix, to its new value, or to null for a delete. */
-export type Changes = ReadonlyMap<string, string | null>;
+import type { Changes } from '../fleet/values.ts';
 
 /** One transaction or single write. It counts from when it is sent, because an instance can see it before its writer has a response. */
 export interface Write {

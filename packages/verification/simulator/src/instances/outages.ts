@@ -2,7 +2,7 @@ import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/
 import { Faults } from '../faults/node-faults.ts';
 import { LinkFaults } from '../faults/link-faults.ts';
 import type { World } from '../world.ts';
-import type { Instance } from './instance.ts';
+import type { Host } from './host.ts';
 import type { Stage } from './stage.ts';
 import type { Writers } from './writers.ts';
 
@@ -65,36 +65,36 @@ interface InstanceFaultsOptions {
 }
 
 /** Starts an instance at a random moment, and then crashes it and cuts it off until the run stops. It is up and connected afterwards. */
-export async function disturb(instance: Instance, options: InstanceFaultsOptions): Promise<void> {
+export async function disturb(host: Host, options: InstanceFaultsOptions): Promise<void> {
   const { stage, random, writers, delayLinksFrom } = options;
   const { plan, fleet, system } = stage;
-  const { name, home } = instance.shape;
+  const { name, home } = host.shape;
   const wait = (msMin: number, msMax: number): Promise<unknown> =>
     stage.until(() => fleet.isStopped, randomInt(random, msMin, msMax));
   const start = (): void => {
     if (randomChance(random, 0.5)) writers.hurry();
-    instance.start();
+    host.start();
   };
   const restart = async (): Promise<void> => {
     if (!plan.hasRestarts) return;
     // Half of the crashes come just after a switch, when the disk is most likely to be behind.
     if (randomChance(random, 0.5))
-      await Promise.race([new Promise<void>((resolve) => (instance.onRun = resolve)), wait(300, 600)]);
+      await Promise.race([new Promise<void>((resolve) => (host.onRun = resolve)), wait(300, 600)]);
     await stage.sleep(randomInt(random, 0, 5));
-    instance.crash();
+    host.crash();
     await stage.sleep(randomInt(random, 1, randomPick(random, [10, 500])));
     start();
   };
   const cutOff = async (worlds: readonly World[]): Promise<void> => {
     system.trace.line(`fault ${name} cannot reach ${worlds.map(({ region }) => region).join(' ')}`);
-    instance.setUnreachable(worlds);
-    instance.rejectsCandidates = randomChance(random, 0.5);
+    host.setUnreachable(worlds);
+    host.rejectsCandidates = randomChance(random, 0.5);
     await wait(0, 1_000);
     if (randomChance(random, 0.6)) await restart();
     await wait(700, 1_500);
     system.trace.line(`${name} can reach all regions`);
-    instance.setUnreachable([]);
-    instance.rejectsCandidates = false;
+    host.setUnreachable([]);
+    host.rejectsCandidates = false;
   };
   await stage.sleep(randomInt(random, 0, randomPick(random, [100, 1_500])));
   start();

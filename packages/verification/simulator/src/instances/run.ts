@@ -1,15 +1,15 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { decodeLinkFrame } from '@skerry/replica';
+import { storedValues, valuesText, type Values } from '../fleet/values.ts';
 import type { InstancesPlan } from '../plan-regions.ts';
-import { prefix, storedValues, valuesText, type Values } from '../rollouts/values.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { Disaster } from './disaster.ts';
-import { Instance } from './instance.ts';
+import { Host } from './host.ts';
 import { ClusterFaults, disturb } from './outages.ts';
-import { Stage } from './stage.ts';
+import { prefix, Stage } from './stage.ts';
 import { keyIn, Writers } from './writers.ts';
 
 const runMsMax = 180_000;
@@ -23,7 +23,7 @@ export class InstancesRun {
   readonly #stage: Stage;
   readonly #random: SeededRandom;
   readonly #writers: Writers;
-  readonly #instances: readonly Instance[];
+  readonly #hosts: readonly Host[];
   /** The step that the run is waiting for, or null once the run has ended. */
   #step: string | null = 'the first write';
 
@@ -32,17 +32,20 @@ export class InstancesRun {
     this.#stage = stage;
     this.#random = random;
     this.#writers = new Writers(stage, random.fork());
-    this.#instances = Array.from({ length: plan.count }, (_, index) => {
+    this.#hosts = Array.from({ length: plan.count }, (_, index) => {
       const home = system.worlds[index % system.worlds.length] as World;
       const [isBinding, hasLayers] = [randomChance(random, 0.3), randomChance(random, 0.5) && plan.hasLayers];
       const name = `${isBinding ? 'binding' : 'follower'}-${index + 1}`;
-      system.trace.line(`${name} lives in ${home.region} and reads ${hasLayers ? 'two layers' : 'the whole prefix'}`);
-      return new Instance(stage, { name, home, isBinding, hasLayers }, random.fork());
+      return new Host(
+        stage,
+        { name, home, isBinding, layers: hasLayers ? ['default', '{region}'] : [] },
+        random.fork(),
+      );
     });
   }
 
   get violations(): RunViolation[] {
-    return this.#stage.fleet.checker.violations;
+    return this.#stage.fleet.violations;
   }
 
   get callCount(): number {
@@ -60,11 +63,11 @@ export class InstancesRun {
       };
     for (const world of system.worlds) for (const machine of world.machines.values()) world.start(machine);
     void this.#play()
-      .catch((error: Error) => fleet.checker.violate('crash', error.stack ?? error.message))
+      .catch((error: Error) => fleet.violate('crash', error.stack ?? error.message))
       .finally(() => (this.#step = null));
     system.owePromises();
     while (this.#step !== null && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + lookEveryMs);
-    if (this.#step !== null) fleet.checker.violate('liveness', `the run still waits for ${this.#step}`);
+    if (this.#step !== null) fleet.violate('liveness', `the run still waits for ${this.#step}`);
   }
 
   async #play(): Promise<void> {
@@ -75,7 +78,7 @@ export class InstancesRun {
     writers.start();
     let faults = new ClusterFaults(stage, random.fork());
     const delayLinksFrom = (world: World, forMs: number): void => faults.delayLinksFrom(world, forMs);
-    const disturbing = this.#instances.map((one) =>
+    const disturbing = this.#hosts.map((one) =>
       disturb(one, { stage, random: random.fork(), writers, delayLinksFrom }),
     );
     await stage.sleep(system.plan.safetyMs / 2);
@@ -84,7 +87,7 @@ export class InstancesRun {
       this.#step = `the end of the disaster ${plan.disaster}`;
       faults.heal();
       disasterMs = system.queue.nowMs;
-      await new Disaster(stage, { writers, instances: this.#instances, random: random.fork() }).strike(plan.disaster);
+      await new Disaster(stage, { writers, hosts: this.#hosts, random: random.fork() }).strike(plan.disaster);
       faults = new ClusterFaults(stage, random.fork());
     }
     await stage.sleep(system.plan.safetyMs / 2);
@@ -117,29 +120,29 @@ export class InstancesRun {
 
   async #difference(): Promise<string | null> {
     const stage = this.#stage;
-    const all = await Promise.all(stage.living.map(async (world) => storedValues(await stage.clientIn(world))));
+    const all = await Promise.all(stage.living.map(async (world) => storedValues(await stage.clientIn(world), prefix)));
     if (new Set(all.map(valuesText)).size > 1) return `the regions store ${all.map(valuesText).join(' and ')}`;
     const contradiction = stage.ledger.contradiction(all[0] as Values);
     if (contradiction !== null) return contradiction;
-    for (const instance of this.#instances) {
-      const [runs, stored] = [instance.values ?? new Map<string, string>(), instance.viewOf(all[0] as Values)];
+    for (const host of this.#hosts) {
+      const [runs, stored] = [host.values ?? new Map<string, string>(), host.viewOf(all[0] as Values)];
       const names = [...new Set([...runs.keys(), ...stored.keys()])].filter(
         (name) => runs.get(name) !== stored.get(name),
       );
       const show = (values: Values): string =>
         names.map((name) => `${name}=${values.get(name) ?? 'missing'}`).join(' ');
-      if (names.length > 0) return `${instance.shape.name} runs ${show(runs)}, but the store has ${show(stored)}`;
+      if (names.length > 0) return `${host.shape.name} runs ${show(runs)}, but the store has ${show(stored)}`;
     }
     return null;
   }
 
   /** Checks that, in a cluster that stays empty, each instance that keeps its values reports `behind`. */
   async #requireReports(sinceMs: number): Promise<void> {
-    const isSilent = ({ values, behindMs }: Instance): boolean => (values?.size ?? 0) > 0 && behindMs < sinceMs;
+    const isSilent = ({ values, behindMs }: Host): boolean => (values?.size ?? 0) > 0 && behindMs < sinceMs;
     // An instance adopts the state of a replaced cluster only after several seconds without changes.
     await this.#stage.sleep(6_000);
-    await this.#stage.until(() => !this.#instances.some(isSilent), convergeMsMax);
-    for (const { shape } of this.#instances.filter(isSilent))
+    await this.#stage.until(() => !this.#hosts.some(isSilent), convergeMsMax);
+    for (const { shape } of this.#hosts.filter(isSilent))
       this.#stage.violate(
         'diverged',
         `${shape.name} runs values that the empty cluster lacks, and does not report 'behind'`,
@@ -169,11 +172,11 @@ export class InstancesRun {
     await stage.sleep(randomInt(random, 0, 40));
     trace.line(`fault partition ${silenced} of ${world.region} has no quorum`);
     world.network.silencedPartition = silenced;
-    const local = this.#instances.filter(({ region, shape }) => region === world.region && shape.home === world);
+    const local = this.#hosts.filter(({ region, shape }) => region === world.region && shape.home === world);
     // After two seconds, the nodes mark their watches `behind`.
     await stage.sleep(randomInt(random, 0, 5_000));
     await stage.store(world, changesOf('free', working.slice(-2)));
-    const lacksIt = ({ values }: Instance): boolean => ![...(values?.values() ?? [])].includes('free');
+    const lacksIt = ({ values }: Host): boolean => ![...(values?.values() ?? [])].includes('free');
     await stage.until(() => !local.some(lacksIt), deliveryMsMax);
     for (const { shape } of local.filter(lacksIt))
       stage.violate(

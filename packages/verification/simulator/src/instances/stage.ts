@@ -1,21 +1,20 @@
 import type { SeededRandom } from '@skerry/base';
-import type { Client, TxnResponse } from '@skerry/client';
+import type { Client } from '@skerry/client';
+import { Fleet } from '../fleet/fleet.ts';
+import { commit, type Changes, type Values } from '../fleet/values.ts';
 import type { InstancesPlan } from '../plan-regions.ts';
-import { prefix, type Values } from '../rollouts/values.ts';
-import { Fleet } from '../rollouts/fleet.ts';
 import type { System } from '../system.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
 import type { World } from '../world.ts';
 import { candidateMark } from './checker.ts';
-import { describeWrite, Ledger, type Changes, type Write } from './ledger.ts';
+import { describeWrite, Ledger, type Write } from './ledger.ts';
 
+export const prefix = 'conf/';
 const pollMs = 50;
 
 /** The state that the writers, instances and faults of one run share. */
 export class Stage {
   readonly system: System;
   readonly plan: InstancesPlan;
-  readonly listeners: ClientListeners;
   readonly fleet: Fleet;
   readonly ledger: Ledger = new Ledger();
   /** The values of the rollouts whose promotion was sent. */
@@ -28,16 +27,14 @@ export class Stage {
   constructor(system: System, plan: InstancesPlan, random: SeededRandom) {
     this.system = system;
     this.plan = plan;
-    this.listeners = new ClientListeners(system);
-    this.fleet = new Fleet(system, this.listeners);
+    this.fleet = new Fleet(system);
     this.living = system.worlds;
     this.#random = random;
   }
 
-  /** Reports a violation of I24. It also writes it to the trace, where it appears after its cause. */
+  /** Reports a violation of I24. */
   violate(kind: string, message: string): void {
-    this.system.trace.line(`violation I24 ${kind}: ${message}`);
-    this.fleet.checker.violate('I24', `${kind}: ${message}`);
+    this.fleet.violate('I24', `${kind}: ${message}`);
   }
 
   /** True if one of the values comes from a rollout whose promotion was not sent. */
@@ -86,21 +83,10 @@ export class Stage {
   async store(world: World, changes: Changes): Promise<boolean> {
     const db = await this.clientIn(world);
     const write = this.record(world, changes);
-    const outcome = await commit(db, changes);
+    const outcome = await commit(db, prefix, changes);
     this.system.trace.line(`writer learns that write ${write.number} is ${outcome}`);
     write.isAcknowledged = outcome === 'applied';
     if (outcome === 'notApplied') this.ledger.withdraw(write);
     return outcome !== 'undecided';
   }
-}
-
-/** Writes the changes without entering them in the ledger. */
-export async function commit(db: Client, changes: Changes): Promise<TxnResponse['outcome']> {
-  const then = [...changes].map(([key, value]) =>
-    value === null ? { delete: prefix + key } : { set: prefix + key, value },
-  );
-  const [only] = then;
-  if (only === undefined || then.length > 1) return (await db.txn({ then })).outcome;
-  const { outcome } = await (only.set === undefined ? db.delete(only.delete) : db.set(only.set, only.value));
-  return outcome ?? 'undecided';
 }

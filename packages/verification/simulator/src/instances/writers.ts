@@ -1,12 +1,12 @@
 import { hashText, randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
 import type { Client, RegionCount } from '@skerry/client';
 import { abortRollout, plan, promoteRollout, rolloutStatus, runRollout, startRollout } from '@skerry/delivery';
-import { prefix } from '../rollouts/values.ts';
-import { tapped, validateNothing } from '../rollouts/fleet.ts';
+import { tapped, validateNothing } from '../fleet/fleet.ts';
+import type { Changes } from '../fleet/values.ts';
 import type { World } from '../world.ts';
 import { candidateMark } from './checker.ts';
-import type { Changes, Write } from './ledger.ts';
-import type { Stage } from './stage.ts';
+import type { Write } from './ledger.ts';
+import { prefix, type Stage } from './stage.ts';
 
 /** Rollouts change these keys. They are never deleted, so the prefix is empty only in a replaced cluster. */
 const rolloutKeys = ['default/mode', 'default/level'];

@@ -1,9 +1,9 @@
 import type { Txn } from '@skerry/client';
 import type { TargetResult } from '@skerry/delivery';
-import { parseRecordKey, rolloutKeys, type CurrentRollout, type RolloutStart } from '@skerry/delivery-records';
-import { stateOf, type RegionState } from '../rollouts/command.ts';
-import type { Fleet } from '../rollouts/fleet.ts';
-import { textOf, valuesText, type Changes } from '../rollouts/values.ts';
+import { parseRecordKey, rolloutKeys, type RolloutStart } from '@skerry/delivery-records';
+import type { Fleet } from '../fleet/fleet.ts';
+import { openRollout, stateOf, type RegionState } from '../fleet/region-state.ts';
+import { below, textOf, valuesText, type Changes } from '../fleet/values.ts';
 import type { TargetShape } from './history.ts';
 import type { Job } from './job.ts';
 import type { Service } from './service.ts';
@@ -73,25 +73,24 @@ export class RepositoryChecker {
     });
     return (isRefused) => {
       if (isRefused) forgetAbort();
-      else for (const problem of problems) this.#fleet.checker.violate('I30', problem);
+      else for (const problem of problems) this.#fleet.violate('I30', problem);
     };
   }
 
   /** Checks the results of a pipeline that has ended. */
   ended(job: Job, results: readonly TargetResult[]): void {
-    const { checker } = this.#fleet;
     const after = stateOf(job.shape.world);
     for (const [at, { prefix, state, reason }] of results.entries()) {
       const earlier = results.slice(0, at).find((one) => !isDone(one));
       if (earlier !== undefined && state !== 'skipped' && state !== 'not-started')
-        checker.violate('order', `${job.name} ran ${prefix}, although ${earlier.prefix} ended as ${earlier.state}`);
+        this.#fleet.violate('order', `${job.name} ran ${prefix}, although ${earlier.prefix} ended as ${earlier.state}`);
       const id = openRollout(job.before, prefix);
       const startedBy = this.attempts.get(id ?? '')?.commits[0] ?? Infinity;
       const hasFiles = (one: RegionState): boolean =>
         valuesText(below(prefix, one)) === valuesText(job.shape.revision.files);
       const isRevert = startedBy < job.shape.revision.number && hasFiles(job.before) && hasFiles(after);
       if (isRevert && (state === 'unchanged' || reason === 'open') && openRollout(after, prefix) === id)
-        checker.violate('I30', `${job.name} left the rollout ${id} open, whose change its commit reverts`);
+        this.#fleet.violate('I30', `${job.name} left the rollout ${id} open, whose change its commit reverts`);
     }
   }
 
@@ -180,19 +179,6 @@ export class RepositoryChecker {
 function foreignValue(changes: Changes, { shape: { revision } }: Job): string | null {
   const [path] = [...changes].find(([name, value]) => value !== (revision.files.get(name) ?? null)) ?? [];
   return path === undefined ? null : `its commit has ${revision.files.get(path) ?? 'no file'} for ${path}`;
-}
-
-/** The entries under a prefix, by the rest of their keys. */
-export function below<Value>(prefix: string, entries: ReadonlyMap<string, Value>): ReadonlyMap<string, Value> {
-  return new Map(
-    [...entries].flatMap(([key, value]) => (key.startsWith(prefix) ? [[key.slice(prefix.length), value]] : [])),
-  );
-}
-
-export function openRollout(state: RegionState, prefix: string): string | null {
-  const keys = rolloutKeys(prefix);
-  const { id = '' } = JSON.parse(state.get(keys.current) ?? '{}') as Partial<CurrentRollout>;
-  return state.has(keys.start(id)) && !state.has(keys.abort(id)) && !state.has(keys.promotion(id)) ? id : null;
 }
 
 /** True if the target has the files of the commit. */

@@ -1,6 +1,5 @@
-import { utf8Encode } from '@skerry/base';
 import type { Commit, Repository, RepositoryPlanOptions, RolloutChoices, Target } from '@skerry/delivery';
-import type { Values } from '../rollouts/values.ts';
+import { filesOf, type Values } from '../fleet/values.ts';
 
 /**
  * What a commit does.
@@ -80,7 +79,7 @@ export function repositoryOf({ files }: Revision, shapes: readonly TargetShape[]
     entry,
     rollout,
     variables: { service: 'shop' },
-    files: new Map([...files].map(([path, text]) => [path, utf8Encode(text)])),
+    files: filesOf(files),
     sources: new Map([...files.keys()].map((path) => [path, `shop/${path}`])),
     directories: ['shop/'],
     prune: true,

@@ -1,11 +1,11 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { abortRollout, promoteRollout, type TargetResult } from '@skerry/delivery';
-import { stateOf } from '../rollouts/command.ts';
-import { tapped, validateNothing, type Fleet } from '../rollouts/fleet.ts';
+import { tapped, validateNothing, type Fleet } from '../fleet/fleet.ts';
+import { openRollout, stateOf } from '../fleet/region-state.ts';
 import type { SometimesName } from '../sometimes.ts';
 import type { World } from '../world.ts';
-import { openRollout, RepositoryChecker } from './checker.ts';
+import { RepositoryChecker } from './checker.ts';
 import type { TargetShape } from './history.ts';
 import { commandOptions, Job, observedTxn, type JobShape } from './job.ts';
 import type { Service } from './service.ts';

@@ -1,16 +1,16 @@
 import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { TargetResult } from '@skerry/delivery';
 import { reportLeaseMs } from '@skerry/delivery-records';
+import { Fleet } from '../fleet/fleet.ts';
+import { openRollout, stateOf } from '../fleet/region-state.ts';
+import { below, valuesText, type Values } from '../fleet/values.ts';
 import type { Links } from '../links.ts';
 import type { FleetDisturbance, RepositoriesPlan } from '../plan-regions.ts';
-import { stateOf } from '../rollouts/command.ts';
-import { Fleet } from '../rollouts/fleet.ts';
-import { valuesText, type Values } from '../rollouts/values.ts';
 import { startUnderFaults } from '../start-under-faults.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
-import { below, isDone, openRollout } from './checker.ts';
+import { isDone } from './checker.ts';
 import { History, type CommitKind, type Revision, type TargetShape } from './history.ts';
 import { Pipelines } from './pipelines.ts';
 import { Service } from './service.ts';
@@ -58,16 +58,16 @@ export class RepositoriesRun {
     ]);
     const web = { prefix: production, layer: 'web', world: home } as const;
     const services = (this.#services = [
-      { ...web, name: 'web-1' },
-      { ...web, name: 'web-2', world: plan.isFleetSpread ? first : home },
+      { ...web, name: 'shop-1' },
+      { ...web, name: 'shop-2', world: plan.isFleetSpread ? first : home },
       ...(plan.hasWorker ? [{ ...web, name: 'worker', layer: 'worker', world: first } as const] : []),
-      ...(plan.hasStaging ? [{ ...web, name: 'web-staging', prefix: staging.prefix, world: first }] : []),
+      ...(plan.hasStaging ? [{ ...web, name: 'shop-staging', prefix: staging.prefix, world: first }] : []),
     ].map((shape) => new Service(fleet, shape, random.fork())));
     this.#pipelines = new Pipelines(fleet, { targets, services }, random.fork());
   }
 
   get violations(): RunViolation[] {
-    return this.#fleet.checker.violations;
+    return this.#fleet.violations;
   }
 
   get callCount(): number {
@@ -200,7 +200,7 @@ export class RepositoriesRun {
 
   async #requireSuccess(world: World): Promise<void> {
     const problem = problemOf(await this.#applyHead(world));
-    if (problem !== null) this.#fleet.checker.violate('liveness', `an undisturbed pipeline failed: ${problem}`);
+    if (problem !== null) this.#fleet.violate('liveness', `an undisturbed pipeline failed: ${problem}`);
     await this.#fleet.until(() => this.#difference() === null);
   }
 
@@ -221,7 +221,7 @@ export class RepositoriesRun {
       problem = problemOf(results) ?? this.#difference();
       if (problem === null) return;
     }
-    fleet.checker.violate('convergence', `after ${finalAttemptsMax} good commits, ${problem}`);
+    fleet.violate('convergence', `after ${finalAttemptsMax} good commits, ${problem}`);
   }
 
   #difference(): string | null {

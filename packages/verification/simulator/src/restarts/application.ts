@@ -1,4 +1,4 @@
-import type { Values } from '../rollouts/values.ts';
+import type { Values } from '../fleet/values.ts';
 
 /** The options of all agents, in milliseconds. */
 export const agentTiming = { healthIntervalMs: 200, startTimeoutMs: 1_500, minHealthyMs: 800 } as const;

@@ -1,6 +1,6 @@
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
-import type { Agent } from './agent.ts';
+import type { Server } from './server.ts';
 
 /** How long a link can fail before a region may count the other one as unreachable. */
 const brokenMsMax = 8_000;
@@ -29,7 +29,7 @@ export class Contacts {
   readonly #system: System;
   /** How long an agent can be without a quorum before it may lose its patience, or a lease. */
   readonly #offlineMsMax: number;
-  readonly #offline = new Map<Agent, Streak>();
+  readonly #offline = new Map<Server, Streak>();
   /** By the names of both agents. */
   readonly #apart = new Map<string, Streak>();
 
@@ -38,43 +38,43 @@ export class Contacts {
     this.#offlineMsMax = patienceMs - 500;
   }
 
-  sample(agents: readonly Agent[]): void {
+  sample(servers: readonly Server[]): void {
     const { worlds, queue, links } = this.#system;
     const unsteady = new Set<string>(worlds.filter((world) => !isSteady(world)).map(({ region }) => region));
     const down = new Set(worlds.flatMap(unreachableFrom));
-    const worldOf = (agent: Agent): World => worlds.find(({ region }) => region === agent.region) as World;
-    for (const agent of agents) {
-      streakOf(this.#offline, agent).sample(
-        !agent.isConnected || unsteady.has(agent.region),
+    const worldOf = (server: Server): World => worlds.find(({ region }) => region === server.region) as World;
+    for (const server of servers) {
+      streakOf(this.#offline, server).sample(
+        !server.isConnected || unsteady.has(server.region),
         queue.nowMs,
         this.#offlineMsMax,
       );
-      for (const other of agents) {
-        const [from, to] = [worldOf(agent).region, worldOf(other).region];
+      for (const other of servers) {
+        const [from, to] = [worldOf(server).region, worldOf(other).region];
         const isDown = down.has(`${from}|${to}`) || down.has(`${to}|${from}`);
         const isBroken = from !== to && (links?.isPrompt(from, to) !== true || unsteady.has(from) || unsteady.has(to));
-        streakOf(this.#apart, pairOf(agent, other)).sample(isDown || isBroken, queue.nowMs, isDown ? 0 : brokenMsMax);
+        streakOf(this.#apart, pairOf(server, other)).sample(isDown || isBroken, queue.nowMs, isDown ? 0 : brokenMsMax);
       }
     }
   }
 
   /** True if the agent was without a quorum for long, at some time since `sinceMs`. */
-  wasLost(agent: Agent, sinceMs: number): boolean {
-    return streakOf(this.#offline, agent).matteredMs >= sinceMs;
+  wasLost(server: Server, sinceMs: number): boolean {
+    return streakOf(this.#offline, server).matteredMs >= sinceMs;
   }
 
   /** True if the agent was without a quorum, however briefly, at some time since `sinceMs`. */
-  wasOffline(agent: Agent, sinceMs: number): boolean {
-    return streakOf(this.#offline, agent).heldMs >= sinceMs;
+  wasOffline(server: Server, sinceMs: number): boolean {
+    return streakOf(this.#offline, server).heldMs >= sinceMs;
   }
 
   /** True if the regions of the agents could not reach each other at some time since `sinceMs`. */
-  wereApart(one: Agent, other: Agent, sinceMs: number): boolean {
+  wereApart(one: Server, other: Server, sinceMs: number): boolean {
     return streakOf(this.#apart, pairOf(one, other)).matteredMs >= sinceMs;
   }
 }
 
-function pairOf(one: Agent, other: Agent): string {
+function pairOf(one: Server, other: Server): string {
   return `${one.host.name}|${other.host.name}`;
 }
 

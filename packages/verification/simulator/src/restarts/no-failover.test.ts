@@ -1,6 +1,6 @@
 import { followPrefix } from '@skerry/config';
 import { expect, it } from 'vitest';
-import { textOf } from '../rollouts/values.ts';
+import { textOf } from '../fleet/values.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
 it('an instance without failover takes a slot once its region is back, although its client is still connected to another one', async () => {

@@ -1,4 +1,4 @@
-import { randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
+import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import {
   abortRollout,
@@ -12,13 +12,13 @@ import {
   type RolloutOutcome,
   type Stage,
 } from '@skerry/delivery';
-import { commit } from '../instances/stage.ts';
+import { tapped, validateNothing, type Fleet } from '../fleet/fleet.ts';
+import { commit, filesOf, storedValues, valuesText, type Values } from '../fleet/values.ts';
 import type { RestartChange } from '../plan-restarts.ts';
-import { tapped, validateNothing, type Fleet } from '../rollouts/fleet.ts';
-import { prefix, storedValues, valuesText, type Values } from '../rollouts/values.ts';
 import { startWallMs } from '../wall-clock.ts';
 import type { Quality } from './application.ts';
 import type { RestartChecker } from './checker.ts';
+import { prefix } from './server.ts';
 import type { Supervisor } from './supervisor.ts';
 
 const badQualities = ['hang', 'crash', 'flaky'] as const;
@@ -79,7 +79,7 @@ export class Operator {
     try {
       await this.#roll(db, change);
     } catch (error) {
-      if (this.#parts.isCalm) fleet.checker.violate('liveness', `the change ${change} fails: ${String(error)}`);
+      if (this.#parts.isCalm) fleet.violate('liveness', `the change ${change} fails: ${String(error)}`);
       throw error;
     } finally {
       await fleet.attempt(abortRollout(db, prefix, this.#options));
@@ -98,7 +98,7 @@ export class Operator {
     const values = new Map(Object.entries({ app, secret: String(supervisor.secretMin) }));
     if (badQualities.some((bad) => bad === quality)) checker.changing(app);
     fleet.system.trace.line(`operator writes ${valuesText(values)}`);
-    await commit(db, values);
+    await commit(db, prefix, values);
   }
 
   async #revoke(db: Client): Promise<void> {
@@ -107,9 +107,9 @@ export class Operator {
     await fleet.sleep(fixMsMax);
     await this.#write(db, 'good');
     await fleet.sleep(fixMsMax);
-    const late = supervisor.agents.find(({ application }) => application?.values.get('secret') !== secret);
+    const late = supervisor.servers.find(({ application }) => application?.values.get('secret') !== secret);
     if (late === undefined) fleet.system.sometimes.saw('fix reached a fleet that was down');
-    else if (isCalm) fleet.checker.violate('liveness', `${late.host.name} is down, and waits with the fix`);
+    else if (isCalm) fleet.violate('liveness', `${late.host.name} is down, and waits with the fix`);
   }
 
   async #roll(db: Client, change: RestartChange): Promise<void> {
@@ -120,7 +120,7 @@ export class Operator {
     const hasGate = change === 'gatedRollout';
     const stages = hasGate ? [all] : randomPick<Stage[]>(random, [[one], [all], [one, all]]);
     const settings = { ...stageTiming, stages, tolerate: { count: 0 }, hasGate, hold: false };
-    const planned = await planOf(db, new Map([...(await storedValues(db)), ['app', app]]));
+    const planned = await planOf(db, new Map([...(await storedValues(db, prefix)), ['app', app]]));
     checker.candidate = app;
     const id = await startRollout(db, planned, { ...this.#options, settings, drift: 'overwrite', abortOpen: true });
     trace.line(`operator rolls out ${app} as ${id} in ${JSON.stringify(stages)}`);
@@ -149,22 +149,22 @@ export class Operator {
     fleet.system.trace.line(`operator: ${ending} ${JSON.stringify({ returned, returning, stuck, unknown })}`);
     if (state === 'promoted') fleet.system.sometimes.saw('restarting instances promoted');
     if (returning.length > 0) fleet.system.sometimes.saw('instance reported as returning');
-    if (change === 'badRollout' && state === 'promoted') fleet.checker.violate('I23', ending);
+    if (change === 'badRollout' && state === 'promoted') fleet.violate('I23', ending);
     const runsCandidate = (name: string): boolean =>
-      supervisor.agents.some(({ host, application }) => host.name === name && application?.values.get('app') === app);
+      supervisor.servers.some(({ host, application }) => host.name === name && application?.values.get('app') === app);
     if (state === 'aborted' && returned.some(runsCandidate))
-      fleet.checker.violate('outcome', `${returned.find(runsCandidate)} is reported as back, but runs ${app}`);
+      fleet.violate('outcome', `${returned.find(runsCandidate)} is reported as back, but runs ${app}`);
     if (!isCalm) return;
     const expected = change === 'badRollout' ? 'instance-failed' : change === 'gatedRollout' ? 'gate-failed' : 'passed';
-    if (reason !== expected) fleet.checker.violate('liveness', ending);
+    if (reason !== expected) fleet.violate('liveness', ending);
     // An instance without a budget has no good version to return to if the stored one is bad.
     const hasBudget = (name: string): boolean =>
-      supervisor.agents.some(({ host }) => host.name === name && host.maxUnavailable !== null);
+      supervisor.servers.some(({ host }) => host.name === name && host.maxUnavailable !== null);
     const lost = [...stuck.map(({ name }) => name), ...unknown].find(hasBudget);
-    if (lost !== undefined) fleet.checker.violate('outcome', `${lost} is reported as neither back nor returning`);
+    if (lost !== undefined) fleet.violate('outcome', `${lost} is reported as neither back nor returning`);
   }
 }
 
 function planOf(db: Client, values: Values): Promise<Plan> {
-  return plan(db, new Map([...values].map(([name, text]) => [name, utf8Encode(text)])), { prefix });
+  return plan(db, filesOf(values), { prefix });
 }

@@ -1,15 +1,15 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { backlogText, rolloutStatus } from '@skerry/delivery';
+import { Fleet } from '../fleet/fleet.ts';
+import { valuesText } from '../fleet/values.ts';
 import type { RestartChange, RestartsPlan } from '../plan-restarts.ts';
-import { Fleet } from '../rollouts/fleet.ts';
-import { prefix, valuesText } from '../rollouts/values.ts';
 import { startUnderFaults } from '../start-under-faults.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
 import type { RunViolation } from '../violation.ts';
 import { RestartChecker, storedText } from './checker.ts';
 import { Operator } from './operator.ts';
+import { prefix } from './server.ts';
 import { Supervisor } from './supervisor.ts';
 
 const sampleEveryMs = 200;
@@ -29,17 +29,16 @@ export class RestartsRun {
   readonly #operator: Operator;
 
   constructor(system: System, plan: RestartsPlan, random: SeededRandom) {
-    const listeners = new ClientListeners(system);
-    const fleet = (this.#fleet = new Fleet(system, listeners));
+    const fleet = (this.#fleet = new Fleet(system));
     const checker = (this.#checker = new RestartChecker(fleet, plan.patienceMs));
-    const supervisor = (this.#supervisor = new Supervisor({ fleet, listeners, checker, plan }, random.fork()));
+    const supervisor = (this.#supervisor = new Supervisor({ fleet, checker, plan }, random.fork()));
     this.#operator = new Operator({ fleet, checker, supervisor, isCalm: plan.isCalm }, random.fork());
     this.#plan = plan;
     this.#random = random;
   }
 
   get violations(): RunViolation[] {
-    return this.#fleet.checker.violations;
+    return this.#fleet.violations;
   }
 
   get callCount(): number {
@@ -49,8 +48,8 @@ export class RestartsRun {
   async run(): Promise<void> {
     const [fleet, supervisor] = [this.#fleet, this.#supervisor];
     const heal = startUnderFaults(fleet.system, this.#random);
-    this.#repeat(sampleEveryMs, () => this.#checker.contacts.sample(supervisor.agents));
-    this.#repeat(reasonsEveryMs, () => this.#checker.requireReasons(supervisor.agents));
+    this.#repeat(sampleEveryMs, () => this.#checker.contacts.sample(supervisor.servers));
+    this.#repeat(reasonsEveryMs, () => this.#checker.requireReasons(supervisor.servers));
     await fleet.complete('the changes', async () => {
       await fleet.until(() => fleet.system.machines.every(isFinalized), Infinity);
       await this.#operator.fill();
@@ -107,20 +106,20 @@ export class RestartsRun {
     for (; ; await fleet.sleep(500)) {
       const { backlog } = await rolloutStatus(db, prefix);
       const named = backlog.groups.find(({ reason }) => reason === 'failure')?.names ?? [];
-      const serving = this.#supervisor.agents.filter(({ application }) =>
+      const serving = this.#supervisor.servers.filter(({ application }) =>
         application?.hasStarted(fleet.system.queue.nowMs),
       );
       const unnamed = serving.find(({ host }) => !named.includes(host.name));
       if (unnamed === undefined) return fleet.system.sometimes.saw('bad write held back');
       if (fleet.system.queue.nowMs > endMs)
-        return fleet.checker.violate('I32', `${unnamed.host.name} is not shown as held back: ${backlogText(backlog)}`);
+        return fleet.violate('I32', `${unnamed.host.name} is not shown as held back: ${backlogText(backlog)}`);
     }
   }
 
   async #converge(): Promise<void> {
     await this.#fleet.until(() => this.#difference() === null, this.#fleetMsMax);
     const difference = this.#difference();
-    if (difference !== null) this.#fleet.checker.violate('convergence', difference);
+    if (difference !== null) this.#fleet.violate('convergence', difference);
   }
 
   /** How long a good change may take to reach all instances once the faults have ended. */
@@ -131,18 +130,18 @@ export class RestartsRun {
 
   /** Null if every application has started on the values that all regions store, and no agent waits or holds a slot. */
   #difference(): string | null {
-    const { agents } = this.#supervisor;
+    const { servers } = this.#supervisor;
     const { worlds, queue } = this.#fleet.system;
-    if (agents.length < this.#plan.instances.length) return 'an agent keeps exiting';
-    const describe = ({ host, application, status }: (typeof agents)[number]): string =>
+    if (servers.length < this.#plan.instances.length) return 'an agent keeps exiting';
+    const describe = ({ host, application, status }: (typeof servers)[number]): string =>
       `${host.name} runs ${valuesText(application?.values ?? new Map())}, and reports ${JSON.stringify(status)}`;
-    const busy = agents.find(
-      (agent) =>
-        !agent.application?.hasStarted(queue.nowMs) || agent.status.state !== 'healthy' || agent.status.hasSlot,
+    const busy = servers.find(
+      (server) =>
+        !server.application?.hasStarted(queue.nowMs) || server.status.state !== 'healthy' || server.status.hasSlot,
     );
     if (busy !== undefined) return describe(busy);
     for (const stored of worlds.map(storedText)) {
-      const late = agents.find(({ application }) => valuesText(application?.values ?? new Map()) !== stored);
+      const late = servers.find(({ application }) => valuesText(application?.values ?? new Map()) !== stored);
       if (late !== undefined) return `${describe(late)}, but the store has ${stored}`;
     }
     return null;

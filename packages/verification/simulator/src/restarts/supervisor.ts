@@ -1,15 +1,13 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { reportLeaseMs } from '@skerry/delivery-records';
+import type { Fleet } from '../fleet/fleet.ts';
 import type { RestartDisturbance, RestartsPlan } from '../plan-restarts.ts';
-import type { Fleet } from '../rollouts/fleet.ts';
-import type { ClientListeners } from '../users/client-listeners.ts';
 import type { World } from '../world.ts';
-import { Agent, type Host, type Site } from './agent.ts';
 import type { RestartChecker } from './checker.ts';
+import { Server, type Host, type Site } from './server.ts';
 
 interface Parts {
   readonly fleet: Fleet;
-  readonly listeners: ClientListeners;
   readonly checker: RestartChecker;
   readonly plan: RestartsPlan;
 }
@@ -23,37 +21,36 @@ export class Supervisor {
   readonly #parts: Parts;
   readonly #random: SeededRandom;
   readonly #site: Site;
-  readonly #agents = new Map<Host, Agent>();
+  readonly #servers = new Map<Host, Server>();
   /** The disturbance that the next restart triggers. */
   #armed: RestartDisturbance | null = null;
 
   constructor(parts: Parts, random: SeededRandom) {
-    const { fleet, listeners, checker, plan } = parts;
+    const { fleet, checker, plan } = parts;
     this.#parts = parts;
     this.#random = random;
     this.#site = {
       fleet,
-      listeners,
       patienceMs: plan.patienceMs,
       secretMin: () => this.secretMin,
-      onSwitch: (agent, next) => {
-        checker.switching(agent, next);
-        if (checker.isRestarting(agent)) this.#trigger(agent);
+      onSwitch: (server, next) => {
+        checker.switching(server, next);
+        if (checker.isRestarting(server)) this.#trigger(server);
       },
-      onExit: (agent) => this.#track(this.#replace(agent, 'stop')),
+      onExit: (server) => this.#track(this.#replace(server, 'stop')),
     };
   }
 
   /** The agents that are running. */
-  get agents(): Agent[] {
-    return [...this.#agents.values()].filter(({ isGone }) => !isGone);
+  get servers(): Server[] {
+    return [...this.#servers.values()].filter(({ isGone }) => !isGone);
   }
 
   start(): void {
     const { fleet, plan } = this.#parts;
     for (const [index, shape] of plan.instances.entries()) {
       const world = fleet.system.worlds[shape.home] as World;
-      const host = { ...shape, name: `web-${index + 1}`, world, isPicky: index % 2 === 1, disk: null };
+      const host = { ...shape, name: `server-${index + 1}`, world, isPicky: index % 2 === 1, disk: { saved: null } };
       fleet.system.trace.line(`${host.name} lives in ${world.region}: ${JSON.stringify(shape)}`);
       this.#launch(host);
     }
@@ -65,14 +62,14 @@ export class Supervisor {
   }
 
   #launch(host: Host): void {
-    this.#agents.set(host, new Agent(this.#site, host, this.#random.fork()));
+    this.#servers.set(host, new Server(this.#site, host, this.#random.fork()));
   }
 
-  #trigger(restarting: Agent): void {
+  #trigger(restarting: Server): void {
     const [kind, random] = [this.#armed, this.#random];
     if (kind === null || randomChance(random, 0.25)) return;
     this.#armed = null;
-    const victim = randomChance(random, 0.6) ? restarting : randomPick(random, this.agents);
+    const victim = randomChance(random, 0.6) ? restarting : randomPick(random, this.servers);
     const delayMs = randomInt(random, 0, randomPick(random, [50, 2_000]));
     this.#track(this.#parts.fleet.sleep(delayMs).then(() => this.#disturb(kind, victim)));
   }
@@ -88,38 +85,38 @@ export class Supervisor {
    * - `isolation`: the agent cannot reach any region.
    * - `partition`: the links of its region are cut. `outage`: the nodes of its region stop.
    */
-  async #disturb(kind: RestartDisturbance, agent: Agent): Promise<void> {
+  async #disturb(kind: RestartDisturbance, server: Server): Promise<void> {
     const [{ fleet, checker }, random] = [this.#parts, this.#random];
     const { trace, sometimes, links } = fleet.system;
-    const { name, world } = agent.host;
+    const { name, world } = server.host;
     const [shortMs, longMs] = [randomInt(random, 300, 3_000), reportLeaseMs + randomInt(random, 1_000, 5_000)];
     const forMs = kind === 'freeze' || (kind !== 'pause' && randomChance(random, 0.5)) ? longMs : shortMs;
-    if (agent.isGone) return;
+    if (server.isGone) return;
     trace.line(`fault ${kind} of ${name} in ${world.region} for ${forMs} ms`);
     if (kind === 'kill' || kind === 'stop') {
-      if (checker.isRestarting(agent))
+      if (checker.isRestarting(server))
         sometimes.saw(`agent ${kind === 'kill' ? 'killed' : 'stopped'} during a restart`);
-      if (randomChance(random, 0.2)) agent.host.disk = null;
-      return this.#replace(agent, kind, forMs);
+      if (randomChance(random, 0.2)) server.host.disk.saved = null;
+      return this.#replace(server, kind, forMs);
     }
     if (forMs === longMs && (kind === 'freeze' || kind === 'isolation')) sometimes.saw('agent lost its leases');
     const pairs = kind === 'partition' ? (links?.pairs ?? []).filter((pair) => pair.includes(world.region)) : [];
     const machines = kind === 'outage' ? [...world.machines.values()] : [];
-    if (kind === 'pause' || kind === 'freeze') agent.pause(forMs);
-    if (kind === 'isolation') agent.setIsolated(true);
+    if (kind === 'pause' || kind === 'freeze') server.instance.process.pause(forMs);
+    if (kind === 'isolation') server.instance.setUnreachable(fleet.system.worlds);
     for (const [from, to] of pairs) links?.cut(from, to);
     for (const machine of machines) if (machine.isUp) world.crash(machine, randomChance(random, 0.5));
     await fleet.sleep(forMs);
     trace.line(`fault ${kind} of ${name} ends`);
-    if (kind === 'isolation') agent.setIsolated(false);
+    if (kind === 'isolation') server.instance.setUnreachable([]);
     for (const [from, to] of pairs) links?.heal(from, to);
     for (const machine of machines) if (!machine.isUp) world.start(machine);
   }
 
-  async #replace(agent: Agent, how: 'kill' | 'stop', afterMs = 2_000): Promise<void> {
-    if (agent.isGone) return;
-    await agent[how]();
+  async #replace(server: Server, how: 'kill' | 'stop', afterMs = 2_000): Promise<void> {
+    if (server.isGone) return;
+    await server.end(how);
     await this.#parts.fleet.sleep(afterMs);
-    this.#launch(agent.host);
+    this.#launch(server.host);
   }
 }

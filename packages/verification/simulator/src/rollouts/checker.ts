@@ -6,39 +6,39 @@ import {
   type RolloutSelection,
   type RolloutStart,
 } from '@skerry/delivery-records';
+import type { Fleet } from '../fleet/fleet.ts';
+import { nameOf } from '../fleet/layers.ts';
+import type { Changes, Values } from '../fleet/values.ts';
 import type { System } from '../system.ts';
-import type { RunViolation } from '../violation.ts';
 import { tagOf } from './candidates.ts';
 import type { Command } from './command.ts';
 import { Evidence } from './evidence.ts';
-import { nameOf } from './layers.ts';
 import type { Life } from './life.ts';
-import { selectedLives, type Rollout } from './rollout.ts';
-import { prefix, type Changes, type Values } from './values.ts';
+import { prefix, selectedLives, type Rollout } from './rollout.ts';
 
 /**
  * Checks I22, I23 and I25 against the controllers' calls and the values that the instances ran, in true time. It does
  * not rely on the controllers' own decisions.
  */
 export class RolloutChecker {
-  readonly violations: RunViolation[] = [];
   readonly rollouts: Map<string, Rollout> = new Map();
   readonly registrations: Map<string, Life> = new Map();
   /** The stored values from which each candidate was planned, by its tag. */
   readonly planned: Map<string, Values> = new Map();
   /** True once a hotfix, a plain apply or an undo has been sent. */
   hasMeddled = false;
+  readonly #fleet: Fleet;
   readonly #system: System;
   /** Every value that was sent or proposed for a key, as `KEY=VALUE`. */
   readonly #written = new Set<string>();
 
-  constructor(system: System) {
-    this.#system = system;
+  constructor(fleet: Fleet) {
+    this.#fleet = fleet;
+    this.#system = fleet.system;
   }
 
   violate(invariant: string, message: string): void {
-    if (this.violations.length < 20)
-      this.violations.push({ invariant, message: `at ${Math.round(this.#system.queue.nowMs)} ms, ${message}` });
+    this.#fleet.violate(invariant, message);
   }
 
   /** Records values that may be written. Call it before they are sent. */

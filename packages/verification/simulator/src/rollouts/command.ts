@@ -1,20 +1,5 @@
-import { newestEntries } from '../placement.ts';
+import { stateOf, type RegionState } from '../fleet/region-state.ts';
 import type { World } from '../world.ts';
-import { prefix, textOf, type Values } from './values.ts';
-
-/** The keys of a region with their values, records included. */
-export type RegionState = ReadonlyMap<string, string>;
-
-/** Reads the state machines directly, without a call. The state is empty while the region is down. */
-export function stateOf(world: World): RegionState {
-  return new Map((newestEntries(world) ?? []).map(({ key, value }) => [key, textOf(value ?? '')]));
-}
-
-export function valuesIn(state: RegionState): Values {
-  return new Map(
-    [...state].flatMap(([key, value]) => (key.startsWith(prefix) ? [[key.slice(prefix.length), value]] : [])),
-  );
-}
 
 /** The untested keys and instances that the checker has found at a promotion. */
 export interface TrueGaps {

@@ -1,10 +1,11 @@
 import { rolloutKeys, type InstanceReport, type RolloutSelection } from '@skerry/delivery-records';
+import { keysInEffect } from '../fleet/layers.ts';
+import { stateOf, type RegionState } from '../fleet/region-state.ts';
+import { below } from '../fleet/values.ts';
 import type { System } from '../system.ts';
-import { stateOf, valuesIn, type Command, type RegionState, type TrueGaps } from './command.ts';
-import { keysInEffect } from './layers.ts';
+import type { Command, TrueGaps } from './command.ts';
 import type { Life } from './life.ts';
-import { keys, selectedLives, type Registrations, type Rollout } from './rollout.ts';
-import { prefix } from './values.ts';
+import { keys, prefix, selectedLives, type Registrations, type Rollout } from './rollout.ts';
 
 interface EvidenceOptions {
   readonly system: System;
@@ -135,7 +136,7 @@ export class Evidence {
     const states = [...command.statesFor(keys.report('')).slice(-2), now, ...serving.map(stateOf)];
     const effects = states
       .filter(({ size }) => size > 0)
-      .map((state) => keysInEffect(life.directories, valuesIn(state), changes));
+      .map((state) => keysInEffect(life.directories, below(prefix, state), changes));
     return [...changes.keys()].filter((key) => effects.every((effect) => effect.includes(key)));
   }
 }

@@ -1,6 +1,6 @@
 import type { InstanceReport } from '@skerry/delivery-records';
-import { showsChange, type Candidate } from './layers.ts';
-import type { Values } from './values.ts';
+import { showsChange, type Candidate } from '../fleet/layers.ts';
+import type { Values } from '../fleet/values.ts';
 
 /** The number of consecutive failed checks that make an instance unhealthy. */
 export const healthMisses = 2;

@@ -1,7 +1,7 @@
+import { stateOf } from '../fleet/region-state.ts';
 import type { World } from '../world.ts';
-import { stateOf } from './command.ts';
-import type { Fleet } from './fleet.ts';
-import type { Instance } from './instance.ts';
+import type { Application } from './application.ts';
+import type { RolloutFleet } from './rollout-fleet.ts';
 import { keys, type Rollout } from './rollout.ts';
 
 const lookEveryMs = 50;
@@ -15,22 +15,22 @@ const registerMsMax = 3_000;
  * have had no fault.
  */
 export class Monitor {
-  readonly #fleet: Fleet;
-  readonly #instances: ReadonlySet<Instance>;
+  readonly #fleet: RolloutFleet;
+  readonly #applications: ReadonlySet<Application>;
   /** The time since which each required action has been outstanding, by its description. */
   #sinceMs = new Map<string, number>();
   readonly #counted = new Set<Rollout>();
 
-  constructor(fleet: Fleet, instances: ReadonlySet<Instance>) {
+  constructor(fleet: RolloutFleet, applications: ReadonlySet<Application>) {
     this.#fleet = fleet;
-    this.#instances = instances;
+    this.#applications = applications;
   }
 
   look(): void {
     const { checker, system } = this.#fleet;
     const { nowMs } = system.queue;
     const open = new Map<string, number>();
-    for (const { invariant, message, msMax } of [...this.#instances].flatMap((one) => this.#dutiesOf(one))) {
+    for (const { invariant, message, msMax } of [...this.#applications].flatMap((one) => this.#dutiesOf(one))) {
       const sinceMs = this.#sinceMs.get(message) ?? nowMs;
       if (nowMs - sinceMs <= msMax) open.set(message, sinceMs);
       else checker.violate(invariant, `${message} for ${msMax} ms`);
@@ -40,19 +40,19 @@ export class Monitor {
     system.queue.after(lookEveryMs, () => this.look());
   }
 
-  #dutiesOf(instance: Instance): { invariant: string; message: string; msMax: number }[] {
+  #dutiesOf(application: Application): { invariant: string; message: string; msMax: number }[] {
     const fleet = this.#fleet;
-    const { name, home, report } = instance.life;
-    const world = fleet.system.worlds.find(({ region }) => region === instance.caller?.db.connection?.region);
-    const isAwake = instance.isUp && instance.awakeMs < fleet.system.queue.nowMs;
+    const { name, home, report } = application.life;
+    const world = fleet.system.worlds.find(({ region }) => region === application.instance.region);
+    const isAwake = application.isUp && !application.instance.process.isPaused;
     if (world === undefined || report === null || !isAwake || !fleet.isSteady(world)) return [];
     if (world.region !== home && report.via !== world.region)
       return [
         { invariant: 'failover', message: `${name} has not registered through ${world.region}`, msMax: registerMsMax },
       ];
     return fleet.checker
-      .candidatesIn(instance.values)
-      .filter((rollout) => !instance.isWedged && hasFailure(world, rollout))
+      .candidatesIn(application.values)
+      .filter((rollout) => !application.isWedged && hasFailure(world, rollout))
       .map(({ tag }) => ({
         invariant: 'I23',
         message: `${name} has run ${tag} despite a stored failure`,
@@ -63,7 +63,7 @@ export class Monitor {
   /** Counts the failed rollouts that no controller has aborted, and that an instance has left without a failure of its own. */
   #count(): void {
     const { checker, system } = this.#fleet;
-    for (const { life } of this.#instances) {
+    for (const { life } of this.#applications) {
       const rollout = checker.rollouts.get(life.report?.declines ?? '');
       if (rollout === undefined || rollout.aborts > 0 || this.#counted.has(rollout)) continue;
       if (rollout.failed.size === 0 || rollout.failed.has(life.name)) continue;

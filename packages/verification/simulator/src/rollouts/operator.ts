@@ -1,15 +1,15 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client, Txn, TxnOptions } from '@skerry/client';
 import { planUndo, RolloutRefusal, undoRollout, type RolloutOutcome } from '@skerry/delivery';
-import type { CurrentRollout } from '@skerry/delivery-records';
+import { foreverMs, tapped, validateNothing, type Caller } from '../fleet/fleet.ts';
+import { openRollout, stateOf } from '../fleet/region-state.ts';
+import { textOf, valuesText } from '../fleet/values.ts';
 import type { World } from '../world.ts';
 import { drawKey } from './candidates.ts';
-import { stateOf } from './command.ts';
-import { foreverMs, tapped, validateNothing, type Caller, type ControllerRun, type Fleet } from './fleet.ts';
 import { checkCalm } from './outcomes.ts';
 import { Pipeline } from './pipeline.ts';
-import { keys, type Rollout } from './rollout.ts';
-import { prefix, textOf, valuesText } from './values.ts';
+import type { ControllerRun, RolloutFleet } from './rollout-fleet.ts';
+import { keys, prefix, type Rollout } from './rollout.ts';
 
 /** Operators act at multiples of this interval, so that operators in different regions often act simultaneously. */
 const slotMs = 500;
@@ -18,7 +18,7 @@ const actions = ['abort', 'abort', 'promote', 'force', 'hotfix', 'hotfix', 'dele
 /** Simulates the CI jobs and the human operators of one region. */
 export class Operator {
   readonly pipeline: Pipeline;
-  readonly #fleet: Fleet;
+  readonly #fleet: RolloutFleet;
   readonly #world: World;
   readonly #random: SeededRandom;
   /** One function for each running job, which crashes that job. */
@@ -26,7 +26,7 @@ export class Operator {
   /** The promoted rollouts after which this region has made a plain apply. */
   readonly #overtaken = new Set<string>();
 
-  constructor(fleet: Fleet, world: World, random: SeededRandom) {
+  constructor(fleet: RolloutFleet, world: World, random: SeededRandom) {
     this.pipeline = new Pipeline(fleet, world, random.fork());
     this.#fleet = fleet;
     this.#world = world;
@@ -74,7 +74,7 @@ export class Operator {
           error.reason === 'nobody-selected'
         )
           continue;
-        return fleet.checker.violate('liveness', `a good change is not promoted: ${String(error)}`);
+        return fleet.violate('liveness', `a good change is not promoted: ${String(error)}`);
       }
     }
   }
@@ -109,7 +109,9 @@ export class Operator {
     const cancelTimer = process.setTimer(randomInt(random, 1, 15_000), fail);
     this.#crashes.add(crash);
     try {
-      const id = randomChance(random, 0.4) ? (this.#openId() ?? (await pipeline.start(db))) : await pipeline.start(db);
+      const id = randomChance(random, 0.4)
+        ? (openRollout(stateOf(this.#world), prefix) ?? (await pipeline.start(db)))
+        : await pipeline.start(db);
       const onSelected = (): void => void (randomChance(random, 0.1) && fail());
       const outcome = await pipeline.resume(db, {
         id,
@@ -145,12 +147,6 @@ export class Operator {
     const value = `${pipeline.newTag('hotfix')}@${key}`;
     checker.mayWrite(new Map([[key, value]]));
     return db.set(prefix + key, value);
-  }
-
-  #openId(): string | undefined {
-    const state = stateOf(this.#world);
-    const { id = '' } = JSON.parse(state.get(keys.current) ?? '{}') as Partial<CurrentRollout>;
-    return state.has(keys.start(id)) && !state.has(keys.abort(id)) && !state.has(keys.promotion(id)) ? id : undefined;
   }
 
   /** The rollouts whose promotion is in this region, in the order of their starts. */

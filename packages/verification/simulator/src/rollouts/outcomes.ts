@@ -2,7 +2,7 @@ import type { RolloutOutcome, RolloutSummary } from '@skerry/delivery';
 import type { SometimesName } from '../sometimes.ts';
 import { tagOf } from './candidates.ts';
 import type { Command } from './command.ts';
-import type { Fleet } from './fleet.ts';
+import type { RolloutFleet } from './rollout-fleet.ts';
 import { selectedLives, type Rollout } from './rollout.ts';
 
 /* The coverage event for each reason that can end a rollout. */
@@ -19,7 +19,7 @@ const eventsByReason: Readonly<Partial<Record<NonNullable<RolloutOutcome['reason
 const heartbeatMsMax = 1_000;
 
 /** Checks and counts the outcome of a command. */
-export function checkOutcome(fleet: Fleet, outcome: RolloutOutcome, command: Command): void {
+export function checkOutcome(fleet: RolloutFleet, outcome: RolloutOutcome, command: Command): void {
   const { checker, system } = fleet;
   const { id, message, state, reason, abort, promotion } = outcome;
   const rollout = checker.rollouts.get(id) as Rollout;
@@ -32,7 +32,7 @@ export function checkOutcome(fleet: Fleet, outcome: RolloutOutcome, command: Com
   if (promotion !== null && command.gaps !== null) checkGaps(fleet, rollout, { outcome, command });
 }
 
-function checkReturned({ checker, system }: Fleet, rollout: Rollout, { returned, stuck }: RolloutOutcome): void {
+function checkReturned({ checker, system }: RolloutFleet, rollout: Rollout, { returned, stuck }: RolloutOutcome): void {
   if (stuck.length > 0) system.sometimes.saw('instance reported as stuck');
   if (rollout.promotions > 0) return;
   const selected = new Set(selectedLives(rollout, checker.registrations).map(({ name }) => name));
@@ -53,7 +53,7 @@ function checkReturned({ checker, system }: Fleet, rollout: Rollout, { returned,
 }
 
 function checkGaps(
-  { checker, system }: Fleet,
+  { checker, system }: RolloutFleet,
   rollout: Rollout,
   { outcome, command }: { readonly outcome: RolloutOutcome; readonly command: Command },
 ): void {
@@ -69,7 +69,7 @@ function checkGaps(
 }
 
 /** Checks the outcome of a rollout that an apply has aborted in order to proceed. */
-export function checkAborted(fleet: Fleet, outcome: RolloutSummary, command: Command): void {
+export function checkAborted(fleet: RolloutFleet, outcome: RolloutSummary, command: Command): void {
   const { checker, system } = fleet;
   system.trace.line(`an apply aborts ${outcome.message} (${outcome.reason})`);
   if (outcome.reason === 'instance-failed') system.sometimes.saw('apply aborted a failed rollout');
@@ -95,7 +95,7 @@ export function checkAborted(fleet: Fleet, outcome: RolloutSummary, command: Com
  * Checks the outcome of a calm run, in which only the limit on replacements may stop a rollout. Without stops or nested
  * instances, every key must also be tested.
  */
-export function checkCalm({ checker, system }: Fleet, outcome: RolloutOutcome): void {
+export function checkCalm({ checker, system }: RolloutFleet, outcome: RolloutOutcome): void {
   const { deployment, hasNestedInstance } = system.plan.rollouts ?? {};
   const { id, message, state, reason, abort, gaps } = outcome;
   const rollout = checker.rollouts.get(id) as Rollout;

@@ -1,4 +1,4 @@
-import { randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
+import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client, ListOptions, Txn, TxnOptions } from '@skerry/client';
 import {
   abortRollout,
@@ -16,20 +16,22 @@ import {
   type Stage,
 } from '@skerry/delivery';
 import { deliveryPrefix, parseRecordKey } from '@skerry/delivery-records';
+import { tapped, validateNothing } from '../fleet/fleet.ts';
+import { withChanges } from '../fleet/layers.ts';
+import { filesOf, storedValues, textOf, valuesText, type Values } from '../fleet/values.ts';
 import type { RolloutsPlan } from '../plan-regions.ts';
 import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';
 import { countChanges, drawChanges, drawFuseMs } from './candidates.ts';
 import { Command } from './command.ts';
-import { tapped, validateNothing, type ControllerRun, type Fleet } from './fleet.ts';
-import { withChanges } from './layers.ts';
 import { checkAborted, checkOutcome } from './outcomes.ts';
-import { prefix, storedValues, textOf, valuesText, type Values } from './values.ts';
+import type { ControllerRun, RolloutFleet } from './rollout-fleet.ts';
+import { prefix } from './rollout.ts';
 
 export interface ResumeOptions {
   readonly id: string;
   readonly signal?: AbortSignal;
-  /** Called with the controller's entry in {@link Fleet.controllers}, for a caller that crashes the process. */
+  /** Called with the controller's entry in {@link RolloutFleet.controllers}, for a caller that crashes the process. */
   readonly onRun?: (run: ControllerRun) => void;
   /** Called after each write that selects instances. */
   readonly onSelected?: () => void;
@@ -39,11 +41,11 @@ export interface ResumeOptions {
 export class Pipeline {
   readonly world: World;
   readonly options: RolloutOptions;
-  readonly #fleet: Fleet;
+  readonly #fleet: RolloutFleet;
   readonly #plan: RolloutsPlan;
   readonly #random: SeededRandom;
 
-  constructor(fleet: Fleet, world: World, random: SeededRandom) {
+  constructor(fleet: RolloutFleet, world: World, random: SeededRandom) {
     const {
       queue,
       plan: { rollouts },
@@ -72,7 +74,7 @@ export class Pipeline {
     const quality = randomPick(random, this.#plan.qualities);
     const isFatal = quality === 'crash' || quality === 'quit';
     const tag = this.newTag(isFatal ? `${quality}.${drawFuseMs(random, settings.bakeMs)}` : quality);
-    const stored = await storedValues(db);
+    const stored = await storedValues(db, prefix);
     const blindSpots = [...this.#fleet.stoppedRegions].map(({ region }) => `${region}/`);
     if (this.#plan.hasNestedInstance) blindSpots.push('jobs/');
     const changes = drawChanges(stored, { system, random, tag, blindSpots });
@@ -93,7 +95,7 @@ export class Pipeline {
   async apply(db: Client, { key, abortOpen }: { readonly key: string; readonly abortOpen: boolean }): Promise<boolean> {
     const { checker } = this.#fleet;
     const changes = new Map([[key, `${this.newTag('plain')}@${key}`]]);
-    const files = withChanges(await storedValues(db), changes);
+    const files = withChanges(await storedValues(db, prefix), changes);
     checker.hasMeddled = true;
     checker.mayWrite(files);
     const { tap, options } = this.#applying(db, abortOpen);
@@ -138,8 +140,7 @@ export class Pipeline {
   }
 
   #planOf(db: Client, files: Values): Promise<Plan> {
-    const bytes = new Map([...files].map(([name, text]) => [name, utf8Encode(text)]));
-    return plan(this.#tap(db, new Command(this.world)), bytes, { prefix, prune: true });
+    return plan(this.#tap(db, new Command(this.world)), filesOf(files), { prefix, prune: true });
   }
 
   /** The client and the options for a command that may abort the open rollout. */

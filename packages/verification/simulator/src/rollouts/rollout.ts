@@ -1,8 +1,8 @@
 import type { RolloutSettings } from '@skerry/delivery';
 import { rolloutKeys, type RolloutKeys } from '@skerry/delivery-records';
 import type { Life, Trial } from './life.ts';
-import { prefix } from './values.ts';
 
+export const prefix = 'app/';
 export const keys: RolloutKeys = rolloutKeys(prefix);
 
 /**

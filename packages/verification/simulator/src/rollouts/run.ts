@@ -2,21 +2,23 @@ import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom }
 import type { Client } from '@skerry/client';
 import { rolloutStatus } from '@skerry/delivery';
 import { parseRecordKey, reportLeaseMs } from '@skerry/delivery-records';
+import type { Caller } from '../fleet/fleet.ts';
+import { merge } from '../fleet/layers.ts';
+import { stateOf } from '../fleet/region-state.ts';
+import { storedValues, valuesText, type Values } from '../fleet/values.ts';
 import { newestEntries } from '../placement.ts';
 import type { RolloutsPlan } from '../plan-regions.ts';
 import { startUnderFaults } from '../start-under-faults.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
+import type { Application } from './application.ts';
 import { drawFirstValues, hasQuality } from './candidates.ts';
-import { stateOf } from './command.ts';
-import { Fleet, type Caller } from './fleet.ts';
-import { merge } from './layers.ts';
 import { Monitor } from './monitor.ts';
 import { Operator } from './operator.ts';
-import { keys } from './rollout.ts';
+import { RolloutFleet } from './rollout-fleet.ts';
+import { keys, prefix } from './rollout.ts';
 import { Supervisor } from './supervisor.ts';
-import { prefix, storedValues, valuesText, type Values } from './values.ts';
 
 const convergeMsMax = 60_000;
 const lookEveryMs = 300;
@@ -25,7 +27,7 @@ const abandonedMsMax = reportLeaseMs + 8_000;
 
 /** Runs the `--rollouts` mode: controllers and instances under faults, after which every instance must run the stored values. */
 export class RolloutsRun {
-  readonly #fleet: Fleet;
+  readonly #fleet: RolloutFleet;
   readonly #plan: RolloutsPlan;
   readonly #random: SeededRandom;
   readonly #supervisor: Supervisor;
@@ -37,7 +39,7 @@ export class RolloutsRun {
   #problem: string | null = 'the regions did not respond';
 
   constructor(system: System, plan: RolloutsPlan, random: SeededRandom) {
-    const fleet = new Fleet(system);
+    const fleet = new RolloutFleet(system);
     this.#fleet = fleet;
     this.#plan = plan;
     this.#random = random;
@@ -46,7 +48,7 @@ export class RolloutsRun {
   }
 
   get violations(): RunViolation[] {
-    return this.#fleet.checker.violations;
+    return this.#fleet.violations;
   }
 
   get callCount(): number {
@@ -64,7 +66,7 @@ export class RolloutsRun {
     const endMs = system.queue.nowMs + convergeMsMax;
     fleet.spawn(this.#converge());
     while (this.#problem !== null && system.queue.nowMs < endMs) await system.run(system.queue.nowMs + lookEveryMs);
-    if (this.#problem !== null) fleet.checker.violate('convergence', this.#problem);
+    if (this.#problem !== null) fleet.violate('convergence', this.#problem);
   }
 
   async #begin(): Promise<void> {
@@ -78,7 +80,7 @@ export class RolloutsRun {
     await assertPresent(this.#operators[0], 'an operator').pipeline.fill(db, values);
     for (const reader of this.#readers) fleet.spawn(this.#read(reader));
     this.#supervisor.start();
-    new Monitor(fleet, this.#supervisor.instances).look();
+    new Monitor(fleet, this.#supervisor.applications).look();
     const main = randomPick(random, this.#operators);
     const others = system.worlds.filter((world) => world !== main.pipeline.world);
     if (plan.outage !== null) fleet.spawn(this.#stopRegion(randomPick(random, others)));
@@ -119,8 +121,8 @@ export class RolloutsRun {
     this.#problem = 'the last rollout of a calm run does not end';
     await this.#calmPipeline;
     if (this.#plan.isAbandoned) await this.#abandon(operator, db);
-    const awakeMs = Math.max(...[...this.#supervisor.instances].map((instance) => instance.awakeMs));
-    await fleet.sleep(Math.max(0, awakeMs - fleet.system.queue.nowMs));
+    const isPaused = ({ isUp, instance }: Application): boolean => isUp && instance.process.isPaused;
+    await fleet.until(() => ![...this.#supervisor.applications].some(isPaused), Infinity);
     for (let looks = 0, quiet = 0; quiet < 3; looks++) {
       await fleet.sleep(lookEveryMs);
       const { open } = await rolloutStatus(db, prefix);
@@ -144,7 +146,7 @@ export class RolloutsRun {
       const { open } = await rolloutStatus(db, prefix);
       if (open === null || stateOf(pipeline.world).has(keys.held(open.id))) return;
       if (fleet.system.queue.nowMs > dueMs)
-        return fleet.checker.violate(
+        return fleet.violate(
           'unattended',
           `an apply is still refused ${abandonedMsMax} ms after the last controller died`,
         );
@@ -167,14 +169,14 @@ export class RolloutsRun {
       await fleet.sleep(lookEveryMs);
     }
     if (rollouts > 1 && findLeft().length > 0)
-      fleet.checker.violate('cleanup', `${findLeft().join(', ')} outlasted ${rollouts} later rollouts without a lease`);
+      fleet.violate('cleanup', `${findLeft().join(', ')} outlasted ${rollouts} later rollouts without a lease`);
   }
 
   async #difference(): Promise<string | null> {
-    const [stored, ...others] = await Promise.all(this.#readers.map(({ db }) => storedValues(db)));
+    const [stored, ...others] = await Promise.all(this.#readers.map(({ db }) => storedValues(db, prefix)));
     if (others.some((values) => valuesText(values) !== valuesText(stored as Values)))
       return 'the regions store different values';
-    for (const { life } of this.#supervisor.instances) {
+    for (const { life } of this.#supervisor.applications) {
       const { name, values, directories } = life;
       const wanted = merge(directories, stored as Values);
       if (this.#fleet.checker.candidatesIn(values).length > 0) return `${name} still runs ${valuesText(values)}`;

@@ -9,7 +9,7 @@ import {
   type Target,
   type TargetResult,
 } from '@skerry/delivery';
-import { tapped, validateNothing } from '../rollouts/fleet.ts';
+import { tapped, validateNothing } from '../fleet/fleet.ts';
 import { startWallMs } from '../wall-clock.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
 

@@ -1,5 +1,5 @@
 import type { Client, Lease } from '@skerry/client';
-import { tapped } from '../rollouts/fleet.ts';
+import { tapped } from '../fleet/fleet.ts';
 import { prefix, RestartingFleet } from './restarting-fleet.ts';
 
 export interface RestartCost {

@@ -9,7 +9,7 @@ import {
   type RolloutKeys,
 } from '@skerry/delivery-records';
 import { expect } from 'vitest';
-import { tapped, validateNothing } from '../rollouts/fleet.ts';
+import { tapped, validateNothing } from '../fleet/fleet.ts';
 import { startWallMs } from '../wall-clock.ts';
 import { prefix, RestartingFleet, type Server, type ServerOptions } from './restarting-fleet.ts';
 

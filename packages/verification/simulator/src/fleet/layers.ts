@@ -2,6 +2,11 @@ import type { Changes, Values } from './values.ts';
 
 /* A naive model of layers, which shares no code with the product. `directories` are an instance's layers, the lowest first. */
 
+/** The directories of an instance's layers, each with its slash. `['']` is the whole prefix. */
+export function directoriesOf(layers: readonly string[], region: string): string[] {
+  return layers.length === 0 ? [''] : layers.map((layer) => `${layer.replace('{region}', region)}/`);
+}
+
 /** The values that an instance runs if the prefix holds `stored`. */
 export function merge(directories: readonly string[], stored: Values): Values {
   const merged = new Map<string, string>();

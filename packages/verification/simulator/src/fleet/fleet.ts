@@ -1,12 +1,12 @@
 import type { SeededRandom } from '@skerry/base';
-import { connectWith, SkerryError, type Client, type ConnectOptions } from '@skerry/client';
+import { SkerryError, type Client, type ConnectOptions } from '@skerry/client';
 import { DeliveryError } from '@skerry/delivery';
 import type { System } from '../system.ts';
 import { ClientListeners } from '../users/client-listeners.ts';
-import { Road } from '../users/road.ts';
-import { UserProcess } from '../users/user-process.ts';
+import type { UserProcess } from '../users/user-process.ts';
+import type { RunViolation } from '../violation.ts';
+import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
-import { RolloutChecker } from './checker.ts';
 
 /** A real client in a process of its own. */
 export interface Caller {
@@ -14,64 +14,42 @@ export interface Caller {
   readonly process: UserProcess;
 }
 
-/** One call of `runRollout`. */
-export interface ControllerRun {
-  readonly id: string;
-  readonly world: World;
-  readonly startMs: number;
-  /** When the call returned, was canceled or crashed. It is infinite until then. */
-  endMs: number;
-}
-
 /** Longer than any run, so that stalling a process for this long simulates a crash. */
 export const foreverMs = 1e9;
 
 const runMsMax = 600_000;
+const violationsMax = 20;
 const lookEveryMs = 100;
 
-/** The state that the instances and the operators of one run share. */
+/** The processes and tasks of one workload, and the violations that they have found. */
 export class Fleet {
   readonly system: System;
-  readonly checker: RolloutChecker;
+  readonly violations: RunViolation[] = [];
   /** True once the faults have ended. No new task starts after that. */
   isStopped = false;
-  /** The number of tags so far. */
-  tagCount = 0;
-  readonly controllers: ControllerRun[] = [];
-  /** The regions that have had an outage. */
-  readonly stoppedRegions: Set<World> = new Set();
   readonly #doors: ClientListeners;
 
   constructor(system: System, listeners: ClientListeners = new ClientListeners(system)) {
     this.system = system;
-    this.checker = new RolloutChecker(system);
     this.#doors = listeners;
   }
 
-  /** True if no node of the region has had a fault, so that its clients learn of each of its writes within milliseconds. */
-  isSteady(world: World): boolean {
-    const { faults, link } = this.system.plan;
-    return faults.size === 0 && !link.faults.has('regionCrash') && !this.stoppedRegions.has(world);
+  /** Reports a violation. It also writes it to the trace, where it appears after its cause. */
+  violate(invariant: string, message: string): void {
+    const { trace, queue } = this.system;
+    if (this.violations.length >= violationsMax) return;
+    trace.line(`violation ${invariant}: ${message}`);
+    this.violations.push({ invariant, message: `at ${Math.round(queue.nowMs)} ms, ${message}` });
   }
 
-  /** True if both regions are steady, and have always received each other's writes without delay. */
-  areConnected(one: World, other: World): boolean {
-    const { faults } = this.system.plan.link;
-    return this.isSteady(one) && this.isSteady(other) && (one === other || faults.size === 0);
+  newProcess(home: World, random: SeededRandom): RoamingProcess {
+    const options = { doors: this.#doors, home, random: random.fork(), delayMs: { min: 2, max: 8 }, clockRate: 1 };
+    return new RoamingProcess(this.system, options);
   }
 
   async connect(world: World, random: SeededRandom, options: Partial<ConnectOptions> = {}): Promise<Caller> {
-    const { queue } = this.system;
-    const shape = { delayMs: { min: 0.1, max: 0.5 }, bytesPerMs: 125_000 };
-    const roads = { to: new Road(queue, random.fork(), shape), from: new Road(queue, random.fork(), shape) };
-    const process: UserProcess = new UserProcess({
-      queue,
-      random: random.fork(),
-      dial: (url, listener) => this.#doors.dial(url, { process, listener, roads: () => roads }),
-      onRun: () => this.system.owePromises(),
-    });
-    const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
-    return { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000, ...options }), process };
+    const host = this.newProcess(world, random);
+    return { db: await host.connect(options), process: host.process };
   }
 
   sleep(ms: number): Promise<void> {
@@ -90,11 +68,11 @@ export class Fleet {
 
   /** Runs the simulation until the task has ended. */
   async complete(what: string, task: () => Promise<void>): Promise<void> {
-    const { system, checker } = this;
+    const { system } = this;
     const state = { isOver: false };
     this.spawn(task().finally(() => (state.isOver = true)));
     while (!state.isOver && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + lookEveryMs);
-    if (!state.isOver) checker.violate('liveness', `${what} do not end`);
+    if (!state.isOver) this.violate('liveness', `${what} do not end`);
   }
 
   /** Runs a task concurrently. A refusal or a failed call ends it without a violation. */
@@ -107,7 +85,7 @@ export class Fleet {
   async attempt(task: Promise<unknown>): Promise<void> {
     await task.catch((error: Error) => {
       if (error instanceof SkerryError || error instanceof DeliveryError) this.system.trace.line(error.message);
-      else this.checker.violate('crash', error.stack ?? error.message);
+      else this.violate('crash', error.stack ?? error.message);
     });
   }
 }

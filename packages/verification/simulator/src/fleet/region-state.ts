@@ -1,0 +1,19 @@
+import { rolloutKeys, type CurrentRollout } from '@skerry/delivery-records';
+import { newestEntries } from '../placement.ts';
+import type { World } from '../world.ts';
+import { textOf } from './values.ts';
+
+/** The keys of a region with their values, records included. */
+export type RegionState = ReadonlyMap<string, string>;
+
+/** Reads the state machines directly, without a call. The state is empty while the region is down. */
+export function stateOf(world: World): RegionState {
+  return new Map((newestEntries(world) ?? []).map(({ key, value }) => [key, textOf(value ?? '')]));
+}
+
+/** The ID of the prefix's open rollout, or null. */
+export function openRollout(state: RegionState, prefix: string): string | null {
+  const keys = rolloutKeys(prefix);
+  const { id = '' } = JSON.parse(state.get(keys.current) ?? '{}') as Partial<CurrentRollout>;
+  return state.has(keys.start(id)) && !state.has(keys.abort(id)) && !state.has(keys.promotion(id)) ? id : null;
+}

@@ -1,0 +1,34 @@
+import { Fleet } from '../fleet/fleet.ts';
+import type { World } from '../world.ts';
+import { RolloutChecker } from './checker.ts';
+
+/** One call of `runRollout`. */
+export interface ControllerRun {
+  readonly id: string;
+  readonly world: World;
+  readonly startMs: number;
+  /** When the call returned, was canceled or crashed. It is infinite until then. */
+  endMs: number;
+}
+
+/** The state that the instances and the operators of the rollouts share. */
+export class RolloutFleet extends Fleet {
+  readonly checker: RolloutChecker = new RolloutChecker(this);
+  /** The number of tags so far. */
+  tagCount = 0;
+  readonly controllers: ControllerRun[] = [];
+  /** The regions that have had an outage. */
+  readonly stoppedRegions: Set<World> = new Set();
+
+  /** True if no node of the region has had a fault, so that its clients learn of each of its writes within milliseconds. */
+  isSteady(world: World): boolean {
+    const { faults, link } = this.system.plan;
+    return faults.size === 0 && !link.faults.has('regionCrash') && !this.stoppedRegions.has(world);
+  }
+
+  /** True if both regions are steady, and have always received each other's writes without delay. */
+  areConnected(one: World, other: World): boolean {
+    const { faults } = this.system.plan.link;
+    return this.isSteady(one) && this.isSteady(other) && (one === other || faults.size === 0);
+  }
+}
