@@ -1,5 +1,6 @@
-export { runSeed, type RunOptions, type RunResult } from './run-seed.ts';
+export { planFromJson, planToJson, type JsonObject } from './framework/plan-json.ts';
 export { main } from './main.ts';
-export { adjustOfFlags } from './modes.ts';
-export { parseRegression, replay, shrinkSeed, type Regression } from './shrink.ts';
+export { drawPlan, optionsOfFlags } from './options.ts';
+export type { Plan } from './plan.ts';
+export { runPlan, type RunOptions, type RunResult } from './runner.ts';
 export { EventQueue } from './event-queue.ts';

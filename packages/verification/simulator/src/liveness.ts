@@ -1,5 +1,6 @@
 import type { Counts } from './clients/caller.ts';
 import { leaseTtlMsMax } from './clients/leases.ts';
+import { sleep } from './framework/time.ts';
 import { copiesIn, holdersIn, holds } from './placement.ts';
 import { stillSplitting } from './splits.ts';
 import type { System } from './system.ts';
@@ -14,7 +15,7 @@ const restMs = 300;
 const leaseSlackMs = 1_500;
 
 /**
- * Runs until no call is open and all nodes of all regions agree. Returns null on success, or a description of the
+ * Waits until no call is open and all nodes of all regions agree. Returns null on success, or a description of the
  * problem at the deadline.
  */
 export async function becomeWhole(system: System, counts: Counts): Promise<string | null> {
@@ -22,30 +23,26 @@ export async function becomeWhole(system: System, counts: Counts): Promise<strin
   const endMs = queue.nowMs + livenessMsMax;
   let problem: string | null = 'no check has run';
   while (problem !== null && queue.nowMs < endMs) {
-    await runFor(system, settleEveryMs);
+    await sleep(system, settleEveryMs);
     problem = counts.open > 0 ? `${counts.open} calls are open` : unsettled(system);
   }
   if (problem === null) {
-    await runFor(system, restMs);
+    await sleep(system, restMs);
     const leasesEndMs = queue.nowMs + leaseTtlMsMax + leaseSlackMs;
-    while (queue.nowMs < leasesEndMs && holdsLease(system)) await runFor(system, settleEveryMs);
+    while (queue.nowMs < leasesEndMs && holdsLease(system)) await sleep(system, settleEveryMs);
     problem = unsettled(system);
     // The expiry of a lease is a log entry too, so wait for it to replicate to the other regions.
     while (problem !== null && queue.nowMs < endMs) {
-      await runFor(system, settleEveryMs);
+      await sleep(system, settleEveryMs);
       problem = unsettled(system);
     }
   }
   return problem === null ? null : `after ${livenessMsMax} ms without faults ${problem}\n${describeNodes(system)}`;
 }
 
-function runFor(system: System, ms: number): Promise<void> {
-  return system.run(system.queue.nowMs + ms);
-}
-
 /** Returns true if some node still stores a lease. If it is overdue, the final checks find its key. */
 function holdsLease({ machines, plan }: System): boolean {
-  if (!plan.operations.includes('lease')) return false;
+  if (plan.users === null && !(plan.options.includes('keys') && plan.operations.includes('lease'))) return false;
   return machines.some(({ replica }) =>
     replica?.partitionsForTests.some(({ turn, state }) => {
       for (const _ of turn.store.scan({ ...state.keys.range('e'), limit: 1 })) return true;
@@ -59,11 +56,12 @@ export function unsettled(
   system: System,
   count: number = system.plan.splits?.count ?? system.plan.partitionCount,
 ): string | null {
-  for (const world of system.worlds) {
+  const worlds = system.worlds.filter(({ isGone }) => !isGone);
+  for (const world of worlds) {
     const problem = unsettledIn(world, count);
     if (problem !== null) return system.links === null ? problem : `${world.region}: ${problem}`;
   }
-  return system.links === null ? null : (unknownRegion(system.worlds) ?? difference(system.worlds, count));
+  return system.links === null ? null : (unknownRegion(system.worlds) ?? difference(worlds, count));
 }
 
 function unsettledIn(world: World, count: number): string | null {
@@ -100,11 +98,13 @@ function unsettledIn(world: World, count: number): string | null {
 }
 
 /** Describes a region that some node does not see as up with its true members, or returns null. */
-function unknownRegion(worlds: readonly World[]): string | null {
+function unknownRegion(all: readonly World[]): string | null {
+const worlds = all.filter(({ isGone }) => !isGone);
+const gone = new Set(all.filter(({ isGone }) => isGone).map(({ region }) => region));
   for (const { region, machines, members } of worlds) {
     for (const name of members) {
       const status = machines.get(name)?.replica?.regions() ?? [];
-      const others = status.filter(({ state }) => state !== 'self');
+      const others = status.filter((one) => one.state !== 'self' && !gone.has(one.region));
       if (others.length !== worlds.length - 1) return `${name} of ${region} knows of ${others.length} other regions`;
       const wrong = others.find(({ state }) => state !== 'up');
       if (wrong !== undefined) return `${wrong.region} is ${wrong.state} for ${name} of ${region}`;

@@ -36,6 +36,7 @@ describe("the simulator's command line", () => {
       'simulatedSeconds',
       'seconds',
       'sometimes',
+      'options',
       'processorSeconds',
       'seedsPerMinute',
       'medianSeedsPerMinute',

@@ -1,4 +1,4 @@
-import { nodeId, randomChance, randomInt, randomPick, SeededRandom, type NodeId } from '@skerry/base';
+import { nodeId, type NodeId } from '@skerry/base';
 import {
   storedConflicts,
   storedEntries,
@@ -9,44 +9,8 @@ import {
   type StoredPartition,
 } from '@skerry/replica';
 import type { Machine } from './machine.ts';
-import type { FaultKind, Plan } from './plan.ts';
 import { partitionCountIn } from './splits.ts';
 import type { World } from './world.ts';
-
-const salt = 59 * 2 ** 33;
-
-/** Adds partition placement to a plan. Partitions are placed from the start, and move as nodes join and leave. */
-export function withPlacement(plan: Plan): Plan {
-  const random = new SeededRandom(plan.seed + salt);
-  const nodeCount = randomPick(random, [3, 3, 3, 4, 5]);
-  const spareCount = randomInt(random, 1, 12 - nodeCount);
-  const faults = new Set<FaultKind>([...plan.faults, 'members']);
-  // Sole-survivor recovery is impossible, because no node holds every partition.
-  faults.delete('disksLost');
-  const isFar = plan.others.length > 0;
-  const places = drawPlaces(random, plan);
-  if (randomChance(random, 0.5)) faults.add('holdersAway');
-  const zoneCount = randomPick(random, [null, 2, 3]);
-  const laterReplication = randomPick(random, [null, null, 2, 3]);
-  return {
-    ...plan,
-    ...places,
-    ...(zoneCount === null ? {} : { zoneCount }),
-    ...(laterReplication === null ? {} : { laterReplication }),
-    nodeCount,
-    spareCount: isFar ? Math.min(spareCount, 3) : spareCount,
-    faults,
-  };
-}
-
-function drawPlaces(random: SeededRandom, { timing }: Plan): Partial<Plan> {
-  return {
-    partitionCount: randomPick(random, [2, 3, 4, 6]),
-    replication: randomPick(random, [null, 3, 3, 2, 1]),
-    safetyMs: randomInt(random, 5_000, 12_000),
-    timing: { ...timing, replaceAfterMs: randomPick(random, [1_000, 3_000, 300_000]) },
-  };
-}
 
 /** Returns the members that the placement table assigns to a partition, or all members if there is no assignment. */
 export function holdersIn({ machines, members }: World, partition: number): NodeId[] {

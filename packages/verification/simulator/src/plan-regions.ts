@@ -1,5 +1,4 @@
-import { randomChance, randomInt, randomPick, SeededRandom } from '@skerry/base';
-import type { ReplicaLimits, ReplicaTiming, ValueType } from '@skerry/replica';
+import type { ValueType } from '@skerry/replica';
 import type { Range } from './range.ts';
 
 export const linkFaultKinds = [
@@ -207,73 +206,4 @@ export interface LinkPlan {
   readonly frameFaultChance: number;
   /** If true, evictions may overlap, and an evicted region may evict others. Older regression files lack this field. */
   readonly evictsAtOnce?: boolean;
-}
-
-/** The values that were drawn for the first region. */
-interface FirstRegion {
-  readonly nodeCount: number;
-  readonly timing: Partial<ReplicaTiming>;
-  readonly limits: Partial<ReplicaLimits>;
-  readonly clientCount: number;
-}
-
-const otherTypes = ['multiRegister', 'counter', 'set', 'flag', 'document'] as const satisfies readonly ValueType[];
-/**
- * Separates this random stream from the main one, so that drawing regions does not change single-region plans. The
- * value was chosen so that the older seeds that once found bugs still draw a single region.
- */
-const salt = 3 * 2 ** 33;
-/** More nodes make a run slow without reaching new states. */
-const nodesMax = 9;
-
-/**
- * Draws the regions of a plan from a separate random stream. Half of the plans have a single region, usually with
- * registers only.
- */
-export function drawRegions(
-  seed: number,
-  first: FirstRegion,
-): RegionsPlan & Pick<FirstRegion, 'timing' | 'limits' | 'clientCount'> {
-  const random = new SeededRandom(seed + salt);
-  const count = randomPick(random, [1, 1, 1, 1, 1, 2, 2, 3, 3, 3]);
-  const hasTypes = count > 1 || randomChance(random, 0.15);
-  const types = hasTypes ? otherTypes.filter((type) => randomChance(random, type === 'document' ? 0.05 : 0.6)) : [];
-  const others: RegionShape[] = [];
-  let nodesLeft = nodesMax - first.nodeCount;
-  for (let i = 1; i < count; i++) {
-    const nodeCount = Math.max(1, Math.min(nodesLeft - (count - 1 - i), randomPick(random, [1, 1, 2, 3, 3, 3, 5, 7])));
-    nodesLeft -= nodeCount;
-    others.push({ nodeCount, spareCount: 0, clientCount: randomInt(random, 1, 3) });
-  }
-  const isFar = randomChance(random, 0.3);
-  const link: LinkPlan = {
-    delayMs: isFar ? { min: 40, max: randomPick(random, [80, 200]) } : { min: 0.5, max: randomPick(random, [3, 20]) },
-    hasLog: randomChance(random, 0.3),
-    faults: new Set(randomChance(random, 0.1) ? [] : linkFaultKinds.filter(() => randomChance(random, 0.35))),
-    faultEveryMs: randomPick(random, [300, 800, 2_000]),
-    frameFaultChance: randomPick(random, [0.02, 0.1, 0.4]),
-  };
-  const { timing, limits, clientCount } = first;
-  const one = { others, types, moveChance: 0, link, timing, limits, clientCount };
-  if (count === 1) return one;
-  return {
-    ...one,
-    clientCount: Math.min(clientCount, 4),
-    moveChance: randomPick(random, [0, 0.01, 0.05]),
-    timing: {
-      ...timing,
-      linkHeartbeatMs: randomPick(random, [50, 250]),
-      linkRetryMs: randomPick(random, [200, 1_000]),
-      tombstoneKeepMs: randomPick(random, [100, 1_000, 3_600_000]),
-    },
-    limits: { ...limits, regionLogBytesMax: randomPick(random, [400, 4_000, 256 * 1_024 * 1_024]) },
-    link: { ...link, evictsAtOnce: randomChance(random, 0.5) },
-  };
-}
-
-/** Adds occasional evictions to a plan that has several regions. */
-export function withEvictions<P extends RegionsPlan>(plan: P): P {
-  return plan.others.length === 0
-    ? plan
-    : { ...plan, link: { ...plan.link, faults: new Set([...plan.link.faults, 'regionEvict']) } };
 }

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { parseRegression, replay } from './shrink.ts';
+import { planFromJson } from './framework/plan-json.ts';
+import { runPlan } from './runner.ts';
 
 const folder = new URL('../../../../regressions/', import.meta.url);
 const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
@@ -12,7 +13,7 @@ describe('the plans in regressions/', () => {
 
   for (const file of files)
     it(`${file} no longer violates an invariant`, async () => {
-      const { violations, unknown } = await replay(parseRegression(readFileSync(new URL(file, folder), 'utf8')));
+      const { violations, unknown } = await runPlan(planFromJson(JSON.parse(readFileSync(new URL(file, folder), 'utf8')).plan));
       expect({ violations, unknown }).toEqual({ violations: [], unknown: [] });
     });
 });

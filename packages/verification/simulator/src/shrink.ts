@@ -1,23 +1,19 @@
-import { planFromJson, planToJson, simpler, type JsonObject } from './plan-json.ts';
+import { planFromJson, planToJson, simpler, type JsonObject } from './framework/plan-json.ts';
+import { drawPlan } from './options.ts';
 import type { Plan } from './plan.ts';
-import { runSeed, type RunResult } from './run-seed.ts';
+import { runPlan } from './runner.ts';
+import type { RunViolation } from './violation.ts';
 
-/** The contents of a file in `regressions/`: a failing plan, and the invariant that it violated. */
-export interface Regression {
-  readonly seed: number;
-  readonly invariant: string;
-  /** The first line of the checker's message. */
-  readonly message: string;
-  readonly plan: JsonObject;
+/** A plan, and a violation that its run has. */
+export interface Failure extends RunViolation {
+  readonly plan: Plan;
 }
 
 export interface ShrinkOptions {
   /** When this returns true, shrinking stops and returns the smallest plan so far. */
   readonly isOver: () => boolean;
   readonly onStep?: (text: string) => void;
-  /** Modifies the plan that the seed drew, in the same way as in the failing run. */
-  readonly adjust?: (plan: Plan) => Plan;
-  readonly run?: typeof runSeed;
+  readonly run?: (plan: Plan) => Promise<{ readonly violations: readonly RunViolation[] }>;
 }
 
 /**
@@ -27,77 +23,54 @@ export interface ShrinkOptions {
 const seedsPerStep = 3;
 
 /**
- * Shrinks the plan of a failing seed while the same invariant is still violated. It reduces the duration, the calls,
- * clients and nodes, the kinds of faults and operations, and the non-default settings. Returns null if the seed does
- * not fail.
+ * Shrinks a failing plan while the same invariant is still violated. It reduces the options first, and then the
+ * duration, the calls, clients and nodes, the kinds of faults and operations, and the non-default settings. Returns null
+ * if the plan does not fail.
  */
-export async function shrinkSeed(seed: number, options: ShrinkOptions): Promise<Regression | null> {
-  const { run = runSeed, adjust } = options;
-  const first = await run(seed, adjust === undefined ? {} : { adjust });
-  const [violation] = first.violations;
+export async function shrinkPlan(plan: Plan, options: ShrinkOptions): Promise<Failure | null> {
+  const [violation] = (await (options.run ?? runPlan)(plan)).violations;
   if (violation === undefined) return null;
-  let current = regressionOf(first, violation.invariant) as Regression;
+  const fewer = await descend({ ...violation, plan }, withFewerOptions, options);
+  return descend(fewer, withSimplerFields, options);
+}
+
+/** Options shape each other's fields, so a plan without one of them is drawn again. */
+function withFewerOptions({ seed, options }: Plan): Plan[] {
+  if (options.length === 1) return [];
+  const drawn = options.map((_, at) => drawPlan(seed, options.toSpliced(at, 1)));
+  return drawn.filter((plan) => plan.options.length < options.length);
+}
+
+function withSimplerFields(plan: Plan): Plan[] {
+  return Array.from(simpler(planToJson(plan)) as Iterable<JsonObject>, planFromJson);
+}
+
+async function descend(first: Failure, stepsOf: (plan: Plan) => Plan[], options: ShrinkOptions): Promise<Failure> {
+  let [current, steps] = [first, stepsOf(first.plan)];
   // Resume at the last successful step. Steps that failed on a larger plan are retried only after all the others.
-  let skip = 0;
-  for (;;) {
-    const step = await nextStep(current, skip, options);
-    if (step === 'over') return current;
-    if (step !== null) {
-      current = step.regression;
-      skip = step.at;
-      options.onStep?.(describe(current));
-    } else if (skip > 0) skip = 0;
-    else return current;
-  }
-}
-
-/** Runs the plan of a regression. If the bug still exists, the result has a violation of its `invariant`. */
-export function replay(
-  regression: Pick<Regression, 'seed' | 'plan'>,
-  options: Parameters<typeof runSeed>[1] = {},
-  run: typeof runSeed = runSeed,
-): Promise<RunResult> {
-  return run(regression.seed, {
-    ...options,
-    adjust: (drawn) => ({ ...planFromJson(regression.plan, drawn), seed: regression.seed }),
-  });
-}
-
-/** Parses a regression file. Throws if `text` is not one. */
-export function parseRegression(text: string): Regression {
-  const found = JSON.parse(text) as Partial<Regression>;
-  if (typeof found.seed !== 'number' || typeof found.invariant !== 'string' || typeof found.plan !== 'object')
-    throw new Error('not a regression file: expected the fields seed, invariant and plan');
-  return found as Regression;
-}
-
-async function nextStep(
-  current: Regression,
-  skip: number,
-  { isOver, run = runSeed }: ShrinkOptions,
-): Promise<{ regression: Regression; at: number } | 'over' | null> {
-  let at = 0;
-  for (const plan of simpler(current.plan) as Iterable<JsonObject>) {
-    if (at++ < skip) continue;
-    for (let i = 0; i < seedsPerStep; i++) {
-      if (isOver()) return 'over';
-      const result = await replay({ seed: current.seed + i, plan }, {}, run);
-      const regression = regressionOf(result, current.invariant);
-      if (regression !== null) return { regression, at: at - 1 };
+  for (let at = 0, misses = 0; misses < steps.length && !options.isOver(); ) {
+    at %= steps.length;
+    const failure = await reproduce(current, steps[at] as Plan, options);
+    if (failure === null) [at, misses] = [at + 1, misses + 1];
+    else {
+      [current, steps, misses] = [failure, stepsOf(failure.plan), 0];
+      options.onStep?.(describe(current.plan));
     }
+  }
+  return current;
+}
+
+async function reproduce(wanted: Failure, smaller: Plan, { isOver, run = runPlan }: ShrinkOptions): Promise<Failure | null> {
+  for (let i = 0; i < seedsPerStep && !isOver(); i++) {
+    const plan = { ...smaller, seed: smaller.seed + i };
+    const violation = (await run(plan)).violations.find(({ invariant }) => invariant === wanted.invariant);
+    if (violation !== undefined) return { ...violation, plan };
   }
   return null;
 }
 
-function regressionOf({ seed, plan, violations }: RunResult, invariant: string): Regression | null {
-  const violation = violations.find((one) => one.invariant === invariant);
-  if (violation === undefined) return null;
-  return { seed, invariant, message: violation.message.split('\n', 1)[0] ?? '', plan: planToJson(plan) };
-}
-
-function describe({ plan }: Regression): string {
-  const shown = ['nodeCount', 'clientCount', 'partitionCount', 'keyCount', 'safetyMs', 'callsMax'].map(
-    (name) => `${name} ${JSON.stringify(plan[name])}`,
-  );
-  return `${shown.join(', ')}, faults ${JSON.stringify(plan['faults'])}, operations ${JSON.stringify(plan['operations'])}`;
+function describe(plan: Plan): string {
+  const sizes = (['nodeCount', 'clientCount', 'partitionCount', 'keyCount', 'safetyMs', 'callsMax'] as const).map((name) => `${name} ${plan[name]}`);
+  const lists = (['options', 'faults', 'operations'] as const).map((name) => `${name} [${[...plan[name]].join(' ')}]`);
+  return [...sizes, ...lists].join(', ');
 }

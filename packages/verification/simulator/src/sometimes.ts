@@ -89,6 +89,7 @@ export const sometimesNames = [
   'all replicas of a partition down',
   'writes kept for hinted handoff',
   'partitions split',
+  'partition moved',
   'history enabled under load',
   'finalized under faults',
   'finalization refused',

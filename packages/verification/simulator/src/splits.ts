@@ -1,50 +1,12 @@
-import { randomChance, randomInt, randomPick, SeededRandom } from '@skerry/base';
-import type { Plan } from './plan.ts';
+import { randomInt, randomPick } from '@skerry/base';
+import { streamOf } from './framework/streams.ts';
 import type { System } from './system.ts';
 import type { World } from './world.ts';
-
-const salt = 67 * 2 ** 33;
-/**
- * The maximum number of partitions per region after all splits. With more, one run can take as long as a hundred
- * others.
- */
-const partitionsMax = 8;
-/** The budget of time with faults, summed over all replicas. It shortens the runs of the largest clusters. */
-const groupMsMax = 100_000;
-const faultyMsMin = 3_000;
-
-/**
- * Adds an operator who splits the partitions at a random time. The plan starts with few partitions, and has more keys.
- */
-export function withSplits(plan: Plan): Plan {
-  const random = new SeededRandom(plan.seed + salt);
-  const partitionCount = randomChance(random, 0.6) ? 1 : Math.min(plan.partitionCount, 3);
-  const factors = [2, 2, 4, 8].filter(
-    (factor) => factor * partitionCount <= (plan.others.length > 0 ? 6 : partitionsMax),
-  );
-  const count = partitionCount * randomPick(random, factors);
-  const nodes = [plan, ...plan.others].reduce((sum, { nodeCount, spareCount }) => sum + nodeCount + spareCount, 0);
-  const calmMs = plan.calmMs ?? 0;
-  const faultyMs = Math.min(plan.safetyMs - calmMs, Math.max(faultyMsMin, Math.floor(groupMsMax / (count * nodes))));
-  const safetyMs = plan.users === null ? calmMs + faultyMs : plan.safetyMs;
-  const splits = { count, atMs: randomInt(random, 0, Math.floor(safetyMs * 0.7)) };
-  const faults = new Set(plan.faults);
-  // A sole survivor cannot know which partitions the other nodes had created.
-  faults.delete('disksLost');
-  return {
-    ...plan,
-    partitionCount,
-    safetyMs,
-    splits,
-    faults,
-    keyCount: Math.max(plan.keyCount, randomInt(random, 2, 6)),
-  };
-}
 
 /** Sends the split request to random nodes of random regions, until one reports that it is done. */
 export function askForSplits({ plan, worlds, queue, sometimes }: System): void {
   if (plan.splits === undefined) return;
-  const random = new SeededRandom(plan.seed + salt + 1);
+  const random = streamOf(plan.seed, 'split requests');
   const operation = { kind: 'splitPartitions', count: plan.splits.count } as const;
   let isDone = false;
   const ask = (): void => {

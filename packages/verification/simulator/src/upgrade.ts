@@ -1,9 +1,10 @@
-import { randomPick, SeededRandom } from '@skerry/base';
+import { randomPick, type SeededRandom } from '@skerry/base';
+import { streamOf } from './framework/streams.ts';
+import { until } from './framework/time.ts';
 import type { Machine } from './machine.ts';
 import type { System } from './system.ts';
 import type { RunViolation } from './violation.ts';
 
-const operatorSalt = 137 * 2 ** 33;
 const repeatEveryMs = 700;
 const finalizeMsMax = 30_000;
 
@@ -16,7 +17,7 @@ export class Finalizer {
   constructor(system: System) {
     const { plan, queue } = system;
     this.#system = system;
-    this.#random = new SeededRandom(plan.seed + operatorSalt);
+    this.#random = streamOf(plan.seed, 'finalizer');
     if (plan.finalizeShare === undefined) return;
     queue.at(plan.finalizeShare * plan.safetyMs, () => {
       const early = system.machines.find(isFinalized);
@@ -30,16 +31,14 @@ export class Finalizer {
    * have ended.
    */
   async finish(): Promise<RunViolation[]> {
-    const { queue, worlds } = this.#system;
+    const { worlds } = this.#system;
     const behind = (): string[] =>
       worlds
         .filter(({ isGone }) => !isGone)
         .flatMap(({ region, members, machines }) =>
           [...members].flatMap((node) => (isFinalized(machines.get(node) as Machine) ? [] : `${region}/${node}`)),
         );
-    const endMs = queue.nowMs + finalizeMsMax;
-    while (behind().length > 0 && queue.nowMs < endMs) await this.#system.run(queue.nowMs + 50);
-    if (behind().length > 0)
+    if (!(await until(this.#system, () => behind().length === 0, finalizeMsMax)))
       this.#violate(`not finalized ${finalizeMsMax} ms after the last fault: ${behind().join(', ')}`);
     return this.#violations;
   }

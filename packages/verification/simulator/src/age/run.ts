@@ -58,7 +58,7 @@ export class AgeRun {
     const found = this.#found;
     return found.length > 0
       ? { violations: found, unknown: [] }
-      : judge(this.#system, this.#journal, [...this.#conflicts.values()]);
+      : judge(this.#system, this.#journal, { expired: [...this.#conflicts.values()] });
   }
 
   get #found(): RunViolation[] {

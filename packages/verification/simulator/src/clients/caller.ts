@@ -55,6 +55,11 @@ export interface Caller {
   finish(): void;
 }
 
+/** True for the keys that the simulated clients use. Other workloads must avoid them. */
+export function isClientKey(key: string): boolean {
+  return /^((k|account|twin|lease-v)\d+$|(multiRegister|counter|set|flag|document)-)/.test(key);
+}
+
 export function bytesOf(value: string | null): Uint8Array | null {
   return value === null ? null : utf8Encode(value);
 }

@@ -140,10 +140,10 @@ export class Client implements Caller {
     const calmMs = calmLeftMs(world.plan, world.queue.nowMs);
     world.queue.after(calmMs + randomInt(this.random, 1, world.plan.thinkMsMax), () => {
       if (this.load.counts.stopped || this.#openCalls > 0 || this.load.journal.callCount >= world.plan.callsMax) return;
-      if (world.plan.moveChance > 0 && randomChance(this.random, world.plan.moveChance)) this.#move();
+      if (this.#loads.length > 1 && randomChance(this.random, world.plan.moveChance)) this.#move();
       const { accounts = 0, types, operations } = this.load.mix;
       for (let left = randomInt(this.random, 1, world.plan.pipelineMax); left > 0; left--) {
-        if (accounts > 0 && randomChance(this.random, 0.5)) useBank(this);
+        if (accounts > 0 && (operations.length === 0 || randomChance(this.random, 0.5))) useBank(this);
         else if (types.length > 0 && randomChance(this.random, 0.5)) callTyped(this);
         else this.#call(randomPick(this.random, operations));
       }

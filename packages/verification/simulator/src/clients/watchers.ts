@@ -1,11 +1,11 @@
-import { randomPick, SeededRandom } from '@skerry/base';
+import { randomPick, type SeededRandom } from '@skerry/base';
 import { Watcher } from './watcher.ts';
+import { sleep } from '../framework/time.ts';
 import { judgeCopy, judgeWatch } from '../judges/judge-watches.ts';
 import { storedCopies } from '../placement.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 
-const salt = 0x3a7c4;
 /**
  * The wait between checks. It is longer than a node waits to save its change feed, from which the observer learns of
  * commits.
@@ -13,14 +13,13 @@ const salt = 0x3a7c4;
 const restMs = 400;
 const catchUpMsMax = 20_000;
 
-/** The watchers of all regions (I16); some regions have none. They draw from a random stream of their own. */
+/** The watchers of all regions (I16); some regions have none. */
 export class Watchers {
   readonly #system: System;
   readonly #watchers: readonly Watcher[];
 
-  constructor(system: System) {
+  constructor(system: System, random: SeededRandom) {
     this.#system = system;
-    const random = new SeededRandom(system.plan.seed + salt * 2 ** 16);
     this.#watchers = system.worlds.flatMap((world) =>
       Array.from({ length: randomPick(random, [0, 0, 1, 2]) }, () => new Watcher(world, random.fork())),
     );
@@ -34,7 +33,7 @@ export class Watchers {
     const endMs = queue.nowMs + catchUpMsMax;
     let stale: string[];
     do {
-      await this.#system.run(queue.nowMs + restMs);
+      await sleep(this.#system, restMs);
       stale = this.#watchers.flatMap((watcher) => judgeCopy(watcher, storedCopies(watcher.world)[0]?.found ?? []));
     } while (stale.length > 0 && queue.nowMs < endMs);
     for (const watcher of this.#watchers) watcher.stop();

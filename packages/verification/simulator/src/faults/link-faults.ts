@@ -2,7 +2,7 @@ import { randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry
 import { ask } from '../clients/retrying-read.ts';
 import type { Links } from '../links.ts';
 import type { LinkFaultKind } from '../plan-regions.ts';
-import { calmLeftMs } from '../plan.ts';
+import { scheduleFaults } from './schedule.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
@@ -10,8 +10,6 @@ import type { World } from '../world.ts';
 export class LinkFaults {
   readonly #system: System;
   readonly #links: Links;
-  readonly #random: SeededRandom;
-  readonly #kinds: readonly LinkFaultKind[];
   readonly #crash: (world: World) => void;
   /** True while some node may still consider a region evicted. */
   #evicting = false;
@@ -24,10 +22,10 @@ export class LinkFaults {
   ) {
     this.#system = system;
     this.#links = links;
-    this.#random = random;
     this.#crash = crash;
-    this.#kinds = [...system.plan.link.faults].filter((kind) => system.plan.link.hasLog || !kind.startsWith('log'));
-    if (this.#kinds.length > 0) this.#next();
+    const kinds = [...system.plan.link.faults].filter((kind) => system.plan.link.hasLog || !kind.startsWith('log'));
+    scheduleFaults(system, {
+kinds, everyMs: system.plan.link.faultEveryMs, random, isStopped: () => this.#stopped, inject: (kind, own) => this.#make(kind, own) });
   }
 
   /** Ends the safety phase. An eviction that is in progress continues. */
@@ -36,19 +34,15 @@ export class LinkFaults {
     this.#links.healAll();
   }
 
-  #next(): void {
-    const { queue, plan } = this.#system;
-    queue.after(calmLeftMs(plan, queue.nowMs) + randomInt(this.#random, 1, 2 * plan.link.faultEveryMs), () => {
-      if (this.#stopped) return;
-      this.#next();
-      this.#make(randomPick(this.#random, this.#kinds));
-    });
+  /** Makes a random region evict another. Returns false if that is not possible now. */
+  evictAny(random: SeededRandom): boolean {
+    return this.#evict(...randomPick(random, this.#links.pairs), random);
   }
 
-  #make(kind: LinkFaultKind): void {
+  #make(kind: LinkFaultKind, random: SeededRandom): void {
     const { faults, logs } = this.#links;
-    const [from, to] = randomPick(this.#random, this.#links.pairs);
-    const forMs = randomInt(this.#random, 1, randomPick(this.#random, [100, 1_000, 4_000]));
+    const [from, to] = randomPick(random, this.#links.pairs);
+    const forMs = randomInt(random, 1, randomPick(random, [100, 1_000, 4_000]));
     this.#system.trace.line(`fault ${kind} ${from} ${to} ${forMs}`);
     switch (kind) {
       case 'linkLoss':
@@ -92,7 +86,7 @@ export class LinkFaults {
         this.#saw('region crashed');
         return this.#crash(this.#system.world(from));
       case 'regionEvict':
-        return this.#evict(from, to);
+        return void this.#evict(from, to, random);
       case 'logStall':
         logs.stalls = true;
         return this.#later(forMs, () => {
@@ -121,9 +115,10 @@ export class LinkFaults {
   }
 
   /** Makes an operator in region `by` evict `region`. */
-  #evict(by: RegionId, region: RegionId): void {
+  #evict(by: RegionId, region: RegionId, random: SeededRandom): boolean {
+if ([by, region].some((one) => this.#system.world(one).isGone)) return false;
     const isOneOfSeveral = this.#evicting || !this.#isAtPeace();
-    if (isOneOfSeveral && this.#system.plan.link.evictsAtOnce !== true) return;
+    if (isOneOfSeveral && this.#system.plan.link.evictsAtOnce !== true) return false;
     const { sometimes, trace, evicted } = this.#system;
     const isAwaited = this.#evicting;
     this.#evicting = true;
@@ -131,9 +126,9 @@ export class LinkFaults {
     for (const one of this.#system.worlds) one.inParts.add(one.region);
     ask({
       world: this.#system.world(by),
-      random: this.#random,
+      random,
       request: { operation: { kind: 'evictRegion', region }, timeoutMs: 3_000 },
-      pickNode: ({ members }) => randomPick(this.#random, [...members]),
+      pickNode: ({ members }) => randomPick(random, [...members]),
       onAnswer: (answer) => {
         if (answer.kind !== 'done') return false;
         sometimes.saw('region evicted');
@@ -143,6 +138,7 @@ export class LinkFaults {
         return true;
       },
     });
+return true;
   }
 
   /** Waits until the evicted region has rejoined. It does so by itself once it learns of its eviction. */

@@ -29,6 +29,10 @@ export class MemberFaults {
     this.#random = random;
   }
 
+  get isUnderWay(): boolean {
+    return this.#underWay;
+  }
+
   /** Wipes the disk of `machine`, restarts it empty, and admits it as a new incarnation. */
   replace(machine: Machine): void {
     const { members } = this.#world;

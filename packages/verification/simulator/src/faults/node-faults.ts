@@ -1,7 +1,8 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Machine } from '../machine.ts';
 import { MemberFaults } from './member-faults.ts';
-import { calmLeftMs, type FaultKind } from '../plan.ts';
+import { scheduleFaults } from './schedule.ts';
+import type { FaultKind } from '../plan.ts';
 import { holdersIn } from '../placement.ts';
 import type { World } from '../world.ts';
 import { partitionCountIn } from '../splits.ts';
@@ -17,15 +18,13 @@ const failureNames = {
 export class Faults {
   readonly #world: World;
   readonly #random: SeededRandom;
-  readonly #kinds: readonly FaultKind[];
   readonly #members: MemberFaults;
   #stopped = false;
 
-  constructor(world: World, random: SeededRandom) {
+  constructor(world: World, random: SeededRandom, members: MemberFaults = new MemberFaults(world, random.fork())) {
     this.#world = world;
     this.#random = random;
-    this.#kinds = [...world.plan.faults];
-    this.#members = new MemberFaults(world, random.fork());
+    this.#members = members;
     world.onCrashInTurn = (machine) => {
       world.sometimes.saw('crash during an event-loop iteration');
       this.#crash(machine, randomChance(random, 0.5));
@@ -35,7 +34,8 @@ export class Faults {
       // A torn write is a power failure. After any other failure the process exits, and its connections are reset.
       this.#crash(machine, failure !== 'torn');
     };
-    if (this.#kinds.length > 0) this.#next();
+    scheduleFaults(world, {
+kinds: [...world.plan.faults], everyMs: world.plan.faultEveryMs, random, isStopped: () => this.#stopped, inject: (kind, own) => this.#make(kind, own) });
   }
 
   /** Ends the safety phase: heals all faults and injects no more. */
@@ -54,7 +54,7 @@ export class Faults {
       machine.disk.setFull(false);
       machine.clock.correct();
       machine.resume();
-      if (!machine.isUp) this.#world.start(machine);
+      this.#restart(machine);
     }
   }
 
@@ -63,34 +63,26 @@ export class Faults {
     for (const machine of this.#world.machines.values()) this.#crash(machine, randomChance(this.#random, 0.5));
   }
 
-  #next(): void {
-    const { queue, plan } = this.#world;
-    queue.after(calmLeftMs(plan, queue.nowMs) + randomInt(this.#random, 1, 2 * plan.faultEveryMs), () => {
-      if (this.#stopped) return;
-      this.#next();
-      this.#make(randomPick(this.#random, this.#kinds));
-    });
-  }
-
-  #make(kind: FaultKind): void {
+  #make(kind: FaultKind, random: SeededRandom): void {
+if (this.#world.isGone) return;
     const { network, sometimes, trace } = this.#world;
-    const machine = randomPick(this.#random, [...this.#world.machines.values()]);
-    const other = randomPick(this.#random, [...this.#world.machines.values()]);
-    const forMs = randomInt(this.#random, 1, randomPick(this.#random, [30, 300, 1_500, 4_000]));
+    const machine = randomPick(random, [...this.#world.machines.values()]);
+    const other = randomPick(random, [...this.#world.machines.values()]);
+    const forMs = randomInt(random, 1, randomPick(random, [30, 300, 1_500, 4_000]));
     trace.line(`fault ${kind} ${machine.name} ${other.name} ${forMs}`);
     switch (kind) {
       case 'crash':
-        return this.#crash(machine, true);
+        return this.#crash(machine, true, random);
       case 'powerCut':
         sometimes.saw('power cut');
-        return this.#crash(machine, false);
+        return this.#crash(machine, false, random);
       case 'crashInTurn':
-        machine.crashAfterSteps = randomInt(this.#random, 0, 30);
+        machine.crashAfterSteps = randomInt(random, 0, 30);
         return;
       case 'crashAll':
-        if (randomChance(this.#random, 0.7)) return;
+        if (randomChance(random, 0.7)) return;
         sometimes.saw('all crashed');
-        for (const one of this.#world.machines.values()) this.#crash(one, randomChance(this.#random, 0.5));
+        for (const one of this.#world.machines.values()) this.#crash(one, randomChance(random, 0.5), random);
         return;
       case 'pause':
         if (!machine.isUp) return;
@@ -98,10 +90,10 @@ export class Faults {
         machine.pause();
         return this.#later(forMs, () => machine.resume());
       case 'cut':
-        return this.#split(forMs);
+        return this.#split(forMs, random);
       case 'oneWayCut':
         if (machine === other) return;
-        if (randomChance(this.#random, 0.3)) return network.breakConnection(machine.name, other.name);
+        if (randomChance(random, 0.3)) return network.breakConnection(machine.name, other.name);
         sometimes.saw('one-way cut');
         network.cut(machine.name, other.name);
         return this.#later(forMs, () => network.heal(machine.name, other.name));
@@ -126,7 +118,7 @@ export class Faults {
           this.#world.losesAnswers = false;
         });
       case 'slowDisk':
-        machine.disk.slowness = randomPick(this.#random, [5, 30, 200]);
+        machine.disk.slowness = randomPick(random, [5, 30, 200]);
         return this.#later(forMs, () => {
           machine.disk.slowness = 1;
         });
@@ -139,11 +131,11 @@ export class Faults {
         return this.#later(forMs, () => machine.disk.setFull(false));
       case 'clockJump':
         sometimes.saw('clock jumped');
-        machine.clock.jump(randomPick(this.#random, [-3_600_000, -400, -20, 20, 400, 3_600_000]));
+        machine.clock.jump(randomPick(random, [-3_600_000, -400, -20, 20, 400, 3_600_000]));
         return;
       case 'clockDrift':
         sometimes.saw('clock drifted');
-        machine.clock.setRate(randomPick(this.#random, [0.9, 0.999, 1.001, 1.1, 2]));
+        machine.clock.setRate(randomPick(random, [0.9, 0.999, 1.001, 1.1, 2]));
         return;
       case 'clockFreeze':
         sometimes.saw('clock frozen');
@@ -157,9 +149,9 @@ export class Faults {
         machine.disk.failsNext = kind;
         return;
       case 'readError':
-        return machine.failRead(randomInt(this.#random, 0, randomPick(this.#random, [10, 100, 1_000])));
+        return machine.failRead(randomInt(random, 0, randomPick(random, [10, 100, 1_000])));
       case 'transfer':
-        return this.#transfer(machine);
+        return this.#transfer(machine, random);
       case 'wipe':
         return this.#members.replace(machine);
       case 'olderDisk':
@@ -169,7 +161,7 @@ export class Faults {
       case 'members':
         return this.#members.change(machine);
       case 'holdersAway':
-        return this.#takeHoldersAway(1_000 + forMs);
+        return this.#takeHoldersAway(1_000 + forMs, random);
     }
   }
 
@@ -177,17 +169,17 @@ export class Faults {
    * Crashes all replicas of one partition. The region's other nodes keep accepting quorum-less writes, and store them
    * for hinted handoff.
    */
-  #takeHoldersAway(forMs: number): void {
+  #takeHoldersAway(forMs: number, random: SeededRandom): void {
     const { members, machines, sometimes } = this.#world;
     const count = partitionCountIn(this.#world);
     if (count === 1) return;
-    const partition = randomInt(this.#random, 1, count - 1);
+    const partition = randomInt(random, 1, count - 1);
     const holders = holdersIn(this.#world, partition);
     if (holders.length === members.size) return;
     const lives = holders.flatMap((name) => {
       const machine = machines.get(name);
       if (machine === undefined) return [];
-      if (machine.isUp) this.#world.crash(machine, randomChance(this.#random, 0.5));
+      if (machine.isUp) this.#world.crash(machine, randomChance(random, 0.5));
       return [{ machine, life: machine.life }];
     });
     sometimes.saw('all replicas of a partition down');
@@ -195,25 +187,29 @@ export class Faults {
       const keepers = [...machines.values()].filter(({ name }) => !holders.includes(name));
       if (keepers.some(({ replica }) => (replica?.partitionsForTests[partition]?.pending.count ?? 0) > 0))
         sometimes.saw('writes kept for hinted handoff');
-      for (const { machine, life } of lives) if (!machine.isUp && machine.life === life) this.#world.start(machine);
+      for (const { machine, life } of lives) if (machine.life === life) this.#restart(machine);
     });
   }
 
-  #crash(machine: Machine, reset: boolean): void {
+  #crash(machine: Machine, reset: boolean, random: SeededRandom = this.#random): void {
     if (!machine.isUp) return;
     this.#world.crash(machine, reset);
     const { life } = machine;
-    this.#later(randomInt(this.#random, 1, randomPick(this.#random, [5, 200, 3_000])), () => {
-      if (!machine.isUp && machine.life === life) this.#world.start(machine);
+    this.#later(randomInt(random, 1, randomPick(random, [5, 200, 3_000])), () => {
+      if (machine.life === life) this.#restart(machine);
     });
   }
 
+  #restart(machine: Machine): void {
+if (!machine.isUp && !this.#world.isGone) this.#world.start(machine);
+}
+
   /** Partitions the nodes into two groups. Sometimes one node, the bridge, stays connected to both. */
-  #split(forMs: number): void {
+  #split(forMs: number, random: SeededRandom): void {
     const { network, machines } = this.#world;
     const names = [...machines.keys()];
-    const left = new Set(names.filter(() => randomChance(this.#random, 0.5)));
-    const bridge = randomChance(this.#random, 0.3) ? randomPick(this.#random, names) : null;
+    const left = new Set(names.filter(() => randomChance(random, 0.5)));
+    const bridge = randomChance(random, 0.3) ? randomPick(random, names) : null;
     const cuts: (readonly [(typeof names)[number], (typeof names)[number]])[] = [];
     for (const a of names) {
       for (const b of names)
@@ -227,9 +223,9 @@ export class Faults {
     });
   }
 
-  #transfer(machine: Machine): void {
-    const to = randomChance(this.#random, 0.5) ? null : randomPick(this.#random, [...this.#world.machines.keys()]);
-    const partition = randomInt(this.#random, 0, partitionCountIn(this.#world) - 1);
+  #transfer(machine: Machine, random: SeededRandom): void {
+    const to = randomChance(random, 0.5) ? null : randomPick(random, [...this.#world.machines.keys()]);
+    const partition = randomInt(random, 0, partitionCountIn(this.#world) - 1);
     this.#world.request(
       machine.name,
       { operation: { kind: 'transferLeadership', partition, to }, timeoutMs: 1_000 },

@@ -22,11 +22,11 @@ export class Probes {
     return Array.from(this.#unfinished, ({ description }) => description);
   }
 
-  /** Every running node gets a read and a write for each partition, a list, and a transaction over all partitions. */
+  /** Every running member gets a read and a write for each partition, a list, and a transaction over all partitions. */
   send(): void {
-    const { machines, plan } = this.#world;
+    const { machines, members, plan } = this.#world;
     for (const { name, isUp, paused } of machines.values()) {
-      if (!isUp || paused) continue;
+      if (!isUp || paused || !members.has(name)) continue;
       const keys = Array.from({ length: plan.partitionCount }, (_, partition) => this.#keyIn(partition));
       for (const key of keys) {
         this.#call(name, { kind: 'get', key, consistent: true });

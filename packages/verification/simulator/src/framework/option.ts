@@ -1,10 +1,11 @@
 import type { SeededRandom } from '@skerry/base';
+import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
+import type { ClusterFaults } from '../faults/cluster-faults.ts';
 import type { LinkFaultKind } from '../plan-regions.ts';
 import type { FaultKind, Plan } from '../plan.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
-import type { World } from '../world.ts';
 
 /** A fault, or an action of an operator, under which some guarantee of the product does not hold. */
 export type Hazard =
@@ -33,8 +34,10 @@ export interface Option {
   readonly cannotTolerate?: Readonly<Partial<Record<Hazard, string>>>;
   /** The reason for each other option, by name, that cannot run with this one. One side of a pair declares it. */
   readonly refuses?: Readonly<Record<string, string>>;
-  /** The disturbances, by name, that a scenario can run with. */
+  /** The options, by name, that may run with this one although it is a scenario or cannot tolerate their hazards. */
   readonly accepts?: readonly string[];
+  /** True for a workload that records its calls in the journal. */
+  readonly usesJournal?: boolean;
   /**
    * Planning step 1: draws the topology, settings and faults under which the option finds the most. A run has one
    * cluster, so only its first option in the table that has this step takes it.
@@ -53,6 +56,8 @@ export interface Drawing {
   readonly random: SeededRandom;
   /** True if the run has no other option, so that nothing else disturbs the cluster. */
   readonly isAlone: boolean;
+  /** True if some option has taken the step `shape`. Its choices should then change no more than necessary. */
+  readonly isShaped: boolean;
   /** False if some option of the run cannot tolerate the hazard. The runner's own faults are left out automatically. */
   readonly allows: (hazard: Hazard) => boolean;
 }
@@ -65,16 +70,11 @@ export interface Run {
   readonly faults: FaultControl;
   /** The calls that the checkers of the key-value store examine. */
   readonly journal: Journal;
+  readonly counts: Counts;
 }
 
-/** Lets a workload keep the plan's random faults away from a step of its own. Suspensions can overlap. */
-export interface FaultControl {
-  /**
-   * Heals the faults of one region's nodes, or of all nodes and links, and restarts the nodes that are down. No new
-   * fault begins there until the returned function is called. A region that `isGone` is never touched.
-   */
-  suspend(world?: World): () => void;
-}
+/** Lets an option keep the plan's random faults away from a step of its own, or cause one of them. */
+export type FaultControl = Omit<ClusterFaults, 'start'>;
 
 /**
  * An option's part of a run. The runner calls the phases in this order, and advances time while their promises are
@@ -87,6 +87,8 @@ export interface Workload {
   stop?(): void;
   /** Completes the open calls and checks the recovery, concurrently with the other workloads. It causes no fault. */
   finish?(): void | Promise<void>;
+  /** Examines the cluster once it has converged. It causes no fault. */
+  verify?(): void | Promise<void>;
   /** Runs the last checks, which may cause faults. The workloads take turns, in the reverse order of the table. */
   check?(): void | Promise<void>;
   readonly violations?: readonly RunViolation[];

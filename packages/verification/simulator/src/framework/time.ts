@@ -1,8 +1,8 @@
 import type { System } from '../system.ts';
 
 const lookEveryMs = 50;
-/** No phase of a run takes this long, unless it waits for something that never happens. */
-const phaseMsMax = 600_000;
+/** No run takes this long, unless it waits for something that never happens. */
+const runMsMax = 1_200_000;
 
 /** Resolves after `ms` of virtual time. */
 export function sleep(system: System, ms: number): Promise<void> {
@@ -31,7 +31,7 @@ export async function drive<T>(system: System, work: Promise<T>): Promise<T> {
   void Promise.allSettled([work]).then(() => (state.isSettled = true));
   system.owePromises();
   await system.run(queue.nowMs);
-  for (const endMs = queue.simulatedMs + phaseMsMax; !state.isSettled; await system.run(queue.nowMs + lookEveryMs))
-    if (queue.simulatedMs >= endMs) throw new Error(`a phase of the run has not ended after ${phaseMsMax} ms`);
+  for (const endMs = queue.simulatedMs + runMsMax; !state.isSettled; await system.run(queue.nowMs + lookEveryMs))
+    if (queue.simulatedMs >= endMs) throw new Error(`the run has not ended after ${runMsMax} ms`);
   return work;
 }

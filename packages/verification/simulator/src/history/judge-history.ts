@@ -1,6 +1,7 @@
 import { hashText, utf8Decode } from '@skerry/base';
 import { stampToText } from '@skerry/crdt';
 import { answerQuery, replayAll, type Answer, type HistoryEntry, type Replica } from '@skerry/replica';
+import { isClientKey } from '../clients/caller.ts';
 import type { Committed } from '../observer.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
@@ -147,7 +148,8 @@ function checkKeys(place: Place, report: Report): void {
 
 function checkSource({ system, world }: Place, entry: HistoryEntry, report: Report): void {
   const { key, value, region, author, revision } = entry;
-  if (entry.baseline || entry.purged || system.plan.users !== null) return;
+  // Only the requests of simulated clients are signed, and `--users` shares some of their keys.
+  if (entry.baseline || entry.purged || system.plan.users !== null || !isClientKey(key)) return;
   const mayLackAuthor = author === null && world.writers?.hasExchanged === true;
   // A register can be deleted without an author, when its lease expires or a value of another type replaces it.
   if (author === null && entry.deleted) return;

@@ -1,16 +1,14 @@
-import { clientId, randomInt, randomPick, SeededRandom } from '@skerry/base';
+import { clientId, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
-const salt = 98 * 2 ** 33;
 const operator = clientId('0'.repeat(24).padEnd(32, 'f'));
 
 /** Enables history in upgraded regions, and purges keys, while the faults last. */
-export function operateHistory({ plan, worlds, queue, sometimes }: System): void {
+export function operateHistory({ plan, worlds, queue, sometimes }: System, random: SeededRandom): void {
   if (plan.history === undefined) return;
   const { enableAtMs, purgeEveryMs } = plan.history;
-  const random = new SeededRandom(plan.seed + salt);
   const ask = (world: World, request: ClientRequest, onAnswer: (answer: Answer) => void): void =>
     void world.request(randomPick(random, [...world.members]), request, { onAnswer, onLost: () => {} });
   const enable = (world: World): void => {

@@ -1,6 +1,6 @@
 import { regionId, SeededRandom } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { drawWorld } from '../draw-users.ts';
+import { basePlan } from '../framework/base-plan.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import { System } from '../system.ts';
 import type { World } from '../world.ts';
@@ -24,7 +24,7 @@ function stage(layout: readonly string[], { hasBroker = false, release = 7, node
     const [region = '', ...names] = text.split(/:? /);
     return { region: region.replace(':', ''), names, nodeCount: at === 0 ? nodeCount : 1 };
   });
-  const plan = withSites(drawWorld(1, random.fork()), { sites: specs, release, events: [] });
+  const plan = withSites(basePlan(1), { sites: specs, release, events: [] });
   const system = new System({ ...plan, link: { ...plan.link, hasLog: hasBroker } }, random.fork(), {
     sink: null,
     position: () => 0,

@@ -17,7 +17,7 @@ import {
 } from '@skerry/checkers';
 import { parseRecordKey } from '@skerry/delivery-records';
 import type { Answer, ConflictEntry, ListEntry } from '@skerry/replica';
-import { textOf } from '../clients/caller.ts';
+import { isClientKey, textOf } from '../clients/caller.ts';
 import type { Arrival, Entry, Journal } from '../clients/journal.ts';
 import { judgeCommitted, judgeDiscarded, judgeLosers, judgeRefused } from './judge-conflicts.ts';
 import { checkMerges, isTyped, type Conflict, type Held } from './judge-merges.ts';
@@ -37,15 +37,25 @@ export interface Verdict {
 
 const stepsMax = 20_000_000;
 
-/**
- * Checks the clients' history and the nodes' final state against the invariants. `expired` lists the conflicts that
- * retention has removed from the ledgers.
- */
-export function judge(system: System, journal: Journal, expired: readonly Conflict[] = []): Verdict {
+interface JudgeOptions {
+  /** The conflicts that retention has removed from the ledgers. */
+  readonly expired?: readonly Conflict[];
+  /**
+   * True if the run has workloads outside the journal. They check their own keys. They also still need the nodes, so
+   * the state is read from storage, and not with a request that takes a node's effects.
+   */
+  readonly sharesStore?: boolean;
+}
+
+/** Checks the clients' history and the nodes' final state against the invariants. */
+export function judge(system: System, journal: Journal, { expired = [], sharesStore = false }: JudgeOptions = {}): Verdict {
+  const recorded = new Set(journal.entries.map(({ input }) => input.key));
+  const isJudged = (key: string): boolean => !isTyped(key) && (!sharesStore || recorded.has(key) || isClientKey(key));
+  const readsStorage = sharesStore || system.plan.replication !== undefined;
   const violations: RunViolation[] = [];
   const unknown: string[] = [];
   const { worlds } = system;
-  const conflicts = [...expired, ...worlds.flatMap(conflictsOf)];
+  const conflicts = [...expired, ...worlds.flatMap((world) => conflictsOf(world, readsStorage))];
   if (conflicts.some(({ reason }) => reason === 'rejected')) system.sometimes.saw('rejected');
   for (const world of worlds) {
     const process = (entry: Entry): string | null => (isOfFirstLife(entry, world) ? entry.process : null);
@@ -56,11 +66,11 @@ export function judge(system: System, journal: Journal, expired: readonly Confli
       ...checkDeletedByTime(factsOf(journal.history(process, node))),
       ...judgeCommitted(journal, world),
       ...judgeLogs(world),
-      ...judgeGone(world, (key) => !isTyped(key)),
+      ...judgeGone(world, isJudged),
     );
   }
   const lists = worlds.flatMap((world) =>
-    world.plan.replication !== undefined
+    readsStorage
       ? storedCopies(world)
       : [...world.machines.values()].flatMap((machine) => {
           const found = world.members.has(machine.name) ? listOf(machine) : null;
@@ -70,7 +80,7 @@ export function judge(system: System, journal: Journal, expired: readonly Confli
   // A restored region loses acknowledged writes, and its sessions read backwards. In such runs only the merge model
   // checks registers.
   if (worlds.every(({ firstLife }) => firstLife === null))
-    violations.push(...judgeRegisters(system, journal, { lists, conflicts }));
+    violations.push(...judgeRegisters(system, journal, { lists, conflicts, isJudged }));
   violations.push(...judgeLosers(journal, conflicts), ...checkMerges(journal, { lists, conflicts }));
   if (system.plan.returns !== undefined) violations.push(...judgeByModel(system, conflicts));
   return { violations, unknown };
@@ -90,7 +100,7 @@ function isOfFirstLife({ region, invokedAt, end, input }: Entry, { index, firstL
 }
 
 /** Checks the register calls of the clients of all regions against the final state of all nodes. */
-function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: Held): RunViolation[] {
+function judgeRegisters(system: System, journal: Journal, { lists, conflicts, isJudged }: Held & { readonly isJudged: (key: string) => boolean }): RunViolation[] {
   const violations: RunViolation[] = [];
   const { worlds } = system;
   const fallen = fallenIn(system);
@@ -101,7 +111,7 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: 
   // it no longer keeps. The journal also omits the keys that the recipes of real clients write.
   const recorded = system.plan.users === null ? null : new Set(journal.entries.map(({ input }) => input.key));
   const isLeftOut = (key: string): boolean =>
-    isTyped(key) || (system.evicted.size > 0 && key.startsWith('lease-')) || (recorded !== null && !recorded.has(key));
+    !isJudged(key) || (system.evicted.size > 0 && key.startsWith('lease-')) || (recorded !== null && !recorded.has(key));
   const dumps = lists.map(({ node, found }): Dump => ({
     node,
     entries: new Map(
@@ -110,7 +120,7 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: 
       ),
     ),
   }));
-  const committed = worlds.flatMap(({ observer }) => observer.committed).filter(({ key }) => !isTyped(key));
+  const committed = worlds.flatMap(({ observer }) => observer.committed).filter(({ key }) => isJudged(key));
   const sightings = committed.map((change) => ({
     key: change.key,
     value: change.value,
@@ -358,10 +368,10 @@ export function conflictIn({ region }: World, { key, loser, reason }: ConflictEn
   return { region, key, loser: textOf(loser?.type === 'register' ? loser.value : null), reason };
 }
 
-function conflictsOf(world: World): Conflict[] {
-  const { machines, members, plan } = world;
+function conflictsOf(world: World, readsStorage: boolean): Conflict[] {
+  const { machines, members } = world;
   const conflictOf = (entry: ConflictEntry): Conflict => conflictIn(world, entry);
-  if (plan.replication !== undefined) return storedLedger(world).map(conflictOf);
+  if (readsStorage) return [...(world.firstLife?.ledger ?? []), ...storedLedger(world)].map(conflictOf);
   const machine = [...machines.values()].find(({ isUp, name }) => isUp && members.has(name));
   if (machine === undefined || machine.replica === null) return [];
   const found: Conflict[] = (world.firstLife?.ledger ?? []).map(conflictOf);

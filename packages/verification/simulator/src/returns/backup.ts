@@ -23,7 +23,7 @@ export interface BackupOptions {
 export function hasBegun({ machines, plan }: World): boolean {
   return [...machines.values()].every(({ storage }) => {
     const headers = headersOn(storage);
-    return headers.length === plan.partitionCount && headers.every(({ origin }) => origin !== 0);
+    return headers.length >= plan.partitionCount && headers.every(({ origin }) => origin !== 0);
   });
 }
 

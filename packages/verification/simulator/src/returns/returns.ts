@@ -1,19 +1,12 @@
 import { randomPick } from '@skerry/base';
-import type { Counts } from '../clients/caller.ts';
-import type { Journal } from '../clients/journal.ts';
-import { regionRandom, type System } from '../system.ts';
+import type { Run } from '../framework/option.ts';
 import { Backup, hasBegun } from './backup.ts';
 import { Operators } from './operators.ts';
 
-/** How long clients keep running in a restored region after it admits them again. */
-const afterOpeningMs = 1_500;
-const closedMsMax = 60_000;
-
 /** Schedules the operator actions, the backup and the restore in `plan.returns`. */
-export function startReturns(system: System, { journal, counts }: { journal: Journal; counts: Counts }): void {
+export function startReturns({ system, journal, counts, random }: Run): void {
   const { plan, links, queue, worlds } = system;
   if (plan.returns === undefined || links === null) return;
-  const random = regionRandom(plan.seed, 21);
   const operators = new Operators(system, { plan: plan.returns, links, counts, random });
   const { restore } = plan.returns;
   const world = restore === null ? undefined : worlds[restore.region];
@@ -29,17 +22,4 @@ export function startReturns(system: System, { journal, counts }: { journal: Jou
     });
   };
   queue.at(restore.backupAtMs, backUp);
-}
-
-/**
- * Call this after the faults have ended, so that a region that was restored late, or is still closed, also receives
- * calls.
- */
-export async function runUntilOpen(system: System): Promise<void> {
-  const { queue, worlds } = system;
-  if (worlds.every(({ firstLife }) => firstLife === null)) return;
-  const isClosed = (): boolean => worlds.some((world) => world.isClosed);
-  const endMs = queue.nowMs + closedMsMax;
-  while (isClosed() && queue.nowMs < endMs) await system.run(queue.nowMs + 100);
-  await system.run(queue.nowMs + afterOpeningMs);
 }

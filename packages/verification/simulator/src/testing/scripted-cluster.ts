@@ -1,10 +1,10 @@
 import { assertPresent, SeededRandom } from '@skerry/base';
 import type { Client, ConnectOptions } from '@skerry/client';
-import { drawWorld } from '../draw-users.ts';
+import { basePlan } from '../framework/base-plan.ts';
+import { asNewCluster } from '../framework/needs.ts';
 import type { Plan } from '../plan.ts';
 import { System } from '../system.ts';
 import { ClientListeners } from '../users/client-listeners.ts';
-import { withVoters } from '../voters/plan.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
 
@@ -28,19 +28,21 @@ export class ScriptedCluster {
   constructor(regionCount: number, options: ScriptedOptions) {
     const { seed = 1, timing, limits = {}, isNew = false, nodeCount = 1, partitionCount = 2, history } = options;
     this.#random = new SeededRandom(seed);
-    const { replication: _, splits: __, ...upgraded } = withVoters(drawWorld(1, new SeededRandom(1)));
-    const { finalizeShare: _finalize, legacyRuleShare: _legacyRule, ...created } = upgraded;
-    const drawn = isNew ? created : upgraded;
-    const plan = {
-      ...drawn,
+    const plan: Plan = {
+ ...asNewCluster(basePlan(seed)),
+ ...(!isNew && { finalizeShare: 1 }),
+faults: new Set(),
+delayMs: { min: 0.1, max: 1 },
+syncMs: { min: 0.1, max: 3 },
+turnMsMax: 0.35,
+spareCount: 0,
       nodeCount,
       partitionCount,
       ...(history && { history }),
       others: Array.from({ length: regionCount - 1 }, () => ({ nodeCount: 1, spareCount: 0, clientCount: 0 })),
       timing,
       limits,
-      link: { ...drawn.link, delayMs, hasLog: false },
-      voters: { founders: regionCount, outages: 0, losses: 0 },
+      link: { delayMs, hasLog: false, faults: new Set(), faultEveryMs: 1_000, frameFaultChance: 0 },
     };
     this.system = new System(plan, this.#random.fork(), { sink: null, position: () => 0 });
     this.#doors = new ClientListeners(this.system);

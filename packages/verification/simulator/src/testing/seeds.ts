@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import type { SimulatorSeed } from '../../../../../test/support/simulator-seeds.ts';
-import { adjustOfFlags } from '../modes.ts';
-import { runSeed, type RunResult } from '../run-seed.ts';
+import { drawPlan, optionsOfFlags } from '../options.ts';
+import { runPlan, type RunResult } from '../runner.ts';
 
 /** Runs a seed as `npm run sim -- --seed SEED FLAGS` does, and requires every invariant to hold. */
 export async function expectNoViolation(seed: number, flags = ''): Promise<RunResult> {
-  const result = await runSeed(seed, { adjust: adjustOfFlags(flags) });
+  const result = await runPlan(drawPlan(seed, optionsOfFlags(flags)));
   const { violations, unknown } = result;
   expect({ violations, unknown }).toEqual({ violations: [], unknown: [] });
   if (/--returns|--evictions/.test(flags)) expect(result.sometimes['region evicted']).toBeGreaterThan(0);

@@ -1,7 +1,9 @@
-import { assert, assertPresent, randomChance, randomInt, SeededRandom } from '@skerry/base';
+import { assert, assertPresent, randomChance, randomInt, type SeededRandom } from '@skerry/base';
 import { connectWith } from '@skerry/client';
 import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
+import { streamOf } from '../framework/streams.ts';
+import { until } from '../framework/time.ts';
 import type { UsersPlan } from '../plan-users.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
@@ -14,7 +16,6 @@ import { UserFaults } from './user-faults.ts';
 import { UserProcess } from './user-process.ts';
 import { User } from './user.ts';
 
-const salt = 42 * 2 ** 33;
 const shortcutEveryMs = 1_000;
 /** The maximum pause between two calls in a burst. */
 const burstMsMax = 40;
@@ -40,7 +41,7 @@ export class Users {
     this.#plan = plan;
     this.#journal = journal;
     this.#counts = counts;
-    this.#random = new SeededRandom(system.plan.seed + salt);
+    this.#random = streamOf(system.plan.seed, 'users');
     this.listeners = new ClientListeners(system);
     this.#reach = new Reach(system);
     this.#evidence = new Evidence(this.#reach, () => system.queue.simulatedMs);
@@ -92,18 +93,17 @@ export class Users {
   }
 
   /**
-   * Advances virtual time until a call has finished. A read may wait for writes that its session saw and that the
+   * Waits until a call has finished. A read may wait for writes that its session saw and that the
    * region has since lost.
    */
   async #ended<T>(call: Promise<T>): Promise<T> {
-    const { queue } = this.#system;
     let isOpen = true;
     const end = (): void => {
       isOpen = false;
     };
     call.then(end, end);
-    for (const endMs = queue.nowMs + callMsMax; isOpen; await this.#system.run(queue.nowMs + 1_000))
-      assert(queue.nowMs < endMs, 'a call must complete while no fault is active', { callMsMax });
+    const hasEnded = await until(this.#system, () => !isOpen, callMsMax);
+    assert(hasEnded, 'a call must complete while no fault is active', { callMsMax });
     return call;
   }
 

@@ -1,4 +1,4 @@
-import type { Plan } from './plan.ts';
+import type { Plan } from '../plan.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export interface JsonObject {
@@ -12,12 +12,11 @@ export function planToJson(plan: Plan): JsonObject {
   ) as JsonObject;
 }
 
-/** The inverse of {@link planToJson}. Fields that the JSON lacks, such as newer ones, are taken from `drawn`. */
-export function planFromJson(json: JsonObject, drawn: Plan): Plan {
-  const stored = JSON.parse(JSON.stringify(json), (_, value: unknown) =>
-    isSet(value) ? new Set(value.set) : value,
-  ) as Partial<Plan>;
-  return { ...drawn, ...stored };
+/** The inverse of {@link planToJson}. */
+export function planFromJson(json: JsonObject): Plan {
+  if (typeof json['seed'] !== 'number' || !Array.isArray(json['options']))
+    throw new Error('not a plan of the simulator: expected the fields seed and options');
+  return JSON.parse(JSON.stringify(json), (_, value: unknown) => (isSet(value) ? new Set(value.set) : value)) as Plan;
 }
 
 function isSet(value: unknown): value is { readonly set: readonly Json[] } {

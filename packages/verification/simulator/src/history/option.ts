@@ -1,10 +1,29 @@
-import { randomChance, randomInt, randomPick, SeededRandom } from '@skerry/base';
+import { randomChance, randomInt, randomPick } from '@skerry/base';
+import type { Drawing, Option } from '../framework/option.ts';
 import type { Plan } from '../plan.ts';
+import type { RunViolation } from '../violation.ts';
+import { judgeHistories } from './judge-history.ts';
+import { operateHistory } from './operator.ts';
 
-const salt = 97 * 2 ** 33;
+export const history: Option = {
+  name: 'history',
+  help: 'the regions record history, which is trimmed and purged',
+  kind: 'disturbance',
+  chance: 0.1,
+  shape,
+  draw,
+  create({ system, random }) {
+    const violations: RunViolation[] = [];
+    return {
+      violations,
+      play: () => operateHistory(system, random),
+      verify: () => void violations.push(...judgeHistories(system)),
+    };
+  },
+};
 
 /** Three small regions that write and delete a few keys while links are cut, nodes restart, and followers need snapshots. */
-export function withThreeRegions(plan: Plan): Plan {
+function shape(plan: Plan): Plan {
   const single = { nodeCount: 1, spareCount: 0, clientCount: 1 };
   return {
     ...plan,
@@ -32,8 +51,7 @@ export function withThreeRegions(plan: Plan): Plan {
  * Adds history to a plan, with limits that often trim it. In an upgraded cluster, an operator enables history under
  * load.
  */
-export function withHistory(plan: Plan): Plan {
-  const random = new SeededRandom(plan.seed + salt);
+function draw(plan: Plan, { random }: Drawing): Plan {
   const isUpgraded = plan.legacyRuleShare !== undefined;
   return {
     ...plan,
