@@ -99,8 +99,8 @@ function unsettledIn(world: World, count: number): string | null {
 
 /** Describes a region that some node does not see as up with its true members, or returns null. */
 function unknownRegion(all: readonly World[]): string | null {
-const worlds = all.filter(({ isGone }) => !isGone);
-const gone = new Set(all.filter(({ isGone }) => isGone).map(({ region }) => region));
+  const worlds = all.filter(({ isGone }) => !isGone);
+  const gone = new Set(all.filter(({ isGone }) => isGone).map(({ region }) => region));
   for (const { region, machines, members } of worlds) {
     for (const name of members) {
       const status = machines.get(name)?.replica?.regions() ?? [];

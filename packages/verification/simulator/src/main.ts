@@ -109,12 +109,12 @@ export async function main(argv: readonly string[], host: Host): Promise<number>
   const settings = parse(argv);
   if (settings === null) return misused(host);
   try {
-select(options, settings.names);
-} catch (error) {
-if (!(error instanceof RefusedOptions)) throw error;
-host.note(error.message);
-return 2;
-}
+    select(options, settings.names);
+  } catch (error) {
+    if (!(error instanceof RefusedOptions)) throw error;
+    host.note(error.message);
+    return 2;
+  }
   if (settings.replay !== null) return replayFile(settings.replay, settings, host);
   if (settings.shrink) return settings.seed === null ? misused(host) : shrinkOne(settings.seed, settings, host);
   return runSeeds(settings, host);
@@ -245,7 +245,8 @@ function add(summary: SimSummary, result: RunResult, settings: Settings, host: H
 function printSummary(summary: SimSummary, first: number, { print }: Host): void {
   const { seeds, violations, unknown, operations, simulatedSeconds, seconds } = summary;
   for (const [name, count] of Object.entries(summary.sometimes)) print(`${String(count).padStart(9)}  ${name}`);
-  for (const [name, count] of Object.entries(summary.options)) print(`${String(count).padStart(9)}  runs with --${name}`);
+  for (const [name, count] of Object.entries(summary.options))
+    print(`${String(count).padStart(9)}  runs with --${name}`);
   print(
     `${seeds} seeds from ${first}: ${violations} with violations, ${unknown} undecided; ${operations} operations in ${Math.round(simulatedSeconds)} simulated and ${seconds.toFixed(1)} real seconds`,
   );
@@ -271,9 +272,9 @@ function parse(argv: readonly string[]): Settings | null {
     const name = argv[i];
     const option = options.find((one) => name === `--${one.name}`);
     if (option !== undefined) {
- settings = { ...settings, names: [...settings.names, option.name] };
-continue;
-}
+      settings = { ...settings, names: [...settings.names, option.name] };
+      continue;
+    }
     if (name === '--trace' || name === '--shrink') {
       settings = { ...settings, [name.slice(2)]: true };
       continue;

@@ -13,7 +13,9 @@ describe('the plans in regressions/', () => {
 
   for (const file of files)
     it(`${file} no longer violates an invariant`, async () => {
-      const { violations, unknown } = await runPlan(planFromJson(JSON.parse(readFileSync(new URL(file, folder), 'utf8')).plan));
+      const { violations, unknown } = await runPlan(
+        planFromJson(JSON.parse(readFileSync(new URL(file, folder), 'utf8')).plan),
+      );
       expect({ violations, unknown }).toEqual({ violations: [], unknown: [] });
     });
 });

@@ -58,7 +58,10 @@ class Runner {
 
   constructor(plan: Plan, runOptions: RunOptions) {
     this.#options = runOptions;
-    this.#system = new System(plan, streamOf(plan.seed, 'region 0'), { sink: runOptions.sink ?? null, position: () => this.#journal.position });
+    this.#system = new System(plan, streamOf(plan.seed, 'region 0'), {
+      sink: runOptions.sink ?? null,
+      position: () => this.#journal.position,
+    });
     this.#faults = new ClusterFaults(this.#system);
   }
 
@@ -93,7 +96,8 @@ class Runner {
 
   async #runPhases(): Promise<void> {
     const [system, workloads] = [this.#system, this.#workloads];
-    const inAll = (phase: 'play' | 'finish' | 'verify'): Promise<unknown> => Promise.all(workloads.map(async (workload) => workload[phase]?.()));
+    const inAll = (phase: 'play' | 'finish' | 'verify'): Promise<unknown> =>
+      Promise.all(workloads.map(async (workload) => workload[phase]?.()));
     this.#faults.start();
     const finalizer = new Finalizer(system);
     await Promise.all([inAll('play'), sleep(system, system.plan.safetyMs)]);

@@ -48,7 +48,7 @@ function withSimplerFields(plan: Plan): Plan[] {
 async function descend(first: Failure, stepsOf: (plan: Plan) => Plan[], options: ShrinkOptions): Promise<Failure> {
   let [current, steps] = [first, stepsOf(first.plan)];
   // Resume at the last successful step. Steps that failed on a larger plan are retried only after all the others.
-  for (let at = 0, misses = 0; misses < steps.length && !options.isOver(); ) {
+  for (let at = 0, misses = 0; misses < steps.length && !options.isOver();) {
     at %= steps.length;
     const failure = await reproduce(current, steps[at] as Plan, options);
     if (failure === null) [at, misses] = [at + 1, misses + 1];
@@ -60,7 +60,11 @@ async function descend(first: Failure, stepsOf: (plan: Plan) => Plan[], options:
   return current;
 }
 
-async function reproduce(wanted: Failure, smaller: Plan, { isOver, run = runPlan }: ShrinkOptions): Promise<Failure | null> {
+async function reproduce(
+  wanted: Failure,
+  smaller: Plan,
+  { isOver, run = runPlan }: ShrinkOptions,
+): Promise<Failure | null> {
   for (let i = 0; i < seedsPerStep && !isOver(); i++) {
     const plan = { ...smaller, seed: smaller.seed + i };
     const violation = (await run(plan)).violations.find(({ invariant }) => invariant === wanted.invariant);
@@ -70,7 +74,9 @@ async function reproduce(wanted: Failure, smaller: Plan, { isOver, run = runPlan
 }
 
 function describe(plan: Plan): string {
-  const sizes = (['nodeCount', 'clientCount', 'partitionCount', 'keyCount', 'safetyMs', 'callsMax'] as const).map((name) => `${name} ${plan[name]}`);
+  const sizes = (['nodeCount', 'clientCount', 'partitionCount', 'keyCount', 'safetyMs', 'callsMax'] as const).map(
+    (name) => `${name} ${plan[name]}`,
+  );
   const lists = (['options', 'faults', 'operations'] as const).map((name) => `${name} [${[...plan[name]].join(' ')}]`);
   return [...sizes, ...lists].join(', ');
 }

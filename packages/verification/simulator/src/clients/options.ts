@@ -40,7 +40,13 @@ export const bank: Option = {
   draw(plan, { random }) {
     const { calmMs = 0, safetyMs, others } = plan;
     const moreMs = others.length === 0 ? 0 : Math.max(0, agreeMs - calmMs);
-    return { ...plan, accounts: randomInt(random, 2, 8), moveChance: 0, calmMs: calmMs + moreMs, safetyMs: safetyMs + moreMs };
+    return {
+      ...plan,
+      accounts: randomInt(random, 2, 8),
+      moveChance: 0,
+      calmMs: calmMs + moreMs,
+      safetyMs: safetyMs + moreMs,
+    };
   },
   create: (run) => clientsOf(run, 'b', { ...run.system.plan, operations: [], types: [] }),
 };

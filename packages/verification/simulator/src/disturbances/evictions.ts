@@ -9,8 +9,11 @@ export const evictions: Option = {
   kind: 'disturbance',
   chance: 0.08,
   causes: ['regionEvict'],
-  fit: (plan, { random, isShaped }) => isShaped || plan.others.length > 0 ? atLeast(plan, { regions: 2 }) : withRegions(plan, random),
+  fit: (plan, { random, isShaped }) =>
+    isShaped || plan.others.length > 0 ? atLeast(plan, { regions: 2 }) : withRegions(plan, random),
   draw: (plan) => ({ ...plan, link: { ...plan.link, faults: new Set([...plan.link.faults, 'regionEvict']) } }),
   // The random faults alone would leave many short runs without an eviction.
-  create: (run) => ({ play: () => atRandomMoment(run, () => run.system.evicted.size > 0 || run.faults.evict(run.random)) }),
+  create: (run) => ({
+    play: () => atRandomMoment(run, () => run.system.evicted.size > 0 || run.faults.evict(run.random)),
+  }),
 };

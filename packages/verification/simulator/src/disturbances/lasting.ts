@@ -1,4 +1,12 @@
-import { assertPresent, randomChance, randomInt, randomPick, randomShuffle, type SeededRandom, type NodeId } from '@skerry/base';
+import {
+  assertPresent,
+  randomChance,
+  randomInt,
+  randomPick,
+  randomShuffle,
+  type SeededRandom,
+  type NodeId,
+} from '@skerry/base';
 import type { Plan } from '../plan.ts';
 import { Probes } from '../faults/probes.ts';
 import { atLeast } from '../framework/needs.ts';
@@ -35,7 +43,11 @@ export const lasting: Option = {
   shape,
   fit,
   // With fewer than three replicas, one broken link would leave a partition without a majority.
-  draw: ({ laterReplication: _, ...plan }) => ({ ...plan, ...(plan.replication !== undefined && { replication: 3 }), lastingFaults: 2 }),
+  draw: ({ laterReplication: _, ...plan }) => ({
+    ...plan,
+    ...(plan.replication !== undefined && { replication: 3 }),
+    lastingFaults: 2,
+  }),
   create(run) {
     const violations: RunViolation[] = [];
     return { violations, play: async () => void violations.push(...(await play(run))) };
@@ -65,7 +77,13 @@ function shape({ legacyRuleShare: _, ...plan }: Plan, { random }: Drawing): Plan
 
 /** Calls are not retried, so the limits must not reject them. Tiny batches and chunks would miss the deadline on slow links. */
 function fit(plan: Plan): Plan {
-  const { requestsOpenMax: _requests, uncommittedBytesMax: _bytes, batchCommandsMax: _batch, snapshotChunkBytes: _chunk, ...limits } = plan.limits;
+  const {
+    requestsOpenMax: _requests,
+    uncommittedBytesMax: _bytes,
+    batchCommandsMax: _batch,
+    snapshotChunkBytes: _chunk,
+    ...limits
+  } = plan.limits;
   return { ...atLeast(plan, { nodes: 3 }), limits };
 }
 
@@ -75,7 +93,8 @@ async function play({ system, faults, random }: Run): Promise<RunViolation[]> {
   const world = assertPresent(system.worlds[0], 'a region');
   if (plan.faults.size > 0) await sleep(system, plan.safetyMs);
   const resume = faults.suspend(world);
-  const isReady = (): boolean => !faults.isChangingMembers(world) && [...world.machines.values()].every(({ isUp, paused }) => isUp && !paused);
+  const isReady = (): boolean =>
+    !faults.isChangingMembers(world) && [...world.machines.values()].every(({ isUp, paused }) => isUp && !paused);
   let message: string | null = null;
   for (let left = plan.lastingFaults ?? 0; left > 0 && message === null; left--) {
     await sleep(system, randomPick(random, [0, 1_500, 1_500]));
@@ -93,7 +112,8 @@ async function endure({ system, random }: Pick<Run, 'system' | 'random'>, world:
   begin(world, fault);
   // Another option may stop one of the remaining nodes. Its calls are then lost, and the majority may be too.
   const running = [...machines.values()].filter(({ isUp }) => isUp).map((machine) => ({ machine, life: machine.life }));
-  const hasLostNode = (): boolean => running.some(({ machine, life }) => !machine.isUp || machine.paused || machine.life !== life);
+  const hasLostNode = (): boolean =>
+    running.some(({ machine, life }) => !machine.isUp || machine.paused || machine.life !== life);
   // The first calls meet the fault before any node has noticed it, and the second ones afterwards.
   probes.send();
   await sleep(system, noticeMs);
@@ -108,7 +128,8 @@ async function endure({ system, random }: Pick<Run, 'system' | 'random'>, world:
   }
   network.delayMs = world.plan.delayMs;
   network.healAll();
-  for (const machine of fault.down.map((name) => world.machine(name))) if (!machine.isUp && running.some((one) => one.machine.isUp)) world.start(machine);
+  for (const machine of fault.down.map((name) => world.machine(name)))
+    if (!machine.isUp && running.some((one) => one.machine.isUp)) world.start(machine);
   return isInTime ? null : `not completed after ${limitMs} ms of ${JSON.stringify(fault)}: ${unfinished.join(', ')}`;
 }
 

@@ -12,7 +12,9 @@ export const olderDisks: Option = {
   kind: 'disturbance',
   chance: 0.04,
   causes: ['olderDisk'],
-  cannotTolerate: { regionLoss: 'a node with an older disk is detected and rebuilt only while the other disks of its region are intact' },
+  cannotTolerate: {
+    regionLoss: 'a node with an older disk is detected and rebuilt only while the other disks of its region are intact',
+  },
   fit: (plan, { random }) => ({
     ...atLeast(plan, { nodes: 3 }),
     faults: new Set([...randomShuffle(random, [...plan.faults]).slice(0, 2), 'olderDisk']),

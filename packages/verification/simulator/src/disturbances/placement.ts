@@ -53,7 +53,9 @@ function draw(plan: Plan, { random }: Drawing): Plan {
 function create(run: Run): Workload {
   const world = assertPresent(run.system.worlds[0], 'a region');
   countMoves(world);
-  return { play: () => atRandomMoment(run, () => world.members.size > world.plan.nodeCount || run.faults.addMember(world)) };
+  return {
+    play: () => atRandomMoment(run, () => world.members.size > world.plan.nodeCount || run.faults.addMember(world)),
+  };
 }
 
 /** Counts a move when the voters of a partition's Raft group have gained one node and lost another. */

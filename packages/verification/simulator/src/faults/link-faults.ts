@@ -25,7 +25,12 @@ export class LinkFaults {
     this.#crash = crash;
     const kinds = [...system.plan.link.faults].filter((kind) => system.plan.link.hasLog || !kind.startsWith('log'));
     scheduleFaults(system, {
-kinds, everyMs: system.plan.link.faultEveryMs, random, isStopped: () => this.#stopped, inject: (kind, own) => this.#make(kind, own) });
+      kinds,
+      everyMs: system.plan.link.faultEveryMs,
+      random,
+      isStopped: () => this.#stopped,
+      inject: (kind, own) => this.#make(kind, own),
+    });
   }
 
   /** Ends the safety phase. An eviction that is in progress continues. */
@@ -116,7 +121,7 @@ kinds, everyMs: system.plan.link.faultEveryMs, random, isStopped: () => this.#st
 
   /** Makes an operator in region `by` evict `region`. */
   #evict(by: RegionId, region: RegionId, random: SeededRandom): boolean {
-if ([by, region].some((one) => this.#system.world(one).isGone)) return false;
+    if ([by, region].some((one) => this.#system.world(one).isGone)) return false;
     const isOneOfSeveral = this.#evicting || !this.#isAtPeace();
     if (isOneOfSeveral && this.#system.plan.link.evictsAtOnce !== true) return false;
     const { sometimes, trace, evicted } = this.#system;
@@ -138,7 +143,7 @@ if ([by, region].some((one) => this.#system.world(one).isGone)) return false;
         return true;
       },
     });
-return true;
+    return true;
   }
 
   /** Waits until the evicted region has rejoined. It does so by itself once it learns of its eviction. */

@@ -35,7 +35,12 @@ export class Faults {
       this.#crash(machine, failure !== 'torn');
     };
     scheduleFaults(world, {
-kinds: [...world.plan.faults], everyMs: world.plan.faultEveryMs, random, isStopped: () => this.#stopped, inject: (kind, own) => this.#make(kind, own) });
+      kinds: [...world.plan.faults],
+      everyMs: world.plan.faultEveryMs,
+      random,
+      isStopped: () => this.#stopped,
+      inject: (kind, own) => this.#make(kind, own),
+    });
   }
 
   /** Ends the safety phase: heals all faults and injects no more. */
@@ -64,7 +69,7 @@ kinds: [...world.plan.faults], everyMs: world.plan.faultEveryMs, random, isStopp
   }
 
   #make(kind: FaultKind, random: SeededRandom): void {
-if (this.#world.isGone) return;
+    if (this.#world.isGone) return;
     const { network, sometimes, trace } = this.#world;
     const machine = randomPick(random, [...this.#world.machines.values()]);
     const other = randomPick(random, [...this.#world.machines.values()]);
@@ -201,8 +206,8 @@ if (this.#world.isGone) return;
   }
 
   #restart(machine: Machine): void {
-if (!machine.isUp && !this.#world.isGone) this.#world.start(machine);
-}
+    if (!machine.isUp && !this.#world.isGone) this.#world.start(machine);
+  }
 
   /** Partitions the nodes into two groups. Sometimes one node, the bridge, stays connected to both. */
   #split(forMs: number, random: SeededRandom): void {

@@ -96,7 +96,10 @@ function drawSpeeds(random: SeededRandom): Pick<Plan, 'delayMs' | 'syncMs' | 'tu
   };
 }
 
-type Calls = Pick<Plan, 'clientCount' | 'keyCount' | 'thinkMsMax' | 'callsMax' | 'pipelineMax' | 'operations' | 'types' | 'moveChance'>;
+type Calls = Pick<
+  Plan,
+  'clientCount' | 'keyCount' | 'thinkMsMax' | 'callsMax' | 'pipelineMax' | 'operations' | 'types' | 'moveChance'
+>;
 
 function drawCalls(random: SeededRandom): Calls {
   return {

@@ -38,7 +38,9 @@ export function planFrom(table: readonly Option[], seed: number, names: readonly
   const chosen = complete(table, seed, select(table, names));
   const shaper = chosen.find((option) => option.shape !== undefined);
   const allows = (hazard: Hazard, cause = ''): boolean =>
-    chosen.every(({ cannotTolerate, accepts = [] }) => cannotTolerate?.[hazard] === undefined || accepts.includes(cause));
+    chosen.every(
+      ({ cannotTolerate, accepts = [] }) => cannotTolerate?.[hazard] === undefined || accepts.includes(cause),
+    );
   let plan: Plan = { ...basePlan(seed), options: chosen.map(({ name }) => name) };
   const take = (step: 'shape' | 'fit' | 'draw', option: Option): void => {
     const drawing = {

@@ -48,7 +48,11 @@ interface JudgeOptions {
 }
 
 /** Checks the clients' history and the nodes' final state against the invariants. */
-export function judge(system: System, journal: Journal, { expired = [], sharesStore = false }: JudgeOptions = {}): Verdict {
+export function judge(
+  system: System,
+  journal: Journal,
+  { expired = [], sharesStore = false }: JudgeOptions = {},
+): Verdict {
   const recorded = new Set(journal.entries.map(({ input }) => input.key));
   const isJudged = (key: string): boolean => !isTyped(key) && (!sharesStore || recorded.has(key) || isClientKey(key));
   const readsStorage = sharesStore || system.plan.replication !== undefined;
@@ -100,7 +104,11 @@ function isOfFirstLife({ region, invokedAt, end, input }: Entry, { index, firstL
 }
 
 /** Checks the register calls of the clients of all regions against the final state of all nodes. */
-function judgeRegisters(system: System, journal: Journal, { lists, conflicts, isJudged }: Held & { readonly isJudged: (key: string) => boolean }): RunViolation[] {
+function judgeRegisters(
+  system: System,
+  journal: Journal,
+  { lists, conflicts, isJudged }: Held & { readonly isJudged: (key: string) => boolean },
+): RunViolation[] {
   const violations: RunViolation[] = [];
   const { worlds } = system;
   const fallen = fallenIn(system);
@@ -111,7 +119,9 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts, is
   // it no longer keeps. The journal also omits the keys that the recipes of real clients write.
   const recorded = system.plan.users === null ? null : new Set(journal.entries.map(({ input }) => input.key));
   const isLeftOut = (key: string): boolean =>
-    !isJudged(key) || (system.evicted.size > 0 && key.startsWith('lease-')) || (recorded !== null && !recorded.has(key));
+    !isJudged(key) ||
+    (system.evicted.size > 0 && key.startsWith('lease-')) ||
+    (recorded !== null && !recorded.has(key));
   const dumps = lists.map(({ node, found }): Dump => ({
     node,
     entries: new Map(

@@ -29,13 +29,13 @@ export class ScriptedCluster {
     const { seed = 1, timing, limits = {}, isNew = false, nodeCount = 1, partitionCount = 2, history } = options;
     this.#random = new SeededRandom(seed);
     const plan: Plan = {
- ...asNewCluster(basePlan(seed)),
- ...(!isNew && { finalizeShare: 1 }),
-faults: new Set(),
-delayMs: { min: 0.1, max: 1 },
-syncMs: { min: 0.1, max: 3 },
-turnMsMax: 0.35,
-spareCount: 0,
+      ...asNewCluster(basePlan(seed)),
+      ...(!isNew && { finalizeShare: 1 }),
+      faults: new Set(),
+      delayMs: { min: 0.1, max: 1 },
+      syncMs: { min: 0.1, max: 3 },
+      turnMsMax: 0.35,
+      spareCount: 0,
       nodeCount,
       partitionCount,
       ...(history && { history }),

@@ -39,7 +39,7 @@ function shape(plan: Plan, { random }: Drawing): Plan {
     keyCount: randomInt(random, 1, 3),
     safetyMs: randomInt(random, 12_000, 20_000),
     thinkMsMax: 400,
-callsMax: 600,
+    callsMax: 600,
     timing: {},
     limits: {},
     faults: new Set(someOf(random, ['crash', 'powerCut', 'pause', 'wipe', 'disksLost'], 0.3)),
@@ -59,7 +59,12 @@ callsMax: 600,
 
 /** Large values and concurrent tasks need the production limits on requests. */
 function fit(plan: Plan): Plan {
-  const { requestsOpenMax: _requests, uncommittedBytesMax: _bytes, snapshotChunkBytes: _chunk, ...limits } = plan.limits;
+  const {
+    requestsOpenMax: _requests,
+    uncommittedBytesMax: _bytes,
+    snapshotChunkBytes: _chunk,
+    ...limits
+  } = plan.limits;
   return { ...plan, limits };
 }
 

@@ -19,7 +19,12 @@ export class UserFaults {
   constructor(system: System, plan: UsersPlan, random: SeededRandom) {
     this.#system = system;
     scheduleFaults(system, {
-kinds: [...plan.faults], everyMs: plan.faultEveryMs, random, isStopped: () => this.#stopped, inject: (kind, own) => this.#make(kind, own) });
+      kinds: [...plan.faults],
+      everyMs: plan.faultEveryMs,
+      random,
+      isStopped: () => this.#stopped,
+      inject: (kind, own) => this.#make(kind, own),
+    });
   }
 
   add(place: Place): void {
@@ -32,8 +37,8 @@ kinds: [...plan.faults], everyMs: plan.faultEveryMs, random, isStopped: () => th
   }
 
   #make(kind: UserFaultKind, random: SeededRandom): void {
-if (this.#places.length === 0) return;
-const { process, roads } = randomPick(random, this.#places);
+    if (this.#places.length === 0) return;
+    const { process, roads } = randomPick(random, this.#places);
     const { trace, queue, sometimes } = this.#system;
     const forMs = randomInt(random, 20, randomPick(random, [100, 1_000, 4_000]));
     trace.line(`fault ${kind} ${this.#places.findIndex((place) => place.process === process)} ${forMs}`);
