@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const leaseExpiry = 'packages/store/replica/src/writes/lease-expiry.ts';
 const exactDeletes = 'packages/store/replica/src/writes/exact-deletes.ts';
@@ -54,7 +54,7 @@ export const ageBugs: readonly PlantedBug[] = [
         replace: 'Math.min(header.clusterMs, stored?.clusterMs ?? Infinity)',
       },
     ],
-    caughtBy: seed(33, '--age'),
+    caughtBy: plan('age'),
   },
   {
     name: 'age-ids-use-first-partition',
@@ -66,7 +66,7 @@ export const ageBugs: readonly PlantedBug[] = [
         replace: '    return Math.min(highestMs, this.#firstPartitionMs());',
       },
     ],
-    caughtBy: seed(33, '--age'),
+    caughtBy: plan('age'),
   },
   {
     name: 'age-writer-per-term',

@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of the client. */
 export const clientBugs: readonly PlantedBug[] = [
@@ -8,7 +8,7 @@ export const clientBugs: readonly PlantedBug[] = [
     edits: [
       { file: 'packages/store/client/src/connect.ts', find: 'regionGoneMs: 1_000,', replace: 'regionGoneMs: 10,' },
     ],
-    caughtBy: seed(3_270, '--users'),
+    caughtBy: plan('users'),
   },
   {
     name: 'lock-moves',

@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const directory = 'packages/store/replica/src/state';
 const claims = `${directory}/lock-regions/claims.ts`;
@@ -18,7 +18,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
           'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, meta.compactedRevision);',
       },
     ],
-    caughtBy: seed(1_021_156_981, '--front-ends'),
+    caughtBy: plan('front-ends'),
   },
   {
     name: 'changes-omit-flags',
@@ -30,7 +30,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: "({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
       },
     ],
-    caughtBy: seed(1_021_156_981, '--front-ends'),
+    caughtBy: plan('front-ends'),
   },
   {
     name: 'lock-region-ignores-branches',
@@ -42,7 +42,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: "step.kind !== 'branch' && conditionsOf(step).length > 0",
       },
     ],
-    caughtBy: seed(1_021_156_981, '--front-ends'),
+    caughtBy: plan('front-ends'),
   },
   {
     name: 'lock-region-taken-while-claimed',

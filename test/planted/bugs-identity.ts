@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const lives = 'packages/store/replica/src/lives';
 
@@ -14,13 +14,13 @@ export const identityBugs: readonly PlantedBug[] = [
         replace: "yourLives.length > 0 ? 'related' : 'unknown'",
       },
     ],
-    caughtBy: seed(5, '--identity'),
+    caughtBy: plan('identity'),
   },
   {
     name: 'removed-region-carries-on',
     what: 'A region that has learned of its removal keeps taking writes and giving its data to others.',
     edits: [{ file: `${lives}/standing.ts`, find: 'this.#value % 2 === 1', replace: 'this.#value % 2 === 2' }],
-    caughtBy: seed(143, '--identity'),
+    caughtBy: plan('identity'),
   },
   {
     name: 'earlier-life-admitted',
@@ -32,7 +32,7 @@ export const identityBugs: readonly PlantedBug[] = [
         replace: 'lives: successor === noLife ? lives : [], awaitsSuccessor',
       },
     ],
-    caughtBy: seed(5, '--identity'),
+    caughtBy: plan('identity'),
   },
   {
     name: 'duplicate-admitted',
@@ -44,7 +44,7 @@ export const identityBugs: readonly PlantedBug[] = [
         replace: 'if (admission === undefined || admission.rank >= 0) return false;',
       },
     ],
-    caughtBy: seed(143, '--identity'),
+    caughtBy: plan('identity'),
   },
   {
     name: 'write-retried-in-another-life',

@@ -1,4 +1,4 @@
-import { seed, type PlantedBug } from './lib/bug.ts';
+import { plan, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs that show only when renewals wait, or nodes are slow. */
 export const loadBugs: readonly PlantedBug[] = [
@@ -14,7 +14,7 @@ export const loadBugs: readonly PlantedBug[] = [
     if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);`,
       },
     ],
-    caughtBy: seed(465, '--load'),
+    caughtBy: plan('load'),
   },
   {
     name: 'expiry-overtakes-renewal',
@@ -31,7 +31,7 @@ export const loadBugs: readonly PlantedBug[] = [
         replace: 'if (command !== null) proposals.proposeTogether([command]);',
       },
     ],
-    caughtBy: seed(465, '--load'),
+    caughtBy: plan('load'),
   },
   {
     name: 'slow-leader-always-resigns',
@@ -43,7 +43,7 @@ export const loadBugs: readonly PlantedBug[] = [
         replace: 'match + index >= 0 && recentActive',
       },
     ],
-    caughtBy: seed(465, '--load'),
+    caughtBy: plan('load'),
   },
   {
     name: 'client-abandons-accepted-dials',
@@ -55,6 +55,6 @@ export const loadBugs: readonly PlantedBug[] = [
         replace: 'export const acceptedDialMs = 1_000;',
       },
     ],
-    caughtBy: seed(465, '--load'),
+    caughtBy: plan('load'),
   },
 ];

@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of partitions that move between nodes. */
 export const placementBugs: readonly PlantedBug[] = [
@@ -32,7 +32,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'if (this.receiver.clearStaging()) this.#events.onRemoved(this);',
       },
     ],
-    caughtBy: seed(5_695, '--placement'),
+    caughtBy: plan('placement'),
   },
   {
     name: 'share-lost-is-not-applied',
@@ -76,7 +76,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
       },
     ],
-    caughtBy: seed(1, '--splits'),
+    caughtBy: plan('splits'),
   },
   {
     name: 'split-leaves-pending-behind',

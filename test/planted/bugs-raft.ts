@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of consensus, and of what its owner must do for it. */
 export const raftBugs: readonly PlantedBug[] = [
@@ -27,7 +27,7 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'this.messages.push(message);',
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: plan('keys'),
   },
   {
     name: 'commit-old-term-by-counting',
@@ -69,7 +69,7 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'core.noopIndex = core.log.commit;',
       },
     ],
-    caughtBy: seed(4_177),
+    caughtBy: plan('keys'),
   },
   {
     name: 'joint-consensus-one-majority',

@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const returns = 'packages/store/replica/src/scenes/regions/returns.test.ts';
 
@@ -14,7 +14,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return voter !== undefined;',
       },
     ],
-    caughtBy: seed(2_130, '--voters'),
+    caughtBy: plan('voters'),
   },
   {
     name: 'majority-read-skips-reported-positions',
@@ -64,7 +64,7 @@ export const regionBugs: readonly PlantedBug[] = [
           '    source.received += readable.length;\n    const position = this.#partition.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
       },
     ],
-    caughtBy: seed(1_135),
+    caughtBy: plan('keys'),
   },
   {
     name: 'tombstone-collected-early',
@@ -106,7 +106,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: ' || other.seen.isEmpty',
       },
     ],
-    caughtBy: seed(2_184, '--returns'),
+    caughtBy: plan('returns'),
   },
   {
     name: 'join-skips-what-they-lack',
@@ -222,7 +222,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    caughtBy: seed(4_545, '--returns'),
+    caughtBy: plan('returns'),
   },
   {
     name: 'dot-given-twice',

@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of the state machine, of quorum-less writes, and of what clients are told. */
 export const replicaBugs: readonly PlantedBug[] = [
@@ -42,7 +42,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "if (key.startsWith('f/') || key.startsWith('c/')) continue;",
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: plan('keys'),
   },
   {
     name: 'dedupe-forgotten-after-compaction',
@@ -65,7 +65,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    this.state.trimFeed(to);\n    this.state.sessions.forgetAll();\n',
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: plan('keys'),
   },
   {
     name: 'dot-promoted-twice',
@@ -87,7 +87,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
     ],
-    caughtBy: seed(6, '--older-disks'),
+    caughtBy: plan('older-disks'),
   },
   {
     name: 'retried-copy-promoted-too',
@@ -114,7 +114,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (stamp.wallMs > 0) return stamp;',
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: plan('keys'),
   },
   {
     name: 'fence-ignored',
@@ -142,7 +142,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'decodePack({ key, bytes: value.slice(), unsettledCount: 0 });',
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: plan('keys'),
   },
   {
     name: 'quorumless-answer-before-sync',
@@ -154,7 +154,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: plan('keys'),
   },
   {
     name: 'applied-index-before-data',
@@ -172,7 +172,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'import { emptyHeader, encodeHeader, ',
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: plan('keys'),
   },
   {
     name: 'read-before-applied',
@@ -184,7 +184,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'next !== undefined && index >= 0;',
       },
     ],
-    caughtBy: seed(1_135),
+    caughtBy: plan('keys'),
   },
   {
     name: 'consistent-call-skips-pending',
@@ -211,7 +211,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'void conflicts;\n    void Object(\n      encodeConflict(',
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: plan('keys'),
   },
   {
     name: 'stamp-not-above-committed',
@@ -224,7 +224,7 @@ export const replicaBugs: readonly PlantedBug[] = [
           'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs, this.#batch.replica);',
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: plan('keys'),
   },
   {
     name: 'transaction-half-done',
@@ -236,7 +236,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'for (const write of this.#writes.filter(({ value }, i) => i === 0 || value === null)) {',
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: plan('keys'),
   },
   {
     name: 'swap-ignores-the-old-value',
@@ -248,7 +248,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (registerValue(current) !== null && oldValue === null) return { kind:',
       },
     ],
-    caughtBy: seed(11_674),
+    caughtBy: plan('keys'),
   },
   {
     name: 'lease-ends-early',
@@ -260,7 +260,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'const expiresMs = clusterMs + Math.floor(ttlMs / 2);',
       },
     ],
-    caughtBy: seed(33, '--age'),
+    caughtBy: plan('age'),
   },
   {
     name: 'not-applied-though-sent',
@@ -272,7 +272,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (!write.retry && isLastWaiter) {',
       },
     ],
-    caughtBy: seed(3_344),
+    caughtBy: plan('keys'),
   },
   {
     name: 'counter-adds-on-retry',
@@ -329,6 +329,6 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'positions.slice(0, 0),',
       },
     ],
-    caughtBy: seed(29, '--instances'),
+    caughtBy: plan('instances'),
   },
 ];

@@ -1,4 +1,4 @@
-import { seed, type PlantedBug } from './lib/bug.ts';
+import { plan, type PlantedBug } from './lib/bug.ts';
 
 const controller = 'packages/delivery/delivery/src/rollout';
 
@@ -14,7 +14,7 @@ export const repositoryBugs: readonly PlantedBug[] = [
         replace: 'expected: minInstances ?? 0',
       },
     ],
-    caughtBy: seed(1_415, '--repositories'),
+    caughtBy: plan('repositories'),
   },
   {
     name: 'apply-ignores-unreachable-region',
@@ -26,7 +26,7 @@ export const repositoryBugs: readonly PlantedBug[] = [
         replace: 'if (unreachable.length < 0)',
       },
     ],
-    caughtBy: seed(26_668, '--repositories'),
+    caughtBy: plan('repositories'),
   },
   {
     name: 'apply-forgets-verdict',
@@ -38,6 +38,6 @@ export const repositoryBugs: readonly PlantedBug[] = [
         replace: 'if (verdict === undefined || retry !== null) return;',
       },
     ],
-    caughtBy: seed(1_415, '--repositories'),
+    caughtBy: plan('repositories'),
   },
 ];

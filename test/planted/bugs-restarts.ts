@@ -1,4 +1,4 @@
-import { seed, type PlantedBug } from './lib/bug.ts';
+import { plan, type PlantedBug } from './lib/bug.ts';
 
 const claims = 'packages/delivery/config/src/restarts/slot-claim.ts';
 const restarts = 'packages/delivery/config/src/restarts/restarts.ts';
@@ -9,31 +9,31 @@ export const restartBugs: readonly PlantedBug[] = [
     name: 'slot-is-not-verified',
     what: 'An instance keeps its slot although it has read that the held claims exceed its budget.',
     edits: [{ file: claims, find: '    if (!this.#fits(claim, held)) return false;\n', replace: '' }],
-    caughtBy: seed(26, '--restarts'),
+    caughtBy: plan('restarts'),
   },
   {
     name: 'slot-ignores-other-regions',
     what: 'An instance takes a slot without waiting for the claims of the other regions.',
     edits: [{ file: claims, find: "write(size === 1 ? 1 : 'reachable')", replace: 'write(1)' }],
-    caughtBy: seed(26, '--restarts'),
+    caughtBy: plan('restarts'),
   },
   {
     name: 'slot-is-released-early',
     what: 'An instance releases its slot before its new version has started.',
     edits: [{ file: restarts, find: '!isInProgress(start) && !isReturning', replace: '!isReturning' }],
-    caughtBy: seed(26, '--restarts'),
+    caughtBy: plan('restarts'),
   },
   {
     name: 'failure-is-not-marked',
     what: 'A direct write that did not start on one instance goes on to the next.',
     edits: [{ file: restarts, find: 'this.#marks.set(refusal);', replace: 'this.#marks.set(null);' }],
-    caughtBy: seed(26, '--restarts'),
+    caughtBy: plan('restarts'),
   },
   {
     name: 'failure-has-no-backoff',
     what: 'The instances try a version with a failure mark one right after the other.',
     edits: [{ file: claims, find: 'tryBackoffMs(budget, mark.failures)', replace: '0 * tryBackoffMs(budget, 1)' }],
-    caughtBy: seed(26, '--restarts'),
+    caughtBy: plan('restarts'),
   },
   {
     name: 'stage-counts-wait-for-slot',
@@ -45,6 +45,6 @@ export const restartBugs: readonly PlantedBug[] = [
         replace: '    if (hasBegun && clock !== undefined) clock.sinceMs += 0;',
       },
     ],
-    caughtBy: seed(12, '--restarts'),
+    caughtBy: plan('restarts'),
   },
 ];

@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const controller = 'packages/delivery/delivery/src/rollout';
 const candidates = 'packages/delivery/config/src/values/candidates.ts';
@@ -15,7 +15,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: '    if (this.current !== null) this.select(this.current, nowMs);\n    this.#begin(stored);',
       },
     ],
-    caughtBy: seed(24, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-runs-part',
@@ -27,7 +27,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: '...(this.trial?.changes.slice(1) ?? [])];',
       },
     ],
-    caughtBy: seed(19, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-start-writes-keys',
@@ -40,7 +40,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
           '    ...changes.flatMap(({ key, value }) => (value ? [{ set: key, value }] : [])),\n    { set: keys.undo(id), value: JSON.stringify(undo) },',
       },
     ],
-    caughtBy: seed(24, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-trusts-any-health',
@@ -66,7 +66,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     name: 'rollout-skips-bake',
     what: 'An instance reports healthy on a candidate before the bake time has passed.',
     edits: [{ file: candidates, find: 'bakeMs: start.bakeMs,', replace: 'bakeMs: 0,' }],
-    caughtBy: seed(24, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-ignores-abort',
@@ -78,13 +78,13 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'if (isHotfixed) return this.drop();',
       },
     ],
-    caughtBy: seed(27, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-returns-after-promotion',
     what: 'An instance drops a promoted candidate before its keys have arrived.',
     edits: [{ file: candidates, find: '    this.#promoted.push(trial);\n', replace: '' }],
-    caughtBy: seed(19, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-keeps-promoted',
@@ -96,7 +96,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (position === 'equal' && change.replaces === null) return false;",
       },
     ],
-    caughtBy: seed(6, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-ignores-layers',
@@ -108,7 +108,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: '.some((stack) => takesEffect(key, stack) || stack.length > 0)',
       },
     ],
-    caughtBy: seed(24, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-credits-hidden-keys',
@@ -120,7 +120,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'decodeIndexes(undefined, this.#changes.length)',
       },
     ],
-    caughtBy: seed(17, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-trusts-dead-instances',
@@ -132,7 +132,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'return false;',
       },
     ],
-    caughtBy: seed(17, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-omits-unreachable-region',
@@ -145,7 +145,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
           '    if (!isReachable(report, reachable)) continue;\n    const { name, region, state, reads } = report;\n',
       },
     ],
-    caughtBy: seed(17, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-stays-registered-at-home',
@@ -157,7 +157,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'return client.home;',
       },
     ],
-    caughtBy: seed(7, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-omits-longer-prefix',
@@ -165,7 +165,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     edits: [
       { file: `${controller}/decisions/gaps.ts`, find: 'of outsiders) {', replace: 'of outsiders.slice(0, 0)) {' },
     ],
-    caughtBy: seed(19, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-promotes-despite-refuse',
@@ -189,7 +189,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'if (this.isRecovering) this.#bakedMs = (this.#appliedMs ?? nowMs) + this.trial.bakeMs;',
       },
     ],
-    caughtBy: seed(7, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-fails-on-clean-stop',
@@ -201,7 +201,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'selection?.stopped === true;',
       },
     ],
-    caughtBy: seed(19, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-reports-sick-as-back',
@@ -213,7 +213,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (rollout === null) return { name, kind: 'returned', isFinal: true };",
       },
     ],
-    caughtBy: seed(7, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-ignores-other-failures',
@@ -252,7 +252,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (kind === 'stopped') return null;",
       },
     ],
-    caughtBy: seed(19, '--rollouts'),
+    caughtBy: plan('rollouts'),
   },
   {
     name: 'rollout-undoes-before-apply',

@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const exchange = 'packages/store/replica/src/regions/anti-entropy-exchange.ts';
 const resumeTests = 'packages/store/replica/src/scenes/regions/exchange-resume.test.ts';
@@ -15,7 +15,7 @@ export const slowLinkBugs: readonly PlantedBug[] = [
         replace: 'entry.length < 0 && turn.regionVersions.readsParts(region);',
       },
     ],
-    caughtBy: seed(10, '--slow-links'),
+    caughtBy: plan('slow-links'),
   },
   {
     name: 'anti-entropy-starts-again',
@@ -28,7 +28,7 @@ export const slowLinkBugs: readonly PlantedBug[] = [
         replace: 'if (own === null || isTombstone(own.value)) return true;',
       },
     ],
-    caughtBy: seed(12, '--slow-links'),
+    caughtBy: plan('slow-links'),
   },
   {
     name: 'resumed-join-misses-collection',

@@ -1,4 +1,4 @@
-import { seed, type PlantedBug } from './lib/bug.ts';
+import { plan, type PlantedBug } from './lib/bug.ts';
 
 const reports = 'packages/store/replica/src/regions/reports.ts';
 
@@ -8,7 +8,7 @@ export const topologyBugs: readonly PlantedBug[] = [
     name: 'report-counted-before-its-log',
     what: "A report counts before the reporter's log is applied up to the report's head.",
     edits: [{ file: reports, find: 'regions.applied(origin) >= head', replace: 'regions.applied(origin) + head >= 0' }],
-    caughtBy: seed(157, '--topologies'),
+    caughtBy: plan('topologies'),
   },
   {
     name: 'report-of-earlier-life',
@@ -20,6 +20,6 @@ export const topologyBugs: readonly PlantedBug[] = [
         replace: 'if (known === undefined) return report;',
       },
     ],
-    caughtBy: seed(157, '--topologies'),
+    caughtBy: plan('topologies'),
   },
 ];

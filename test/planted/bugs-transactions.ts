@@ -1,4 +1,4 @@
-import { seed, test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 /** Bugs of transactions over several partitions. */
 export const transactionBugs: readonly PlantedBug[] = [
@@ -12,7 +12,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "applyBranch(machine, one.preparation, 'neither');",
       },
     ],
-    caughtBy: seed(1_009, '--bank'),
+    caughtBy: plan('bank'),
   },
   {
     name: 'spanning-prepare-forgotten',
@@ -24,7 +24,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "this.#readAll('l', preparedLayout).slice(0, 0)",
       },
     ],
-    caughtBy: seed(4_177, '--bank'),
+    caughtBy: plan('bank'),
   },
   {
     name: 'spanning-decided-twice',
@@ -36,7 +36,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (session === null || (hasEnded(session, id) && localPartition !== txn.home) || (localPartition',
       },
     ],
-    caughtBy: seed(1, '--bank'),
+    caughtBy: plan('bank'),
   },
   {
     name: 'spanning-answered-too-early',
@@ -48,7 +48,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (withheld.confirmingReads.size === 0) return tell(waiter, outcome);',
       },
     ],
-    caughtBy: seed(1, '--bank'),
+    caughtBy: plan('bank'),
   },
   {
     name: 'spanning-half-replicated',
@@ -60,7 +60,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (written.key !== name) return true;',
       },
     ],
-    caughtBy: seed(1_009, '--bank'),
+    caughtBy: plan('bank'),
   },
   {
     name: 'held-back-reported-as-applied',
@@ -72,7 +72,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'Math.min(regions.received(origin),',
       },
     ],
-    caughtBy: seed(39, '--sessions'),
+    caughtBy: plan('sessions'),
   },
   {
     name: 'held-back-not-awaited',
@@ -84,7 +84,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (!arrivals.holdsBack(null, own.positions.slice(0, 0))) return false;',
       },
     ],
-    caughtBy: seed(39, '--sessions'),
+    caughtBy: plan('sessions'),
   },
   {
     name: 'overtaking-write-not-marked',

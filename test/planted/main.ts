@@ -1,43 +1,28 @@
+import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
-import { isCiSeed } from '../support/simulator-seeds.ts';
+import { pathOf, PlanStore, planTiers } from '../support/stored-plans.ts';
 import { plantedBugs } from './bugs.ts';
 import { detectorText, type PlantedBug } from './lib/bug.ts';
-import { findDetector, type Search } from './lib/find.ts';
+import { unneededPlans, updateEntry } from './lib/entries.ts';
+import { findTest } from './lib/find-test.ts';
 import { MutationTester } from './lib/mutation-tester.ts';
+import { optionsOfName } from './lib/plan-names.ts';
+import { PlanSearch, type Scope } from './lib/plan-search.ts';
 import { describeResult, exitCodeOf, summaryOf } from './lib/report.ts';
+import { parseRequest, usage, type Request } from './lib/request.ts';
 import type { Result } from './lib/result.ts';
 import { Runner } from './lib/runner.ts';
+import { OptionsError, type Simulate } from './lib/simulation.ts';
+import { Simulator } from './lib/simulator.ts';
 import { switchesOf } from './lib/switches.ts';
 import { typeErrors } from './lib/type-check.ts';
 import { WorkingCopy } from './lib/working-copy.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..', '..');
 
-const usage = `usage: npm run planted -- [NAME…] [--workers N] [--find [--seeds N] [--in PATH]…] [--compile] [--list]
-
-Applies each mutation, and runs the seed or test of CI that it names.
-
-  NAME…        only these mutations (default: all)
-  --workers N  test N mutations concurrently (default: one per core)
-  --find       search for a seed or test that catches each mutation, in the mode or test file that it names
-  --seeds N    after the seeds of CI, try the seeds 1 to N (default: 200)
-  --in PATH    search the deterministic tests in this file or directory instead
-  --compile    only check that each mutation applies and compiles
-  --list       list the mutations
-
-Exit code: 0 if every mutation was caught, 1 if one survived or could not be tested, 2 for invalid arguments.`;
-
-interface Request {
-  readonly action: 'help' | 'list' | 'compile' | 'find' | 'run';
-  readonly mutations: readonly PlantedBug[];
-  readonly workerCount: number;
-  readonly search: Search;
-}
-
+const store = new PlanStore(root);
 const tester = new MutationTester();
 
 process.exitCode = await main(process.argv.slice(2));
@@ -45,60 +30,47 @@ process.exitCode = await main(process.argv.slice(2));
 async function main(args: string[]): Promise<number> {
   let request: Request;
   try {
-    request = parseRequest(args);
+    request = parseRequest(args, plantedBugs);
+    const { like } = request;
+    if (like !== null && !store.list().some(({ name }) => name === like))
+      throw new Error(`No plan is named "${like}".`);
   } catch (error) {
     process.stderr.write(`${(error as Error).message}\n\n${usage}\n`);
     return 2;
   }
-  if (request.action === 'run') return testAll(request, (mutation, runner) => tester.test(mutation, runner));
-  if (request.action === 'find') return testAll(request, (mutation, runner) => find(mutation, request.search, runner));
-  if (request.action === 'compile') return compile(request);
-  if (request.action === 'help') print(usage);
-  else for (const { name, what } of request.mutations) print(`${name.padEnd(40)} ${what}`);
-  return 0;
-}
-
-function parseRequest(args: string[]): Request {
-  const { values, positionals: names } = parseArgs({
-    args,
-    allowPositionals: true,
-    options: {
-      help: { type: 'boolean' },
-      list: { type: 'boolean' },
-      compile: { type: 'boolean' },
-      find: { type: 'boolean' },
-      in: { type: 'string', multiple: true },
-      seeds: { type: 'string' },
-      workers: { type: 'string', default: `${availableParallelism()}` },
-    },
-  });
-  const unknown = names.find((name) => plantedBugs.every((mutation) => mutation.name !== name));
-  if (unknown !== undefined) throw new Error(`No mutation is named "${unknown}". Use --list to see the names.`);
-  if (values.find !== true && (values.in ?? values.seeds) !== undefined)
-    throw new Error('--in and --seeds need --find.');
-  return {
-    action: (['help', 'list', 'compile', 'find'] as const).find((flag) => values[flag] === true) ?? 'run',
-    mutations: plantedBugs.filter(({ name }) => names.length === 0 || names.includes(name)),
-    workerCount: positiveInteger('--workers', values.workers),
-    search: { paths: values.in ?? [], seedCount: positiveInteger('--seeds', values.seeds ?? '200') },
-  };
-}
-
-function positiveInteger(flag: string, text: string): number {
-  if (!/^[1-9]\d{0,8}$/.test(text)) throw new Error(`${flag} must be a positive integer, not "${text}".`);
-  return Number(text);
+  switch (request.action) {
+    case 'run':
+      return testAll(request, (runner) => (mutation) => tester.test(mutation, runner));
+    case 'find':
+      return testAll(request, (runner) => finderOf(request, runner));
+    case 'reach':
+      return searchEvents(request, (search) => search.reach(request.events, scopeOf(request, 'any')));
+    case 'repair':
+      return searchEvents(request, (search) => repair(request, search));
+    case 'prune':
+      return prune();
+    case 'compile':
+      return compile(request);
+    case 'list':
+      for (const { name, what } of request.mutations) print(`${name.padEnd(40)} ${what}`);
+      return 0;
+    case 'help':
+      print(usage);
+      return 0;
+  }
 }
 
 async function testAll(
   { mutations, workerCount }: Request,
-  testOne: (mutation: PlantedBug, runner: Runner) => Promise<Result>,
+  testerOf: (runner: Runner) => (mutation: PlantedBug) => Promise<Result>,
 ): Promise<number> {
   const results = new Map<string, Result>();
   const queue = mutations.values();
   const work = async (runner: Runner): Promise<void> => {
+    const testOne = testerOf(runner);
     for (const mutation of queue) {
       const startMs = performance.now();
-      const result = await testOne(mutation, runner);
+      const result = await testOne(mutation).catch(({ message }: Error): Result => ({ kind: 'error', message }));
       results.set(mutation.name, result);
       const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
       print(`[${results.size}/${mutations.length}] ${mutation.name} (${seconds} s): ${describeResult(result)}`);
@@ -106,8 +78,8 @@ async function testAll(
     runner.stop();
   };
   await inCopy(async (shared) => {
-    const bySeeds = mutations.filter(({ caughtBy }) => caughtBy.kind === 'seed');
-    const { names, sources } = switchesOf(bySeeds, (file) => readFileSync(join(root, file), 'utf8'));
+    const byPlans = mutations.filter(({ caughtBy }) => caughtBy.kind === 'plan');
+    const { names, sources } = switchesOf(byPlans, (file) => readFileSync(join(root, file), 'utf8'));
     for (const [file, source] of sources) shared.write(file, source);
     const startWorker = (): Promise<void> => inCopy((copy) => work(new Runner(copy, { folder: shared.folder, names })));
     await Promise.all(Array.from({ length: Math.min(workerCount, mutations.length) }, startWorker));
@@ -116,18 +88,79 @@ async function testAll(
   return exitCodeOf(results);
 }
 
-/** Prints a detector only after it has caught the mutation on its own, as it must in a normal run. */
-async function find(mutation: PlantedBug, search: Search, runner: Runner): Promise<Result> {
+function finderOf(request: Request, runner: Runner): (mutation: PlantedBug) => Promise<Result> {
+  const search = searchOf(request, runner.simulate);
+  return async (mutation) => {
+    const { caughtBy } = mutation;
+    if (request.testPaths.length > 0) return printTest(mutation, request.testPaths, runner);
+    if (caughtBy.kind === 'test') return printTest(mutation, [caughtBy.file], runner);
+    const found = await runner.withMutation(mutation, (mutated) =>
+      search.catch(mutated, scopeOf(request, caughtBy.name)),
+    );
+    if (found === null) return { kind: 'survived' };
+    if (found.name !== caughtBy.name) {
+      updateEntry(root, mutation.name, found.name);
+      print(`  ${mutation.name} now names ${found.name}`);
+    }
+    return { kind: 'caught', by: found.by, message: found.message };
+  };
+}
+
+/** Prints a test only after it has caught the mutation on its own, as it must in a normal run. */
+async function printTest(mutation: PlantedBug, paths: readonly string[], runner: Runner): Promise<Result> {
+  const caughtBy = await findTest(mutation, paths, runner);
+  if (caughtBy === null) return { kind: 'survived' };
+  const result = await tester.test({ ...mutation, caughtBy }, runner);
+  if (result.kind === 'caught') print(`${mutation.name}: caughtBy: ${detectorText(caughtBy)}`);
+  return result;
+}
+
+/** `run` resolves to the events that it did not reach. */
+async function searchEvents(
+  request: Request,
+  run: (search: PlanSearch) => Promise<readonly string[]>,
+): Promise<number> {
+  const simulator = new Simulator(root);
   try {
-    const caughtBy = await findDetector(mutation, search, runner);
-    if (caughtBy === null) return { kind: 'survived' };
-    const result = await tester.test({ ...mutation, caughtBy }, runner);
-    const note = caughtBy.kind === 'seed' && !isCiSeed(caughtBy) ? ' (add it to test/support/simulator-seeds.ts)' : '';
-    if (result.kind === 'caught') print(`${mutation.name}: caughtBy: ${detectorText(caughtBy)}${note}`);
-    return result;
+    const missing = await run(searchOf(request, (source) => simulator.run(source)));
+    for (const event of missing) print(`Not reached: ${event}`);
+    return missing.length === 0 ? 0 : 1;
   } catch (error) {
-    return { kind: 'error', message: (error as Error).message };
+    if (!(error instanceof OptionsError)) throw error;
+    process.stderr.write(`${error.message}\n`);
+    return 2;
+  } finally {
+    simulator.stop();
   }
+}
+
+async function repair({ tier }: Request, search: PlanSearch): Promise<string[]> {
+  const plans = store.list(tier === null ? planTiers : [tier]).filter(({ reaches }) => reaches.length > 0);
+  const missing: string[] = [];
+  for (const [at, stored] of plans.entries()) {
+    print(`[${at + 1}/${plans.length}] ${pathOf(stored)}`);
+    missing.push(...(await search.repair(stored)));
+  }
+  return missing;
+}
+
+function prune(): number {
+  for (const stored of unneededPlans(store.list(), plantedBugs)) {
+    store.remove(stored);
+    print(`Removed ${pathOf(stored)}`);
+  }
+  return 0;
+}
+
+function searchOf({ timeMs }: Request, simulate: Simulate): PlanSearch {
+  const freshSeed = (): number => randomInt(100_000_000);
+  return new PlanSearch({ store, simulate, timeMs, nowMs: () => performance.now(), freshSeed, print });
+}
+
+/** The request overrides the defaults, which come from the plan named `planName`. That plan need not exist. */
+function scopeOf({ options, like, tier }: Request, planName: string): Scope {
+  const previous = store.list().find(({ name }) => name === (like ?? planName)) ?? null;
+  return { options: options ?? previous?.plan.options ?? optionsOfName(planName), tier: tier ?? 'ci', previous };
 }
 
 async function compile({ mutations }: Request): Promise<number> {

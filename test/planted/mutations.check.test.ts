@@ -1,12 +1,15 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { modeNames } from '../../packages/verification/simulator/src/modes.ts';
-import { allCiSeeds, ciSeeds, isCiSeed } from '../support/simulator-seeds.ts';
+import { options } from '../../packages/verification/simulator/src/options.ts';
+import { pathOf, PlanStore, planTiers } from '../support/stored-plans.ts';
 import { plantedBugs } from './bugs.ts';
 import { plant, type TestDetector } from './lib/bug.ts';
+import { unneededPlans } from './lib/entries.ts';
 import { isDeterministicCiFile, testTitles } from './lib/test-titles.ts';
 
 const root = new URL('../..', import.meta.url);
+const store = new PlanStore(fileURLToPath(root));
 const read = (file: string): string => readFileSync(new URL(file, root), 'utf8');
 
 describe('mutations', () => {
@@ -29,8 +32,9 @@ describe('mutations', () => {
     expect(files.filter((file) => !isBuilt(file))).toEqual([]);
   });
 
-  it('name seeds that CI runs', () => {
-    const others = plantedBugs.filter(({ caughtBy }) => caughtBy.kind === 'seed' && !isCiSeed(caughtBy));
+  it('name plans that CI runs', () => {
+    const names = new Set(store.listInCi().map(({ name }) => name));
+    const others = plantedBugs.filter(({ caughtBy }) => caughtBy.kind === 'plan' && !names.has(caughtBy.name));
     expect(others.map(({ name }) => name)).toEqual([]);
   });
 
@@ -42,16 +46,22 @@ describe('mutations', () => {
   });
 });
 
-describe("CI's simulator seeds", () => {
-  it.each(Object.keys(ciSeeds))('of the group %s have a test file in CI', (group) => {
-    const directory = 'packages/verification/simulator/src';
-    const files = readdirSync(new URL(directory, root)).filter(isDeterministicCiFile);
-    const lines = files.flatMap((file) => read(`${directory}/${file}`).split('\n'));
-    expect(lines).toContain(`testSeeds(ciSeeds.${group});`);
+describe('the stored plans', () => {
+  it('are all in the directory of a tier', () => {
+    expect(planTiers).toEqual(expect.arrayContaining(readdirSync(new URL('test/plans', root))));
   });
 
-  it('include every mode', () => {
-    const flags = allCiSeeds.flatMap((seed) => seed.flags.split(' '));
-    expect(modeNames.filter((name) => !flags.includes(`--${name}`))).toEqual([]);
+  it('have unique names', () => {
+    const names = store.list().map(({ name }) => name);
+    expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([]);
+  });
+
+  it('are all needed', () => {
+    expect(unneededPlans(store.list(), plantedBugs).map(pathOf), 'Run npm run planted -- --prune').toEqual([]);
+  });
+
+  it('include every option in CI', () => {
+    const used = store.listInCi().flatMap(({ plan }) => plan.options);
+    expect(options.map(({ name }) => name).filter((name) => !used.includes(name))).toEqual([]);
   });
 });

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { seed, type PlantedBug } from './lib/bug.ts';
+import { plan, type PlantedBug } from './lib/bug.ts';
 import { exitCodeOf, summaryOf } from './lib/report.ts';
 import { realFailures, type Result } from './lib/result.ts';
 import { switchesOf } from './lib/switches.ts';
@@ -37,7 +37,7 @@ it('in a build with many mutations, only the one that is switched on changes the
     name,
     what: '',
     edits: edits.map(([find, replace]) => ({ file: 'a.ts', find, replace })),
-    caughtBy: seed(1),
+    caughtBy: plan('any'),
   });
   const { names, sources } = switchesOf(
     [

@@ -1,10 +1,9 @@
-import type { SimulatorSeed } from '../../support/simulator-seeds.ts';
+/** The stored plan or test of CI that must fail with a mutation. */
+export type Detector = PlanDetector | TestDetector;
 
-/** The seed or test of CI that must fail with a mutation. */
-export type Detector = SeedDetector | TestDetector;
-
-export interface SeedDetector extends SimulatorSeed {
-  readonly kind: 'seed';
+export interface PlanDetector {
+  readonly kind: 'plan';
+  readonly name: string;
 }
 
 export interface TestDetector {
@@ -31,9 +30,12 @@ export interface PlantedBug {
   readonly caughtBy: Detector;
 }
 
-/** Names the run `npm run sim -- --seed NUMBER FLAGS`, which `test/support/simulator-seeds.ts` must list. */
-export function seed(number: number, flags = ''): SeedDetector {
-  return { kind: 'seed', seed: number, flags };
+/**
+ * Names a file in `test/plans/core` or `test/plans/ci`. For a new mutation, name only the simulator's options, such as
+ * `bank+splits`, and run `npm run planted -- --find NAME`.
+ */
+export function plan(name: string): PlanDetector {
+  return { kind: 'plan', name };
 }
 
 export function test(file: string, title: string): TestDetector {
@@ -43,7 +45,7 @@ export function test(file: string, title: string): TestDetector {
 /** Returns the expression that names the detector in a `bugs-*.ts` file. */
 export function detectorText(detector: Detector): string {
   if (detector.kind === 'test') return `test('${detector.file}', ${JSON.stringify(detector.title)})`;
-  return detector.flags === '' ? `seed(${detector.seed})` : `seed(${detector.seed}, '${detector.flags}')`;
+  return `plan('${detector.name}')`;
 }
 
 export function editedFiles({ edits }: PlantedBug): string[] {

@@ -8,7 +8,6 @@ import { editedFiles, plant, type PlantedBug } from './bug.ts';
 const repositoryParts = [
   'infra/lib',
   'packages',
-  'regressions',
   'test',
   'package.json',
   'tsconfig.base.json',

@@ -64,7 +64,7 @@ export function unsettled(
   return system.links === null ? null : (unknownRegion(system.worlds) ?? difference(worlds, count));
 }
 
-function unsettledIn(world: World, count: number): string | null {
+export function unsettledIn(world: World, count: number): string | null {
   const { machines, members } = world;
   const older = [...machines.values()].find(({ hasOlderDisk }) => hasOlderDisk);
   if (older !== undefined) return `${older.name} has an older disk`;

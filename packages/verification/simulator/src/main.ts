@@ -73,7 +73,7 @@ function flagsOf(names: readonly string[]): string {
 
 export const usage: string = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [-o json] [OPTION...]
        sim --shrink --seed N [--time 2m] [OPTION...]
-       sim --replay FILE [--trace]
+       sim --replay FILE [--seed N] [--trace]
 
 Each seed determines one simulation run: a topology, faults and workloads. Workloads and disturbances combine, and a
 combination that cannot run is refused with the reason. Without any of them, each seed draws a combination.
@@ -85,7 +85,7 @@ Runs:
   --trace       print the event trace of each run
   --time T      keep running seeds for this duration, such as 30s, 10m or 2h
   --shrink      minimize the failing run of --seed for at most --time (default: 1m), and write test/plans/ci/seed-N.json
-  --replay FILE run a stored plan, such as one that --shrink wrote
+  --replay FILE run a stored plan, such as one that --shrink wrote; with --seed, run its shape with another seed
   -o json       print the summary as one JSON object
 
 Workloads:
@@ -185,7 +185,7 @@ async function shrinkOne(seed: number, settings: Settings, host: Host): Promise<
   }
   const name = `test/plans/ci/seed-${seed}`;
   const note = `${found.invariant}: ${found.message.split('\n', 1)[0]}`;
-  const stored = { flags: flagsOf(found.plan.options), reaches: [], note, plan: planToJson(found.plan) };
+  const stored = { reaches: [], note, plan: planToJson(found.plan) };
   host.writeFile(`${name}.json`, `${JSON.stringify(stored, null, 2)}\n`);
   host.print(note);
   if (found.invariant === 'I3') await drawHistory(found.plan, name, host);
@@ -210,9 +210,12 @@ async function drawHistory(plan: Plan, name: string, host: Host): Promise<void> 
 }
 
 /** Runs a stored plan. Returns 0 if it passes. */
-async function replayFile(path: string, { trace }: Settings, host: Host): Promise<number> {
+async function replayFile(path: string, { trace, seed }: Settings, host: Host): Promise<number> {
   const { plan = {} } = JSON.parse(host.readFile(path)) as { readonly plan?: JsonObject };
-  const { violations, unknown } = await runPlan(planFromJson(plan), trace ? { sink: host.print } : {});
+  const { violations, unknown } = await runPlan(
+    planFromJson(seed === null ? plan : { ...plan, seed }),
+    trace ? { sink: host.print } : {},
+  );
   for (const { invariant, message } of violations) host.print(`${path}: ${invariant}: ${message}`);
   for (const what of unknown) host.print(`${path}: ${what} could not be decided`);
   if (violations.length + unknown.length > 0) return 1;

@@ -6,19 +6,19 @@ import { placement } from './disturbances/placement.ts';
 import { splits } from './disturbances/splits.ts';
 import { upgrade } from './disturbances/upgrade.ts';
 import type { Option } from './framework/option.ts';
-import { planFrom, select } from './framework/planner.ts';
+import { planFrom } from './framework/planner.ts';
 import { history } from './history/option.ts';
 import type { Plan } from './plan.ts';
 import { returns, survivors } from './returns/option.ts';
 import { users } from './users/option.ts';
-import { withAge } from './age/plan.ts';
-import { withIdentity } from './identity/plan.ts';
-import { withTopologies } from './topologies/plan.ts';
-import { withSlowLinks } from './slow-links/plan.ts';
-import { withLoad } from './load/plan.ts';
-import { withVoters } from './voters/plan.ts';
-import { withFrontEnds } from './front-ends/plan.ts';
-import { withSessions } from './sessions/plan.ts';
+import { age } from './age/option.ts';
+import { identity } from './identity/option.ts';
+import { topologies } from './topologies/option.ts';
+import { slowLinks } from './slow-links/option.ts';
+import { load } from './load/option.ts';
+import { voters } from './voters/option.ts';
+import { frontEnds } from './front-ends/option.ts';
+import { sessions } from './sessions/option.ts';
 import { withInstances } from './instances/plan.ts';
 import { withRollouts } from './rollouts/plan.ts';
 import { withRepositories } from './repositories/plan.ts';
@@ -34,14 +34,14 @@ function legacy(name: string, shape: (plan: Plan) => Plan): Option {
 
 /** Every option of `npm run sim`. Those that demand the most of the cluster come first. */
 export const options: readonly Option[] = [
-  legacy('age', withAge),
-  legacy('identity', withIdentity),
-  legacy('topologies', withTopologies),
-  legacy('slow-links', withSlowLinks),
-  legacy('load', withLoad),
-  legacy('voters', withVoters),
-  legacy('front-ends', withFrontEnds),
-  legacy('sessions', withSessions),
+  age,
+  identity,
+  topologies,
+  slowLinks,
+  load,
+  voters,
+  frontEnds,
+  sessions,
   // Delivery of configuration.
   legacy('instances', withInstances),
   legacy('rollouts', withRollouts),
@@ -65,10 +65,4 @@ export const options: readonly Option[] = [
 /** Draws the plan of a seed. Without `names`, the seed also draws the options. Throws if they cannot run together. */
 export function drawPlan(seed: number, names: readonly string[] = []): Plan {
   return planFrom(options, seed, names);
-}
-
-/** Returns the names in flags such as `--bank --splits`. Throws if they cannot run together. */
-export function optionsOfFlags(flags: string): string[] {
-  const names = flags.split(' ').flatMap((flag) => (flag === '' ? [] : flag.replace(/^--/, '')));
-  return select(options, names).map(({ name }) => name);
 }

@@ -34,6 +34,10 @@ export interface LoadPlan {
   readonly costs: CpuCosts;
   /** The number of clients that keep a lease, a key and a watch. */
   readonly memberCount: number;
+  /** If false, other options disturb the cluster too. The `disturbances`, whose effects have time limits, then come last. */
+  readonly isAlone: boolean;
+  /** A disturbance that overlaps with the other workloads and their faults. */
+  readonly slowdown: Disturbance | null;
   /** The disturbances happen in this order. The fleet must recover from each before the next begins. */
   readonly disturbances: readonly Disturbance[];
 }

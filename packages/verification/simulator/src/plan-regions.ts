@@ -36,10 +36,8 @@ export interface RegionsPlan {
   readonly link: LinkPlan;
   /** If absent, all regions know each other from the start, and none is restored from a backup. */
   readonly returns?: ReturnsPlan;
-  /** Present in the `--voters` mode, which has a workload and a checker of its own. */
-  readonly voters?: VotersPlan;
-  /** Present in the `--front-ends` mode, which has its own workload and checkers too, and the same operator. */
-  readonly frontEnds?: VotersPlan;
+  readonly voters?: RegionChanges & { readonly thinkMsMax: number };
+  readonly frontEnds?: RegionChanges & { readonly thinkMsMax: number; readonly compacts: boolean };
   /** Present in the `--rollouts` mode, which has its own workload and checker. */
   readonly rollouts?: RolloutsPlan;
   /** Present in the `--repositories` mode, which has its own workload and checker. */
@@ -101,6 +99,9 @@ export interface TopologiesPlan {
   readonly silentChance: number;
   /** The indexes of the regions whose settings make them non-voters. */
   readonly nonVoters: readonly number[];
+  /** The indexes of the regions that are never removed for good. */
+  readonly permanent: readonly number[];
+  readonly thinkMsMax: number;
   /** The events happen in this order, one at a time. */
   readonly events: readonly RegionEvent[];
 }
@@ -165,7 +166,8 @@ export interface RolloutsPlan {
   readonly meddleChance: number;
 }
 
-export interface VotersPlan {
+/** The work of the operator that `--voters` and `--front-ends` share. */
+export interface RegionChanges {
   /**
    * The number of regions, counted from the first, that are in every region's settings. An operator adds the others
    * later.

@@ -28,6 +28,8 @@ export interface SlowLinksPlan {
   readonly roundTripMs: number;
   /** The number of regions to which the far region has a line. It reaches any other through them. */
   readonly lineCount: number;
+  /** The longest pause between the small writes that accompany the transfer. */
+  readonly thinkMsMax: number;
   readonly pattern: LinePattern;
   readonly transfer: Transfer;
   /** Whether the far region writes the data. Otherwise the second region does. */

@@ -1,5 +1,6 @@
 import { hashText } from '@skerry/base';
 import type { Replica } from '@skerry/replica';
+import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 
 export type Partition = Replica['partitionsForTests'][number];
@@ -11,14 +12,17 @@ export interface Hosted {
   readonly partition: Partition;
 }
 
-/** The replicas on the running nodes of these regions. */
+/** The members of these regions, without spare and removed nodes. */
+export function membersOf(worlds: readonly World[]): Machine[] {
+  return worlds.flatMap(({ machines, members }) => [...machines.values()].filter(({ name }) => members.has(name)));
+}
+
+/** The replicas on the running members of these regions. */
 export function replicasIn(worlds: readonly World[]): Hosted[] {
-  return worlds.flatMap(({ machines }) =>
-    [...machines.values()].flatMap(({ name, replica }) =>
-      (replica?.partitionsForTests ?? [])
-        .filter(({ hasState }) => hasState)
-        .map((partition) => ({ name: `partition ${partition.id} of ${name}`, partition })),
-    ),
+  return membersOf(worlds).flatMap(({ name, replica }) =>
+    (replica?.partitionsForTests ?? [])
+      .filter(({ hasState }) => hasState)
+      .map((partition) => ({ name: `partition ${partition.id} of ${name}`, partition })),
   );
 }
 

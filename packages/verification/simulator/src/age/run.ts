@@ -1,8 +1,10 @@
-import type { SeededRandom } from '@skerry/base';
+import { assertPresent } from '@skerry/base';
 import type { Journal } from '../clients/journal.ts';
+import type { Run } from '../framework/option.ts';
+import { drive } from '../framework/time.ts';
 import { judgeHistories } from '../history/judge-history.ts';
 import type { Conflict } from '../judges/judge-merges.ts';
-import { conflictIn, judge, type Verdict } from '../judges/judge.ts';
+import { conflictIn, judge } from '../judges/judge.ts';
 import { storedLedger } from '../placement.ts';
 import type { AgePlan, Cycle } from '../plan-age.ts';
 import type { System } from '../system.ts';
@@ -23,8 +25,9 @@ const quietMs = 1_200;
 /** After a burst, the run waits for the leases that expire within this time, instead of skipping over their expiry. */
 const shortLeaseMsMax = 10_000;
 
-/** Runs the `--age` mode (I26): bursts of load alternate with idle periods, which are skipped. */
+/** Runs the `--age` scenario (I26): bursts of load alternate with idle periods, which are skipped. */
 export class AgeRun {
+  unknown: readonly string[] = [];
   readonly #system: System;
   readonly #plan: AgePlan;
   readonly #journal: Journal;
@@ -38,9 +41,9 @@ export class AgeRun {
   readonly #violations: RunViolation[] = [];
   #hasJustRestarted = false;
 
-  constructor(system: System, { plan, journal, random }: { plan: AgePlan; journal: Journal; random: SeededRandom }) {
+  constructor({ system, journal, random }: Run) {
     this.#system = system;
-    this.#plan = plan;
+    this.#plan = assertPresent(system.plan.age, 'the plan of --age');
     this.#journal = journal;
     this.#timeline = new Timeline(system);
     this.#operator = new Operator(system, this.#timeline, random.fork());
@@ -48,22 +51,25 @@ export class AgeRun {
     this.#retention = new RetentionChecker(system, this.#timeline);
   }
 
-  async run(): Promise<Verdict> {
+  async play(): Promise<void> {
     try {
       await this.#live();
     } catch (error) {
       if (!(error instanceof AgeViolation)) throw error;
       this.#violations.push({ invariant: error.invariant, message: error.message });
     }
-    const found = this.#found;
-    return found.length > 0
-      ? { violations: found, unknown: [] }
-      : judge(this.#system, this.#journal, { expired: [...this.#conflicts.values()] });
+    if (this.#hasFailed) return;
+    const { violations, unknown } = judge(this.#system, this.#journal, { expired: [...this.#conflicts.values()] });
+    this.#violations.push(...violations);
+    this.unknown = unknown;
   }
 
-  get #found(): RunViolation[] {
-    const observed = this.#system.worlds.flatMap(({ observer }) => observer.violations);
-    return [...this.#workload.violations, ...this.#violations, ...observed];
+  get violations(): RunViolation[] {
+    return [...this.#workload.violations, ...this.#violations];
+  }
+
+  get #hasFailed(): boolean {
+    return this.violations.length > 0 || this.#system.worlds.some(({ observer }) => observer.violations.length > 0);
   }
 
   async #live(): Promise<void> {
@@ -83,7 +89,7 @@ export class AgeRun {
         if (excess !== null) this.#timeline.fail('I26', excess);
         if (keepsLeaders && this.#terms !== terms)
           this.#timeline.fail('I26', `an election without a fault changed the terms from ${terms} to ${this.#terms}`);
-        if (this.#found.length > 0) return;
+        if (this.#hasFailed) return;
       }
       this.#growth.endSeason();
       if (index + 1 >= seasonsMin && this.#growth.rising.length === 0) break;
@@ -91,7 +97,7 @@ export class AgeRun {
     const { rising } = this.#growth;
     if (rising.length > 0) this.#timeline.fail('I26', `these sizes have risen in every season: ${rising.join('; ')}`);
     if (keepsLeaders) system.sometimes.saw('one leader throughout');
-    await this.#workload.users.finish();
+    await drive(system, this.#workload.users.finish());
   }
 
   async #burst(cycle: Cycle): Promise<void> {
@@ -114,7 +120,7 @@ export class AgeRun {
       await this.#operator.settle();
     };
     await (plan.faults.size > 0 ? timeline.disturbed(load) : load());
-    if (finalizer !== null) this.#violations.push(...(await finalizer.finish()));
+    if (finalizer !== null) this.#violations.push(...(await drive(this.#system, finalizer.finish())));
     await timeline.until('I26', () => {
       workload.probes.check();
       return workload.probes.endsWithin(shortLeaseMsMax) ? 'a lease does not expire' : null;

@@ -13,6 +13,8 @@ export type Hazard =
   | LinkFaultKind
   /** A region loses acknowledged writes, because it is rebuilt, restored from a backup or removed. */
   | 'regionLoss'
+  /** A region is restored without `--restored`, or all regions lose their data at once. */
+  | 'unsafeRestore'
   /** Some regions do not know each other at the start. */
   | 'lateRegions';
 

@@ -6,9 +6,11 @@ import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
 /** The prefixes that get rules. Each has one counter, which only guarded writes change, and one key for leases and sessions. */
-export const prefixes = ['', 'a/', 'a/b/', 'c/'] as const;
-export const counterKeys: readonly string[] = prefixes.map((prefix) => `${prefix}counter`);
-export const lockKeys: readonly string[] = prefixes.map((prefix) => `${prefix}lock`);
+export const prefixes = ['', 'etcd/a/', 'etcd/a/b/', 'etcd/c/'] as const;
+/** The beginning of the workload's keys under each prefix. */
+export const stems: readonly string[] = prefixes.map((prefix) => prefix || 'etcd/');
+export const counterKeys: readonly string[] = stems.map((stem) => `${stem}counter`);
+export const lockKeys: readonly string[] = stems.map((stem) => `${stem}lock`);
 
 /** A region's committed lock state when it was last observed. */
 interface CommittedLocks {
@@ -37,7 +39,13 @@ export class Exclusion {
 
   constructor(system: System) {
     this.#system = system;
-    for (const world of system.worlds) world.onLinkEffects = (machine) => this.#observe(world, machine);
+    for (const world of system.worlds) {
+      const earlier = world.onLinkEffects;
+      world.onLinkEffects = (machine) => {
+        earlier(machine);
+        this.#observe(world, machine);
+      };
+    }
   }
 
   assigning(prefix: string, region: string | null): void {
@@ -50,7 +58,7 @@ export class Exclusion {
    */
   accepted({ region, index }: World, key: string, count: number | null): void {
     const { plan, worlds, sometimes } = this.#system;
-    const wasAlone = index === 0 && plan.frontEnds?.founders === 1;
+    const wasAlone = index === 0 && (plan.voters ?? plan.frontEnds)?.founders === 1;
     if (!this.#isExclusive(key)) return;
     if (!wasAlone && !this.#assigned.some((rule) => key.startsWith(rule.prefix) && rule.region === region))
       this.#report(`${region} accepted a guarded write of ${key}, which no rule ever assigned to it`);
@@ -63,7 +71,7 @@ export class Exclusion {
   }
 
   /**
-   * Returns true if exclusion is guaranteed for the key. Any eviction voids the guarantee, because this mode evicts
+   * Returns true if exclusion is guaranteed for the key. Any eviction voids the guarantee, because the operators evict
    * only live regions.
    */
   #isExclusive(key: string): boolean {

@@ -14,10 +14,10 @@ import { WriteCall, type WriteCallOptions } from '../clients/write-call.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
-import { counterKeys, lockKeys, prefixes, type Exclusion } from './exclusion.ts';
+import { counterKeys, lockKeys, stems, type Exclusion } from './exclusion.ts';
 import { Revisions } from './revisions.ts';
 
-const allKeys = { key: '', end: '' } as const;
+const allKeys = { key: 'etcd/', end: 'etcd0' } as const;
 const timeoutMs = 400;
 /** Errors that a correct region gives to these calls. */
 const expectedErrors = /^(?:HISTORY_DISABLED|HISTORY_TRIMMED|REVISION_UNKNOWN|UPGRADE_FIRST|NO_LEADER|OVERLOADED)\b/;
@@ -50,7 +50,7 @@ export class RegionClients {
     else if (draw < 66) await this.#lock(randomPick(random, lockKeys));
     else if (draw < 82) await this.#writePlain();
     else if (draw < 94) await this.#range(randomChance(random, 0.5) ? randomInt(random, 1, this.#latest) : null);
-    else if (draw < 99) await this.#readByProgram();
+    else if (draw < 99 || this.#system.plan.frontEnds?.compacts !== true) await this.#readByProgram();
     else await this.#compact(Math.max(1, this.#latest - randomInt(random, 0, 30)));
   }
 
@@ -190,7 +190,7 @@ export class RegionClients {
   /** Unguarded writes work in every region. */
   async #writePlain(): Promise<void> {
     const random = this.#random;
-    const stem = `${randomPick(random, prefixes)}plain`;
+    const stem = `${randomPick(random, stems)}plain`;
     const [key, value] = [`${stem}${randomInt(random, 1, 2)}`, `${this.world.region} ${++this.#sequence}`];
     const put = { kind: 'put', key, value: utf8Encode(value) } as const;
     const remove = { kind: 'delete', interval: { key: stem, end: `${stem}9` } } as const;

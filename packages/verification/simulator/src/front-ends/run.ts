@@ -1,12 +1,10 @@
 import { assertPresent, randomChance, randomInt, randomPick, regionId, type SeededRandom } from '@skerry/base';
 import type { LockRegionRule } from '@skerry/replica';
-import { Faults } from '../faults/node-faults.ts';
-import { LinkFaults } from '../faults/link-faults.ts';
-import type { VotersPlan } from '../plan-regions.ts';
+import type { Run, Workload } from '../framework/option.ts';
+import { until } from '../framework/time.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { Operator } from '../voters/operator.ts';
-import type { World } from '../world.ts';
 import { counterKeys, Exclusion, prefixes } from './exclusion.ts';
 import { RegionClients } from './region-clients.ts';
 
@@ -15,12 +13,14 @@ const recoveryMsMax = 40_000;
 const lookEveryMs = 200;
 
 /**
- * Runs the `--front-ends` mode. Clients make calls and operators change lock-region rules under faults. Afterwards,
+ * The `--front-ends` workload. Clients make calls and operators change lock-region rules under faults. Afterwards,
  * every rule must take effect.
  */
-export class FrontEndsRun {
+export class FrontEndsRun implements Workload {
   readonly #system: System;
-  readonly #plan: VotersPlan;
+  readonly #thinkMsMax: number;
+  /** Null if `--voters` runs the operator. */
+  readonly #operator: Operator | null;
   readonly #random: SeededRandom;
   readonly #exclusion: Exclusion;
   readonly #regions: readonly RegionClients[];
@@ -28,10 +28,14 @@ export class FrontEndsRun {
   #isStopped = false;
   #openCount = 0;
 
-  constructor(system: System, plan: VotersPlan, random: SeededRandom) {
+  constructor({ system, random }: Run) {
+    const plan = assertPresent(system.plan.frontEnds, 'the plan of --front-ends');
+    const links = assertPresent(system.links, 'lock regions need several regions');
     const exclusion = new Exclusion(system);
     this.#system = system;
-    this.#plan = plan;
+    this.#thinkMsMax = plan.thinkMsMax;
+    this.#operator =
+      system.plan.voters === undefined ? new Operator(system, { plan, links, random: random.fork() }) : null;
     this.#random = random;
     this.#exclusion = exclusion;
     this.#regions = system.worlds.map(
@@ -47,23 +51,14 @@ export class FrontEndsRun {
     return [...this.#exclusion.violations, ...this.#violations];
   }
 
-  async run(): Promise<void> {
-    const system = this.#system;
+  play(): void {
     const random = this.#random;
-    const links = assertPresent(system.links, 'lock regions need several regions');
-    const faults = system.worlds.map((world) => {
-      for (const machine of world.machines.values()) world.start(machine);
-      return new Faults(world, random.fork());
-    });
-    const crash = (world: World): void => faults[world.index]?.crashAll();
-    const linkFaults = new LinkFaults(system, links, { random: random.fork(), crash });
-    const operator = new Operator(system, { plan: this.#plan, links, random: random.fork() });
     const usesAny = randomChance(random, 0.3);
     for (const clients of this.#regions) {
-      this.#repeat(clients, system.plan.thinkMsMax, () => clients.step());
+      this.#repeat(clients, this.#thinkMsMax, () => clients.step());
       // The regions set their first rules concurrently. Later changes leave time for most of them to take effect.
       this.#spawn(
-        clients.sleep(500).then(() => this.#changeRule(clients, randomPick(random, ['', '', 'a/']), usesAny)),
+        clients.sleep(500).then(() => this.#changeRule(clients, randomPick(random, ['', '', 'etcd/a/']), usesAny)),
       );
       this.#repeat(clients, 4_000 * this.#regions.length, () =>
         this.#changeRule(clients, randomPick(random, prefixes), usesAny),
@@ -71,12 +66,16 @@ export class FrontEndsRun {
       this.#repeat(clients, 1_500, () => this.#handOver(clients, usesAny));
       this.#spawn(clients.follow(() => this.#isStopped));
     }
-    await system.run(system.plan.safetyMs);
+  }
+
+  stop(): void {
     this.#isStopped = true;
-    linkFaults.heal();
-    for (const one of faults) one.heal();
-    await this.#until(() => this.#openCount + operator.openCount === 0);
-    this.#spawn(this.#finish());
+  }
+
+  async finish(): Promise<void> {
+    const system = this.#system;
+    await this.#until(() => this.#openCount + (this.#operator?.openCount ?? 0) === 0);
+    this.#spawn(this.#checkRecovery());
     await this.#until(() => this.#openCount === 0);
     this.#violations.push(...this.#regions.flatMap((clients) => clients.judge()));
     if (system.worlds.some(({ writers }) => writers?.hasExchanged)) system.sometimes.saw('state exchanged');
@@ -109,7 +108,7 @@ export class FrontEndsRun {
       this.#system.sometimes.saw('rule change refused for a lease');
   }
 
-  async #finish(): Promise<void> {
+  async #checkRecovery(): Promise<void> {
     const { queue } = this.#system;
     const endMs = queue.nowMs + recoveryMsMax;
     let problem = await this.#problem();
@@ -167,10 +166,7 @@ export class FrontEndsRun {
   }
 
   async #until(isDone: () => boolean): Promise<void> {
-    const { queue } = this.#system;
-    const endMs = queue.nowMs + 2 * recoveryMsMax;
-    while (!isDone() && queue.nowMs < endMs) await this.#system.run(queue.nowMs + lookEveryMs);
-    if (!isDone())
+    if (!(await until(this.#system, isDone, 2 * recoveryMsMax)))
       this.#violations.push({ invariant: 'liveness', message: 'long after the last fault, calls are still open' });
   }
 }

@@ -1,9 +1,11 @@
 import { assertPresent, randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
 import { Faults } from '../faults/node-faults.ts';
+import type { Run } from '../framework/option.ts';
+import { drive } from '../framework/time.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { IdentityEvent, IdentityPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
+import { Finalizer, isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { IdentityJudge } from './judge.ts';
@@ -17,7 +19,7 @@ const outageMs = 4_500;
 /** A node that keeps crashing never listens long enough to see that a life is down, so an event's faults must end. */
 const faultsMsMax = 20_000;
 
-/** Runs the `--identity` mode (I28): an operator makes ordinary mistakes with copied settings, old disks and reused addresses. */
+/** Runs the `--identity` scenario (I28): an operator makes ordinary mistakes with copied settings, old disks and reused addresses. */
 export class IdentityRun {
   readonly #system: System;
   readonly #plan: IdentityPlan;
@@ -28,9 +30,9 @@ export class IdentityRun {
   #spares: readonly World[];
   readonly #second: readonly World[];
 
-  constructor(system: System, plan: IdentityPlan, random: SeededRandom) {
+  constructor({ system, random }: Run) {
     this.#system = system;
-    this.#plan = plan;
+    this.#plan = assertPresent(system.plan.identity, 'the plan of --identity');
     this.#random = random;
     this.#sites = new Sites(system, random.fork());
     this.#judge = new IdentityJudge(this.#sites, system.worlds);
@@ -47,7 +49,7 @@ export class IdentityRun {
     return this.#sites.writeCount;
   }
 
-  async run(): Promise<void> {
+  async play(): Promise<void> {
     try {
       await this.#found(this.#judge.members, 'first');
       for (const event of this.#plan.events) {
@@ -63,6 +65,7 @@ export class IdentityRun {
       this.violations.push({ invariant: 'liveness', message: error.message });
     }
     for (const site of this.#system.worlds) site.isGone = !this.#judge.members.includes(site);
+    this.violations.push(...(await drive(this.#system, new Finalizer(this.#system).finish())));
   }
 
   async #finalize(): Promise<void> {

@@ -4,7 +4,7 @@ import { basePlan } from '../framework/base-plan.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import { System } from '../system.ts';
 import type { World } from '../world.ts';
-import { withSites } from './plan.ts';
+import { withSites } from './option.ts';
 import { Sites } from './sites.ts';
 
 /* I28. A site is written as `region: the regions in its settings`. */

@@ -1,5 +1,7 @@
 import { assertPresent, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
+import { membersOf } from '../age/replicas.ts';
+import { sleep, until } from '../framework/time.ts';
 import type { Machine } from '../machine.ts';
 import type { Disturbance } from '../plan-load.ts';
 import { Probes } from '../faults/probes.ts';
@@ -12,7 +14,7 @@ import type { Member } from './member.ts';
 
 type Of<Kind extends Disturbance['kind']> = Disturbance & { readonly kind: Kind };
 
-const lookEveryMs = 100;
+const restartMs = 100;
 /** During a disturbance, a call may take this long, plus `syncsPerCallMax` of the slowest syncs. */
 const callMsMax = 10_000;
 /** Enough for some elections, and for a cross-partition transaction whose steps each wait behind a running sync. */
@@ -20,6 +22,8 @@ const syncsPerCallMax = 30;
 const largeValue = 'x'.repeat(120_000);
 
 interface DisturbancesOptions {
+  /** False while other faults may take the majority away, so that calls have no time limit. */
+  readonly isOnlyFault: boolean;
   readonly fleet: Fleet;
   readonly callers: Callers;
   readonly random: SeededRandom;
@@ -66,19 +70,11 @@ export class Disturbances {
     for (const { cpu } of this.#world.machines.values()) if (cpu !== null) cpu.share = share;
   }
 
-  /** Runs the simulation until `isDone`, and returns false if that takes longer than `msMax`. */
-  async runUntil(isDone: () => boolean, msMax: number): Promise<boolean> {
-    const { queue } = this.#system;
-    for (const endMs = queue.nowMs + msMax; !isDone(); await this.#runFor(lookEveryMs))
-      if (queue.nowMs >= endMs) return false;
-    return true;
-  }
-
   /** Stops all nodes of the region at once, as a stalled hypervisor does. */
   async #pauseAll({ forMs, cpuShare }: Of<'pauseAll'>): Promise<void> {
-    const machines = [...this.#world.machines.values()];
+    const machines = membersOf([this.#world]);
     this.limitCpu(cpuShare);
-    for (const machine of machines) machine.pause();
+    for (const machine of machines) if (machine.isUp) machine.pause();
     await this.#runFor(forMs);
     for (const machine of machines) machine.resume();
     this.#world.sometimes.saw(cpuShare < 1 ? 'all nodes paused under a CPU quota' : 'all nodes paused');
@@ -86,11 +82,11 @@ export class Disturbances {
 
   async #stopLeader({ kind, forMs }: Of<'pauseLeader' | 'killLeader'>): Promise<void> {
     const leader = this.#leader();
-    if (kind === 'pauseLeader') leader.pause();
-    else this.#world.crash(leader, true);
+    if (kind === 'killLeader') this.#world.crash(leader, true);
+    else if (leader.isUp) leader.pause();
     if (await this.#expectCalls({ forMs })) this.#world.sometimes.saw('calls completed without the old leader');
     if (kind === 'pauseLeader') leader.resume();
-    else this.#world.start(leader);
+    else if (!leader.isUp) this.#world.start(leader);
   }
 
   async #throttle({ forMs, cpuShare }: Of<'quota'>): Promise<void> {
@@ -100,19 +96,19 @@ export class Disturbances {
 
   /** With `restartsLeader`, the region must also hold an election on its slow disks. */
   async #slowDisks({ forMs, syncMs, disks, restartsLeader }: Of<'slowDisks'>): Promise<void> {
-    const { machines, sometimes } = this.#world;
+    const { sometimes } = this.#world;
     const leader = this.#leader();
     const followers = randomShuffle(
       this.#options.random,
-      [...machines.values()].filter((one) => one !== leader),
+      membersOf([this.#world]).filter((one) => one !== leader),
     );
     const majority = [leader, ...followers.slice(0, followers.length / 2)];
     const slow = { all: [leader, ...followers], leader: [leader], followers, majority }[disks];
     for (const { disk } of slow) disk.extraMs = syncMs;
     if (restartsLeader) {
       this.#world.crash(leader, true);
-      await this.#runFor(lookEveryMs);
-      this.#world.start(leader);
+      await this.#runFor(restartMs);
+      if (!leader.isUp) this.#world.start(leader);
     }
     if (await this.#expectCalls({ forMs, syncMs })) {
       sometimes.saw(
@@ -126,7 +122,7 @@ export class Disturbances {
   /** One client takes many leases, which it renews in batches, and then abandons all of them at once. */
   async #expireMany({ forMs, leaseCount }: Of<'massExpiry'>): Promise<void> {
     const member = this.#options.fleet.members.at(-2) as Member;
-    const keys = Array.from({ length: leaseCount }, (_, at) => `mass-${this.#count}/${at}`);
+    const keys = Array.from({ length: leaseCount }, (_, at) => `load/mass-${this.#count}/${at}`);
     const ttlMs = 2_000;
     const work = async (): Promise<void> => {
       const leases = await Promise.all(keys.map((key) => member.register(key, ttlMs)));
@@ -136,10 +132,12 @@ export class Disturbances {
     await this.#expectDone(work(), `taking ${leaseCount} leases`);
     await this.#expectCalls({ forMs: Math.max(forMs, ttlMs) });
     const isStored = (key: string): boolean =>
-      [...this.#world.machines.values()].some(({ replica }) =>
-        replica?.partitionsForTests.some(({ state }) => (state.read(key)?.lease ?? null) !== null),
+      membersOf([this.#world]).some(({ replica }) =>
+        replica?.partitionsForTests.some(
+          ({ state, hasState }) => hasState && (state.read(key)?.lease ?? null) !== null,
+        ),
       );
-    if (await this.runUntil(() => !keys.some(isStored), ttlMs))
+    if (await until(this.#system, () => !keys.some(isStored), ttlMs))
       this.#world.sometimes.saw('many leases expired together');
     else this.#options.fail('lease', `${keys.filter(isStored).length} keys have outlived their abandoned leases`);
   }
@@ -164,8 +162,8 @@ export class Disturbances {
   async #readLargeValue({ forMs }: Of<'largeValue'>): Promise<void> {
     const { members } = this.#options.fleet;
     const work = async (): Promise<void> => {
-      await dbOf(members[0]).set('large', largeValue);
-      if ((await dbOf(members.at(-1)).get('large')).value === largeValue)
+      await dbOf(members[0]).set('load/large', largeValue);
+      if ((await dbOf(members.at(-1)).get('load/large')).value === largeValue)
         this.#world.sometimes.saw('large value read on a slow link');
     };
     await this.#expectDone(work(), 'reading a large value');
@@ -177,22 +175,23 @@ export class Disturbances {
    * and the {@link Probes} of each running node. Returns false if they take too long.
    */
   async #expectCalls({ forMs, syncMs = 0 }: { readonly forMs: number; readonly syncMs?: number }): Promise<boolean> {
-    const { fleet, callers, random, fail } = this.#options;
+    const { fleet, callers, random, fail, isOnlyFault } = this.#options;
+    if (!isOnlyFault) return this.#runFor(forMs).then(() => false);
     await this.#runFor(forMs / 2);
     const probes = new Probes(this.#world, random.fork());
     probes.send();
     const member = randomPick(random, fleet.members);
     let ownCalls = [`set and get of ${member.name}`];
     const call = async (): Promise<void> => {
-      await dbOf(member).set('probe', `${this.#count}`);
-      await dbOf(member).get('probe');
+      await dbOf(member).set('load/probe', `${this.#count}`);
+      await dbOf(member).get('load/probe');
       ownCalls = [];
     };
     callers.spawn(call());
     await this.#runFor(forMs / 2);
     const open = (): string[] => [...ownCalls, ...probes.unfinished];
     const msMax = callMsMax + syncsPerCallMax * syncMs;
-    if (await this.runUntil(() => open().length === 0, msMax)) return true;
+    if (await until(this.#system, () => open().length === 0, msMax)) return true;
     fail('I15', `a majority is running, but these calls are open after ${msMax} ms: ${open().join(', ')}`);
     return false;
   }
@@ -200,16 +199,16 @@ export class Disturbances {
   async #expectDone(work: Promise<void>, what: string): Promise<void> {
     let isDone = false;
     this.#options.callers.spawn(work.finally(() => (isDone = true)));
-    if (!(await this.runUntil(() => isDone, callMsMax)))
+    if (!(await until(this.#system, () => isDone, callMsMax)))
       this.#options.fail('I15', `${what} takes over ${callMsMax} ms`);
   }
 
   #leader(): Machine {
-    return leaderOf(this.#world, 0) ?? randomPick(this.#options.random, [...this.#world.machines.values()]);
+    return leaderOf(this.#world, 0) ?? randomPick(this.#options.random, membersOf([this.#world]));
   }
 
   #runFor(ms: number): Promise<void> {
-    return this.#system.run(this.#system.queue.nowMs + ms);
+    return sleep(this.#system, ms);
   }
 }
 

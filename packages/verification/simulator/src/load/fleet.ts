@@ -6,7 +6,8 @@ import type { Callers } from '../voters/callers.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
 import { ConnectionChecker } from './connection-checker.ts';
-import { LeaseChecker } from './lease-checker.ts';
+import { LateRenewals } from './late-renewals.ts';
+import type { LeaseChecker } from './lease-checker.ts';
 import { announcementKey, Member } from './member.ts';
 
 const ttlsMs = [2_000, 5_000, 5_000, 10_000, 15_000, 15_000];
@@ -17,28 +18,32 @@ const slowBytesPerMs = 40;
 interface FleetOptions {
   readonly callers: Callers;
   readonly random: SeededRandom;
+  readonly checker: LeaseChecker;
+  /** Distinguishes the keys and announcements of successive fleets. */
+  readonly name: string;
   readonly memberCount: number;
   readonly fail: (invariant: string, message: string) => void;
 }
 
-/** The real clients of the first region, and the checkers that observe them. Create the fleet before the nodes start. */
+/** The real clients of the first region, and the checkers that observe them. */
 export class Fleet {
   readonly members: readonly Member[];
   readonly connections: ConnectionChecker;
   readonly #world: World;
   readonly #options: FleetOptions;
+  readonly #lateRenewals: LateRenewals;
   #lastHold: Hold | null = null;
   #announcementCount = 0;
 
   constructor(system: System, options: FleetOptions) {
-    const { callers, random, memberCount, fail } = options;
+    const { callers, random, memberCount, checker, fail } = options;
     const home = system.worlds[0] as World;
-    const checker = new LeaseChecker(home, fail);
     this.#world = home;
     this.#options = options;
+    this.#lateRenewals = new LateRenewals(home, random.fork());
     this.connections = callers.doors.watcher = new ConnectionChecker(home, fail);
     this.members = Array.from({ length: memberCount }, (_, at) => {
-      const name = `member-${at + 1}`;
+      const name = `member-${options.name}${at + 1}`;
       const process = new RoamingProcess(system, {
         doors: callers.doors,
         home,
@@ -59,7 +64,9 @@ export class Fleet {
 
   /** The members that lack a lease, or whose watch has not delivered the last announcement. */
   get missing(): Member[] {
-    return this.members.filter((one) => !one.isRegistered || one.announcement !== `${this.#announcementCount}`);
+    return this.members.filter(
+      (one) => !one.isRegistered || one.announcement !== `${this.#options.name}${this.#announcementCount}`,
+    );
   }
 
   start(): void {
@@ -67,15 +74,21 @@ export class Fleet {
       this.#options.callers.spawn(member.run(at < contenderCount ? (hold) => this.#checkHold(member, hold) : null));
   }
 
+  /** Adds callers that renew their leases at the last moment. */
+  renewLate(): void {
+    this.#lateRenewals.start();
+  }
+
   /** Lets a member write a new value of the key that all members watch. */
   async announce(): Promise<void> {
     const member = this.members[0] as Member;
-    const value = `${++this.#announcementCount}`;
+    const value = `${this.#options.name}${++this.#announcementCount}`;
     while (member.db === null) await member.process.sleep(100);
     await member.db.set(announcementKey, value);
   }
 
   async stop(): Promise<void> {
+    this.#lateRenewals.stop();
     this.connections.stop();
     for (const member of this.members) await member.stop();
   }

@@ -1,6 +1,7 @@
 import { clientId, hashText, randomChance, randomHex, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { noKey } from '@skerry/protocol';
 import type { Operation } from '@skerry/replica';
+import { partitionCountIn } from '../splits.ts';
 import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';
 import { leaderOf } from './leader.ts';
@@ -14,7 +15,6 @@ const grantEveryMs = 700;
 export class LateRenewals {
   readonly #world: World;
   readonly #random: SeededRandom;
-  #count = 0;
   #isStopped = false;
 
   constructor(world: World, random: SeededRandom) {
@@ -26,8 +26,8 @@ export class LateRenewals {
     const { queue, plan } = this.#world;
     if (this.#isStopped) return;
     queue.after(grantEveryMs, () => this.start());
-    const lease = `late-${++this.#count}`;
-    const key = plan.partitionCount === 1 && randomChance(this.#random, 0.5) ? noKey : lease;
+    const lease = `load-late-${randomHex(this.#random, 4)}`;
+    const key = (plan.splits?.count ?? plan.partitionCount) === 1 && randomChance(this.#random, 0.5) ? noKey : lease;
     const ttlMs = randomPick(this.#random, [1_000, 2_000, 5_000]);
     this.#call({ kind: 'leaseGrant', lease, key, ttlMs }, () => this.#renewLate(lease, key));
   }
@@ -37,8 +37,8 @@ export class LateRenewals {
   }
 
   #renewLate(lease: string, key: string): void {
-    const { queue, plan, sometimes } = this.#world;
-    const partition = hashText(lease) % plan.partitionCount;
+    const { queue, sometimes } = this.#world;
+    const partition = hashText(lease) % partitionCountIn(this.#world);
     const leader = leaderOf(this.#world, partition);
     const replica = leader?.replica?.partitionsForTests[partition];
     const stored = replica?.state.leases.findLive(lease) ?? null;

@@ -9,7 +9,6 @@ const roundingMs = 3;
 
 interface HeldLease {
   readonly lease: Lease;
-  readonly partition: number;
   /** True once the write that attaches the lease's key was acknowledged. */
   hasKey: boolean;
 }
@@ -54,7 +53,7 @@ export class LeaseChecker implements ReplicaWatcher {
 
   /** Checks the lease after each applied entry and each renewal, until it is lost or stopped. */
   async follow(lease: Lease): Promise<void> {
-    const held = { lease, partition: hashText(lease.key) % this.#world.plan.partitionCount, hasKey: false };
+    const held = { lease, hasKey: false };
     this.#held.set(lease.id, held);
     do this.#checkHeld(held);
     while (await lease.renewed());
@@ -104,9 +103,14 @@ export class LeaseChecker implements ReplicaWatcher {
       if (replica.isLeader) this.#recordTime(replica);
       if (state.applied <= (this.#newest.get(id)?.applied ?? 0)) continue;
       this.#newest.set(id, { replica, applied: state.applied });
-      for (const held of this.#held.values()) if (held.partition === id) this.#checkHeld(held);
+      for (const held of this.#held.values()) if (this.#holdsKey(replica, held.lease.key)) this.#checkHeld(held);
       for (const renewal of this.#waiting) if (renewal.partition === id) this.#checkWaiting(renewal, state);
     }
+  }
+
+  /** A key moves to another partition in a split, and a replica loses its state when its partition moves to another node. */
+  #holdsKey({ id, state, hasState }: Partition, key: string): boolean {
+    return hasState && hashText(key) % (state.header.split.modulus || this.#world.plan.partitionCount) === id;
   }
 
   #recordTime({ id, currentTerm, proposals }: Partition): void {
@@ -118,8 +122,8 @@ export class LeaseChecker implements ReplicaWatcher {
    * Cluster time is never faster than true time. A lease is therefore safe exactly if the committed state gives it at
    * least as much time as its holder counts on, whatever happens to the entries that are not committed.
    */
-  #checkHeld({ lease, partition, hasKey }: HeldLease): void {
-    const state = this.#newest.get(partition)?.replica.state;
+  #checkHeld({ lease, hasKey }: HeldLease): void {
+    const state = [...this.#newest.values()].find(({ replica }) => this.#holdsKey(replica, lease.key))?.replica.state;
     if (state === undefined || !lease.held) return;
     const stored = state.leases.findLive(lease.id);
     const leftMs = stored === null ? 0 : stored.expiresMs - state.header.clusterMs;

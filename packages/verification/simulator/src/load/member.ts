@@ -6,7 +6,7 @@ import type { RoamingProcess } from '../voters/roaming-process.ts';
 import type { LeaseChecker } from './lease-checker.ts';
 
 /** The key that every member watches. */
-export const announcementKey = 'announcement';
+export const announcementKey = 'load/announcement';
 const retryMs = 100;
 
 export interface MemberOptions {
@@ -18,7 +18,7 @@ export interface MemberOptions {
   readonly ttlsMs: readonly number[];
 }
 
-/** A real client that behaves like a registered instance: it keeps keys on leases, replaces lost leases, and watches a key. */
+/** A real client that keeps keys on leases, replaces lost leases, and watches a key. */
 export class Member {
   readonly name: string;
   readonly process: RoamingProcess;
@@ -54,7 +54,7 @@ export class Member {
     endpoints.push(...endpoints.splice(0, randomInt(random, 0, endpoints.length - 1)));
     await process.sleep(randomInt(random, 1, 500));
     const db = (this.#db = await process.connect({ endpoints, failover: false }));
-    const tasks = [this.#watch(db), ...ttlsMs.map((ttlMs, at) => this.#stayRegistered(`${name}/${at}`, ttlMs))];
+    const tasks = [this.#watch(db), ...ttlsMs.map((ttlMs, at) => this.#stayRegistered(`load/${name}/${at}`, ttlMs))];
     if (onHold !== null) tasks.push(this.#compete(db, onHold));
     await Promise.all(tasks).catch((error: unknown) => {
       if (!this.#isStopped) throw error;

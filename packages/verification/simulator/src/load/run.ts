@@ -1,13 +1,14 @@
-import type { SeededRandom } from '@skerry/base';
+import { assertPresent, randomInt, type SeededRandom } from '@skerry/base';
+import type { Run, Workload } from '../framework/option.ts';
+import { sleep, until } from '../framework/time.ts';
 import type { Disturbance, LoadPlan } from '../plan-load.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected } from '../voters/callers.ts';
-import { GlobalLocks } from '../voters/global-locks.ts';
 import type { World } from '../world.ts';
 import { Disturbances } from './disturbances.ts';
 import { Fleet } from './fleet.ts';
-import { LateRenewals } from './late-renewals.ts';
+import { LeaseChecker } from './lease-checker.ts';
 
 /** How long after a disturbance the whole fleet must be registered again. */
 const recoveryMsMax = 10_000;
@@ -18,69 +19,98 @@ const safeLeaseMs = 3_000;
 const harmlessKinds: ReadonlySet<Disturbance['kind']> = new Set(['pauseLeader', 'killLeader', 'massExpiry']);
 
 /**
- * Runs the `--load` mode. Nodes pay for their work with virtual time, while a fleet of real clients keeps leases, keys,
+ * The `--load` option. Nodes pay for their work with virtual time, while a fleet of real clients keeps leases, keys,
  * watches and locks through a series of disturbances. The fleet must recover from each by itself (I29).
  */
-export class LoadRun {
+export class LoadRun implements Workload {
   readonly #system: System;
   readonly #world: World;
   readonly #plan: LoadPlan;
   readonly #callers: Callers;
-  readonly #fleet: Fleet;
-  readonly #disturbances: Disturbances;
-  readonly #lateRenewals: LateRenewals;
-  readonly #locks: GlobalLocks | null;
+  readonly #random: SeededRandom;
+  readonly #checker: LeaseChecker;
+  readonly #fleets: Fleet[] = [];
   readonly #violations: RunViolation[] = [];
 
-  constructor(system: System, plan: LoadPlan, random: SeededRandom) {
+  constructor({ system, random }: Run) {
     this.#system = system;
     this.#world = system.worlds[0] as World;
-    this.#plan = plan;
-    const callers = (this.#callers = new Callers(system));
-    const fail = this.#fail;
-    const fleet = new Fleet(system, { callers, random: random.fork(), memberCount: plan.memberCount, fail });
-    this.#fleet = fleet;
-    this.#disturbances = new Disturbances(system, { fleet, callers, random: random.fork(), fail });
-    this.#lateRenewals = new LateRenewals(this.#world, random.fork());
-    this.#locks =
-      system.links === null ? null : new GlobalLocks(system, { doors: callers.doors, random: random.fork() });
+    this.#plan = assertPresent(system.plan.load, 'the plan of --load');
+    this.#random = random;
+    this.#callers = new Callers(system);
+    this.#checker = new LeaseChecker(this.#world, this.#fail);
   }
 
   get violations(): RunViolation[] {
-    return [...this.#violations, ...(this.#locks?.violations ?? []), ...this.#callers.violations];
+    return [...this.#violations, ...this.#callers.violations];
   }
 
   get callCount(): number {
-    return this.#fleet.members.reduce((sum, { callCount }) => sum + callCount, 0);
+    return this.#fleets.flatMap(({ members }) => members).reduce((sum, { callCount }) => sum + callCount, 0);
   }
 
-  async run(): Promise<void> {
-    for (const world of this.#system.worlds) for (const machine of world.machines.values()) world.start(machine);
-    this.#fleet.start();
-    this.#locks?.start();
-    await this.#expectRecovery('the start');
-    this.#lateRenewals.start();
-    for (const disturbance of this.#plan.disturbances)
-      if (this.#violations.length === 0) await this.#endure(disturbance);
-    this.#lateRenewals.stop();
+  /** Among other options, leases and locks must be safe throughout, and the fleet must recover once all faults have ended. */
+  async play(): Promise<void> {
+    const { isAlone, slowdown } = this.#plan;
+    if (isAlone) return this.#endureAll();
+    const disturbances = this.#startFleet({ isOnlyFault: false });
+    this.#fleet.renewLate();
+    if (slowdown === null) return;
+    await sleep(this.#system, randomInt(this.#random, restMs, 3 * restMs));
+    await disturbances.run(slowdown);
+    disturbances.limitCpu(1);
+  }
+
+  /** The fleet stops, because other workloads wait for a quiet cluster. */
+  async finish(): Promise<void> {
+    if (this.#plan.isAlone) return;
+    await this.#expectRecovery('the last fault');
     await this.#fleet.stop();
-    this.#locks?.heal();
-    await this.#locks?.finish(this.#callers);
-    await this.#locks?.close();
   }
 
-  async #endure(disturbance: Disturbance): Promise<void> {
+  async check(): Promise<void> {
+    if (!this.#plan.isAlone && this.violations.length === 0) await this.#endureAll();
+  }
+
+  get #fleet(): Fleet {
+    return assertPresent(this.#fleets.at(-1), 'a fleet');
+  }
+
+  #startFleet({ isOnlyFault }: { readonly isOnlyFault: boolean }): Disturbances {
+    const shared = { callers: this.#callers, fail: this.#fail };
+    const fleet = new Fleet(this.#system, {
+      ...shared,
+      name: isOnlyFault ? 'a' : 'b',
+      checker: this.#checker,
+      memberCount: this.#plan.memberCount,
+      random: this.#random.fork(),
+    });
+    this.#fleets.push(fleet);
+    fleet.start();
+    return new Disturbances(this.#system, { ...shared, fleet, isOnlyFault, random: this.#random.fork() });
+  }
+
+  async #endureAll(): Promise<void> {
+    const disturbances = this.#startFleet({ isOnlyFault: true });
+    await this.#expectRecovery('the start');
+    this.#fleet.renewLate();
+    for (const disturbance of this.#plan.disturbances)
+      if (this.#violations.length === 0) await this.#endure(disturbance, disturbances);
+    await this.#fleet.stop();
+  }
+
+  async #endure(disturbance: Disturbance, disturbances: Disturbances): Promise<void> {
     const { queue, sometimes } = this.#system;
     const { connections } = this.#fleet;
     const what = JSON.stringify(disturbance);
-    await this.#system.run(queue.nowMs + restMs);
+    await sleep(this.#system, restMs);
     connections.takeMostDials();
     const startMs = queue.nowMs;
     const leases = this.#fleet.heldLeases;
     const safeLeases = leases.filter(({ remainingMs }) => remainingMs >= safeLeaseMs);
-    await this.#disturbances.run(disturbance);
+    await disturbances.run(disturbance);
     await this.#expectRecovery(what);
-    this.#disturbances.limitCpu(1);
+    disturbances.limitCpu(1);
 
     if (leases.some(({ held }) => !held)) sometimes.saw('fleet registered again');
     const lost = safeLeases.find(({ held }) => !held);
@@ -101,7 +131,7 @@ export class LoadRun {
    * node, and at most once a second while the nodes respond.
    */
   #dialsMax({ kind, forMs }: Disturbance, tookMs: number): number {
-    const { nodeCount, others } = this.#world.plan;
+    const [nodeCount, { others }] = [this.#world.machines.size, this.#world.plan];
     const runningSeconds = Math.ceil((tookMs - (kind === 'pauseAll' ? forMs : 0)) / 1_000);
     const probeCount = others.length === 0 ? 0 : nodeCount + runningSeconds;
     return 2 * nodeCount + (kind === 'slowDisks' ? runningSeconds : 0) + probeCount;
@@ -111,7 +141,7 @@ export class LoadRun {
   async #expectRecovery(after: string): Promise<void> {
     const fleet = this.#fleet;
     this.#callers.spawn(fleet.announce().catch(ignoreRejected));
-    if (await this.#disturbances.runUntil(() => fleet.missing.length === 0, recoveryMsMax)) return;
+    if (await until(this.#system, () => fleet.missing.length === 0, recoveryMsMax)) return;
     const names = fleet.missing.map(({ name }) => name).join(', ');
     this.#fail('I29', `${recoveryMsMax} ms after ${after}, these clients lack a lease or the last write: ${names}`);
   }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
+import { drawPlan } from '../options.ts';
 import { sometimesNames } from '../sometimes.ts';
-import { expectNoViolation } from '../testing/seeds.ts';
+import { expectNoViolation } from '../testing/plans.ts';
 
 const seedsMax = 500;
 
@@ -14,7 +15,7 @@ it(
     );
     expect(missing).toContain('promotion with an untested key');
     for (let seed = 1; seed <= seedsMax && missing.length > 0; seed++) {
-      const { sometimes } = await expectNoViolation(seed, '--rollouts');
+      const { sometimes } = await expectNoViolation(drawPlan(seed, ['rollouts']));
       missing = missing.filter((event) => sometimes[event] === 0);
     }
     expect(missing).toEqual([]);

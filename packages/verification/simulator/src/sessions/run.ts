@@ -1,10 +1,13 @@
-import { randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import { assertPresent, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
+import { membersOf } from '../age/replicas.ts';
+import type { FaultControl, Run, Workload } from '../framework/option.ts';
+import { until } from '../framework/time.ts';
 import type { Plan } from '../plan.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
 import type { RunViolation } from '../violation.ts';
+import { Callers } from '../voters/callers.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
 
@@ -16,52 +19,59 @@ interface Shown {
   readonly isCurrent: boolean;
 }
 
-const runMsMax = 60_000;
+const waitMsMax = 60_000;
 /** The time in which partitions reach their nodes. */
 const placementMs = 3_000;
 const outageMs = 2_000;
-const keys = Array.from({ length: 8 }, (_, index) => `k${index}`);
+const keys = Array.from({ length: 8 }, (_, index) => `session/${index}`);
 const readKinds = ['local get', 'get', 'list', 'txn', 'watch'] as const;
 const patience = { timeoutMs: 300, blocking: false } as const;
 
 /**
- * Runs the `--sessions` mode. A session writes cross-partition transactions while the link is down, and then continues
+ * The `--sessions` workload. A session writes cross-partition transactions while the link is down, and then continues
  * in the other region, which has to apply them one by one. Each read must show the last write, or report `behind` (I13).
  */
-export class SessionsRun {
-  readonly violations: RunViolation[] = [];
+export class SessionsRun implements Workload {
+  readonly violations: RunViolation[];
   callCount = 0;
   readonly #system: System;
   readonly #plan: SessionsPlan;
   readonly #random: SeededRandom;
-  readonly #listeners: ClientListeners;
+  readonly #faults: FaultControl;
+  readonly #callers: Callers;
   readonly #written: Map<string, string> = new Map();
 
-  constructor(system: System, plan: SessionsPlan, random: SeededRandom) {
+  constructor({ system, random, faults }: Run) {
     this.#system = system;
-    this.#plan = plan;
+    this.#plan = assertPresent(system.plan.sessions, 'the plan of --sessions');
     this.#random = random;
-    this.#listeners = new ClientListeners(system);
+    this.#faults = faults;
+    this.#callers = new Callers(system);
+    this.violations = this.#callers.violations;
   }
 
-  async run(): Promise<void> {
+  /** Resolves when the session has moved. Endless faults could keep it from writing, so they pause at their planned end. */
+  async play(): Promise<void> {
     const system = this.#system;
-    for (const world of system.worlds) for (const machine of world.machines.values()) world.start(machine);
-    const state = { isOver: false };
-    void this.#play()
-      .catch((error: Error) => this.violations.push({ invariant: 'crash', message: error.stack ?? error.message }))
-      .finally(() => (state.isOver = true));
-    system.owePromises();
-    while (!state.isOver && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + 100);
-    if (!state.isOver) this.violations.push({ invariant: 'liveness', message: 'a session is still behind' });
+    let hasMoved = false;
+    this.#callers.spawn(this.#writeAndMove().finally(() => (hasMoved = true)));
+    if (await until(system, () => hasMoved, system.plan.safetyMs)) return;
+    const resume = this.#faults.suspend();
+    await this.#callers.until(() => hasMoved, 'a session has not completed its writes');
+    resume();
   }
 
-  async #play(): Promise<void> {
-    const { worlds, links, machines, queue } = this.#system;
+  async finish(): Promise<void> {
+    if (!(await until(this.#system, () => this.#callers.openCount === 0, waitMsMax)))
+      this.violations.push({ invariant: 'liveness', message: 'a session is still behind' });
+  }
+
+  async #writeAndMove(): Promise<void> {
+    const { worlds, links, queue } = this.#system;
     const [first, second] = worlds as [World, World];
     const process = this.#processIn(first);
     await process.sleep(placementMs);
-    while (!machines.every(isFinalized)) await process.sleep(100);
+    while (!membersOf(worlds).every(isFinalized)) await process.sleep(100);
     const writer = await process.connect({ failover: false });
     links?.cut(first.region, second.region);
     for (let number = 1; number <= this.#plan.txnCount; number++) await this.#write(writer, `${number}`);
@@ -69,9 +79,9 @@ export class SessionsRun {
     if (this.#plan.stopsNode) {
       const machine = randomPick(this.#random, [...second.machines.values()]);
       second.crash(machine, true);
-      queue.after(outageMs, () => second.start(machine));
+      queue.after(outageMs, () => machine.isUp || second.start(machine));
     }
-    await Promise.all(readKinds.map((kind) => this.#continueIn(second, kind, writer.token())));
+    for (const kind of readKinds) this.#callers.spawn(this.#continueIn(second, kind, writer.token()));
     await writer.close();
   }
 
@@ -89,7 +99,7 @@ export class SessionsRun {
     const db = await process.connect({ token, failover: false, timing });
     for (let currentCount = 0; currentCount < keys.length && this.violations.length === 0;) {
       const isHeldBack = [...world.machines.values()].some(({ replica }) =>
-        replica?.partitionsForTests.some(({ state }) => !state.regions.arrivals.isEmpty),
+        replica?.partitionsForTests.some(({ state, hasState }) => hasState && !state.regions.arrivals.isEmpty),
       );
       if (isHeldBack) this.#system.sometimes.saw('session read while entries were held back');
       this.callCount++;
@@ -108,7 +118,7 @@ export class SessionsRun {
   #processIn(home: World): RoamingProcess {
     const { delayMs } = this.#system.plan.link;
     const random = this.#random.fork();
-    return new RoamingProcess(this.#system, { doors: this.#listeners, home, random, delayMs, clockRate: 1 });
+    return new RoamingProcess(this.#system, { doors: this.#callers.doors, home, random, delayMs, clockRate: 1 });
   }
 }
 
@@ -122,7 +132,7 @@ async function read(db: Client, kind: (typeof readKinds)[number], key: string): 
       return { values: [[key, value]], isCurrent: valid && behind !== true };
     }
     case 'list': {
-      const { entries, timeout, behind } = await db.list('k', { ...patience, consistent: false });
+      const { entries, timeout, behind } = await db.list('session/', { ...patience, consistent: false });
       return { values: everyKey(entries), isCurrent: !timeout && behind !== true };
     }
     case 'txn': {

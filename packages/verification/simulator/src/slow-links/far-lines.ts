@@ -34,9 +34,8 @@ export class FarLines {
     this.#options = options;
     this.#far = far;
     this.#peers = others.slice(0, plan.lineCount);
-    for (const other of others.slice(plan.lineCount)) this.#setBreak(other, 'noticed');
     const shape = { bytesPerMs: plan.bytesPerMs, delayMs: plan.roundTripMs / 2 };
-    for (const peer of this.#peers) {
+    for (const peer of others) {
       const [outbound, inbound] = [new Line(system.queue, shape), new Line(system.queue, shape)];
       links.setLine(far, peer, outbound);
       links.setLine(peer, far, inbound);
@@ -53,6 +52,15 @@ export class FarLines {
   get workingShare(): number {
     const { pattern } = this.#options.plan;
     return pattern.kind === 'steady' ? 1 : pattern.upMs / (pattern.upMs + pattern.forMs);
+  }
+
+  /** Leaves the far region only its planned lines, and links all other regions. */
+  wire(): void {
+    const { links } = this.#options;
+    for (const pair of links.pairs) {
+      const isMissing = pair.includes(this.#far) && !pair.some((region) => this.#peers.includes(region));
+      links.setBreak(...pair, isMissing ? 'noticed' : null);
+    }
   }
 
   disconnect(kind: Break): void {
@@ -77,13 +85,13 @@ export class FarLines {
     if (pattern.kind === 'steady') return;
     queue.after(pattern.upMs, () => {
       if (this.#isPatternOver) return;
-      if (pattern.kind === 'pausing') this.#pause();
+      if (pattern.kind === 'pausing') this.pause();
       else {
         this.disconnect(pattern.isSilent ? 'silent' : 'noticed');
         this.onBreak();
       }
       queue.after(pattern.forMs, () => {
-        if (pattern.kind === 'pausing') this.#resume();
+        if (pattern.kind === 'pausing') this.resume();
         else this.connect();
         this.startPattern();
       });
@@ -95,14 +103,14 @@ export class FarLines {
     this.#isPatternOver = true;
   }
 
-  #pause(): void {
+  pause(): void {
     this.#system.trace.line('fault the lines pause');
     this.#system.sometimes.saw('slow line paused');
     this.workingSinceMs = Number.POSITIVE_INFINITY;
     for (const line of this.#lines) line.pause();
   }
 
-  #resume(): void {
+  resume(): void {
     this.#system.trace.line('fault the lines resume');
     this.workingSinceMs = this.#system.queue.nowMs;
     for (const line of this.#lines) line.resume();

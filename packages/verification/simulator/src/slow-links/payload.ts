@@ -1,15 +1,16 @@
 import { hashText, randomChance, type ReplicaId, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { isTombstone } from '@skerry/crdt';
-import { replicasIn, type Partition } from '../age/replicas.ts';
+import { membersOf, replicasIn, type Partition } from '../age/replicas.ts';
 import type { Transfer } from '../plan-slow-links.ts';
+import { partitionCountIn } from '../splits.ts';
 import { partitionsOf } from '../topologies/judge.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
 const call = { failover: false, catchUpMs: 0 } as const;
 /** These keys reach all regions before the far one goes offline, and are deleted afterwards. */
-const earlyKeys = ['early1', 'early2', 'early3', 'zearly1', 'zearly2', 'zearly3'];
+const earlyKeys = ['early1', 'early2', 'early3', 'zearly1', 'zearly2', 'zearly3'].map((name) => `far/${name}`);
 /** The digests of a partition, and a request that names all of their buckets. */
 const exchangeBytes = 40 * 1_024;
 /** A value's timestamp and dot, its digest, and the lengths of the fields. */
@@ -29,8 +30,8 @@ export class Payload {
     this.#transfer = transfer;
     this.#writer = writer;
     for (let at = 0; at < transfer.count; at++) {
-      if (transfer.kind === 'largeValues') this.#keys.set(`large${at}`, true);
-      else this.#keys.set(`key${at}`.padEnd(transfer.keyBytes, '.'), !randomChance(random, transfer.deletedShare));
+      if (transfer.kind === 'largeValues') this.#keys.set(`far/large${at}`, true);
+      else this.#keys.set(`far/key${at}`.padEnd(transfer.keyBytes, '.'), !randomChance(random, transfer.deletedShare));
     }
   }
 
@@ -43,7 +44,7 @@ export class Payload {
     const valueBytes = [...this.#keys.values()].filter((exists) => exists).length * transfer.valueBytes;
     if (transfer.kind === 'largeValues') return valueBytes;
     const keyBytes = transfer.count * (3 * transfer.keyBytes + bytesPerKey);
-    return valueBytes + keyBytes + this.#writer.plan.partitionCount * exchangeBytes;
+    return valueBytes + keyBytes + partitionCountIn(this.#writer) * exchangeBytes;
   }
 
   async writeEarlyKeys(db: Client): Promise<void> {
@@ -69,7 +70,7 @@ export class Payload {
 
   /** Names a replica that has not reached the last write, or returns null. */
   laggardIn(worlds: readonly World[]): string | null {
-    const stopped = worlds.flatMap(({ machines }) => [...machines.values()]).find(({ isUp }) => !isUp);
+    const stopped = membersOf(worlds).find(({ isUp }) => !isUp);
     return stopped?.name ?? replicasIn(worlds).find(({ partition }) => !this.#hasReached(partition))?.name ?? null;
   }
 
@@ -85,7 +86,7 @@ export class Payload {
         if (hashText(key) % this.#heads.length !== partition.id) continue;
         const record = partition.state.read(key);
         if (exists === (record !== null && !isTombstone(record.value))) continue;
-        const message = `${name} has reached the last write, but ${exists ? 'lacks' : 'has the deleted'} ${key.slice(0, 10)}`;
+        const message = `${name} has reached the last write, but ${exists ? 'lacks' : 'has the deleted'} ${key.slice(0, 14)}`;
         return { invariant: exists ? 'I9' : 'I11', message };
       }
     }

@@ -1,14 +1,17 @@
 import { assertPresent, randomInt, randomPick, type NodeId, type SeededRandom } from '@skerry/base';
+import { membersOf } from '../age/replicas.ts';
 import { ask } from '../clients/retrying-read.ts';
+import type { Run, Workload } from '../framework/option.ts';
+import { sleep } from '../framework/time.ts';
 import type { Links } from '../links.ts';
-import { difference, unsettled } from '../liveness.ts';
+import { unsettled } from '../liveness.ts';
 import type { BreakEvent, SlowLinksPlan } from '../plan-slow-links.ts';
 import type { System } from '../system.ts';
-import { falseStatusIn, leftoverIn } from '../topologies/judge.ts';
+import { falseStatusIn, leftoverIn, unrestIn } from '../topologies/judge.ts';
 import { LocalWrites } from '../topologies/local-writes.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected, lookEveryMs, type Caller } from '../voters/callers.ts';
+import { noteEviction } from '../voters/evictions.ts';
 import type { World } from '../world.ts';
 import { FarLines } from './far-lines.ts';
 import { Payload } from './payload.ts';
@@ -21,12 +24,18 @@ const overheadAfterEventMax = 2.5;
 const settleMsMax = 60_000;
 /** After a disturbance, the regions may take this long and three round trips to show each other as up. */
 const recoveryMs = 2_000;
+const pauseMsMax = 4_000;
+/** How long one value occupies a line while the other workloads run. */
+const congestionMs = 1_000;
 
 /** Ends the run, because its later checks would only repeat the violation. */
 class Violated extends Error {}
 
-/** Runs the `--slow-links` mode, in which data must cross slow, pausing or intermittent lines (I9, I27, I29). */
-export class SlowLinksRun {
+/**
+ * The `--slow-links` option. The other workloads run over its lines, which are congested and pause once. When they have
+ * ended, its own data must cross the lines within limits of time and bytes (I9, I27, I29).
+ */
+export class SlowLinksRun implements Workload {
   callCount = 0;
   readonly #system: System;
   readonly #plan: SlowLinksPlan;
@@ -45,15 +54,18 @@ export class SlowLinksRun {
   #hadEvent = false;
   #isStopped = false;
 
-  constructor(system: System, plan: SlowLinksPlan, random: SeededRandom) {
+  constructor({ system, random }: Run) {
+    const plan = assertPresent(system.plan.slowLinks, 'the plan of --slow-links');
     const [far, near] = system.worlds as [World, World];
     this.#system = system;
     this.#plan = plan;
     this.#random = random;
     this.#links = assertPresent(system.links, 'slow links need several regions');
     this.#lines = new FarLines(system, { plan, links: this.#links, random: random.fork() });
+    // These options decide themselves which regions have links, or meet.
+    if ((system.plan.topologies ?? system.plan.returns) === undefined) this.#lines.wire();
     this.#callers = new Callers(system);
-    this.#localWrites = new LocalWrites(system);
+    this.#localWrites = new LocalWrites(system, 'far/');
     [this.#writer, this.#reader] = plan.isFromFar ? [far, near] : [near, far];
     this.#payload = new Payload(plan.transfer, this.#writer, random.fork());
   }
@@ -62,7 +74,22 @@ export class SlowLinksRun {
     return [...this.#callers.violations, ...this.#localWrites.violations];
   }
 
-  async run(): Promise<void> {
+  async play(): Promise<void> {
+    const [system, random] = [this.#system, this.#random];
+    const halfMs = Math.floor(system.plan.safetyMs / 2);
+    if (halfMs === 0) return;
+    this.#callers.spawn(this.#congest(randomInt(random, 0, halfMs)));
+    await sleep(system, randomInt(random, 0, halfMs));
+    this.#lines.pause();
+    await sleep(system, randomInt(random, 0, Math.min(halfMs, pauseMsMax)));
+    this.#lines.resume();
+  }
+
+  finish(): Promise<void> {
+    return this.#callers.idle();
+  }
+
+  async check(): Promise<void> {
     try {
       await this.#link();
       await this.#transfer();
@@ -70,21 +97,27 @@ export class SlowLinksRun {
     } catch (error) {
       if (!(error instanceof Violated)) throw error;
     }
-    for (const world of this.#system.worlds) this.#localWrites.checkChanges(world);
+    this.#localWrites.checkChanges();
     if (this.violations.length === 0) await this.#callers.close();
   }
 
+  async #congest(afterMs: number): Promise<void> {
+    await sleep(this.#system, afterMs);
+    const { db } = await this.#callers.connect(this.#writer, this.#random.fork());
+    const value = new Uint8Array(congestionMs * this.#plan.bytesPerMs);
+    await db.set('far/congestion', value, { blocking: false }).catch(ignoreRejected);
+  }
+
   async #link(): Promise<void> {
+    this.#lines.wire();
     const system = this.#system;
     for (const world of system.worlds) {
-      for (const machine of world.machines.values()) world.start(machine);
       const connected = this.#callers.connect(world, this.#random.fork());
       this.#callers.spawn(connected.then((caller) => void this.#callerOf.set(world, caller)));
     }
     await this.#awaitCalls();
     await this.#inRegion(this.#writer, ({ db }) => this.#payload.writeEarlyKeys(db));
-    const problemOf = (): string | null =>
-      system.machines.every(isFinalized) ? unsettled(system) : 'a node is not finalized';
+    const problemOf = (): string | null => unrestIn(system, system.worlds) ?? unsettled(system);
     await this.#expect('I27', problemOf, settleMsMax);
     this.#mustBeUp = true;
   }
@@ -99,7 +132,7 @@ export class SlowLinksRun {
     const [startMs, startBytes] = [queue.nowMs, lines.transmittedBytes];
     await this.#inRegion(this.#writer, ({ db }) => payload.write(db));
     // Meanwhile the followers apply the writes, and the leader trims its log.
-    await this.#system.run(queue.nowMs + (transfer.kind === 'catchUp' ? 2_000 : 300));
+    await sleep(this.#system, transfer.kind === 'catchUp' ? 2_000 : 300);
     payload.recordHeads();
     if (transfer.kind === 'catchUp') lines.connect();
     lines.onBreak = () => {
@@ -128,11 +161,11 @@ export class SlowLinksRun {
 
   /** The regions converge and clean up while the disturbances continue, and report that truthfully once they have ended. */
   async #settle(): Promise<void> {
-    const { worlds: live, plan } = this.#system;
+    const { worlds: live } = this.#system;
     const lines = this.#lines;
     this.#isStopped = true;
     await this.#awaitCalls();
-    const problemOf = (): string | null => difference(live, plan.partitionCount) ?? leftoverIn(live);
+    const problemOf = (): string | null => unrestIn(this.#system, live) ?? leftoverIn(live);
     await this.#expect('I27', problemOf, settleMsMax / lines.workingShare);
     lines.endPattern();
     const situation = { links: this.#links, live, dead: null, writtenMs: 0 };
@@ -144,7 +177,7 @@ export class SlowLinksRun {
     const { db, process } = assertPresent(this.#callerOf.get(world), 'a client');
     const random = this.#random.fork();
     for (;;) {
-      await process.sleep(randomInt(random, 1, this.#system.plan.thinkMsMax));
+      await process.sleep(randomInt(random, 1, this.#plan.thinkMsMax));
       if (this.#isStopped) return;
       this.callCount++;
       this.#callers.spawn(this.#localWrites.step(db, world, random).catch(ignoreRejected));
@@ -158,7 +191,8 @@ export class SlowLinksRun {
     this.#hadEvent = true;
     this.#mustBeUp = false;
     if (event === 'evictReader') {
-      this.#localWrites.allowLateWrites();
+      this.#localWrites.observeRegions();
+      noteEviction(this.#system, this.#reader);
       sometimes.saw('region evicted during a transfer');
       const request = { operation: { kind: 'evictRegion', region: this.#reader.region }, timeoutMs: 3_000 } as const;
       const pickNode = ({ members }: World): NodeId => randomPick(this.#random, [...members]);
@@ -171,13 +205,13 @@ export class SlowLinksRun {
     }
   }
 
-  /** Runs the system until there is no problem, for at most `msMax`. */
+  /** Waits until there is no problem, for at most `msMax`. */
   async #expect(invariant: string, problemOf: () => string | null, msMax: number): Promise<void> {
     const { queue } = this.#system;
     const startMs = queue.nowMs;
     for (let problem = problemOf(); problem !== null; problem = problemOf()) {
       if (queue.nowMs >= startMs + msMax) this.#fail(invariant, `after waiting ${Math.round(msMax)} ms, ${problem}`);
-      await this.#system.run(queue.nowMs + lookEveryMs);
+      await sleep(this.#system, lookEveryMs);
       const violation = this.#payload.violationIn(this.#system.worlds);
       if (violation !== null) this.#fail(violation.invariant, violation.message);
       this.#checkRegionsAreUp();
@@ -185,10 +219,10 @@ export class SlowLinksRun {
   }
 
   #checkRegionsAreUp(): void {
-    const { queue, machines } = this.#system;
+    const { queue, worlds } = this.#system;
     const workingMs = queue.nowMs - this.#lines.workingSinceMs;
     if (!this.#mustBeUp || workingMs < recoveryMs + 3 * this.#plan.roundTripMs) return;
-    for (const { name, replica } of machines) {
+    for (const { name, replica } of membersOf(worlds)) {
       const down = replica?.regions().find(({ state }) => state === 'down');
       if (down === undefined) continue;
       this.#fail(

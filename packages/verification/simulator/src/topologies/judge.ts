@@ -1,9 +1,13 @@
 import { assertPresent } from '@skerry/base';
 import { isTombstone } from '@skerry/crdt';
 import type { RegionStatus } from '@skerry/replica';
-import { replicasIn, type Partition } from '../age/replicas.ts';
+import { membersOf, replicasIn, type Partition } from '../age/replicas.ts';
 import type { Links } from '../links.ts';
+import { difference, unsettledIn } from '../liveness.ts';
+import { holdersIn } from '../placement.ts';
+import { partitionCountIn } from '../splits.ts';
 import type { System } from '../system.ts';
+import { isFinalized } from '../upgrade.ts';
 import type { World } from '../world.ts';
 
 /** A stopped region, with the final state of its partitions. */
@@ -59,7 +63,7 @@ export function falseStatusIn(system: System, situation: Situation): string | nu
   const { live, dead } = situation;
   const listed = [...live, ...(dead === null ? [] : [dead.world])].map(({ region }) => region).sort();
   for (const world of live) {
-    for (const { name, replica } of world.machines.values()) {
+    for (const { name, replica } of membersOf([world])) {
       const statuses = replica?.regions() ?? [];
       const names = statuses.map(({ region }) => region).sort();
       if (names.join() !== listed.join()) return `${name} lists ${names.join(' ')}, not ${listed.join(' ')}`;
@@ -117,8 +121,19 @@ function falseProgress({ from, to, status }: Pair, { dead, writtenMs }: Situatio
   return isTrue ? null : `it lacks ${writes} writes of ${Math.round(ageMs)} ms ago`;
 }
 
-/** The partitions on the region's first node. */
-export function partitionsOf({ machines, region }: World): readonly Partition[] {
-  const [machine] = machines.values();
-  return assertPresent(machine?.replica, 'a running node', { region }).partitionsForTests;
+/** One replica of each of the region's partitions. */
+export function partitionsOf(world: World): readonly Partition[] {
+  return Array.from({ length: partitionCountIn(world) }, (_, id) => {
+    const [replica] = holdersIn(world, id).flatMap((name) => world.machine(name).replica?.partitionsForTests[id] ?? []);
+    return assertPresent(replica, 'a running replica', { region: world.region, id });
+  });
+}
+
+/** Describes why these regions would still commit something without any client, or returns null. */
+export function unrestIn(system: System, live: readonly World[]): string | null {
+  if (!membersOf(live).every(isFinalized)) return 'a node is not finalized';
+  const count = system.plan.splits?.count ?? system.plan.partitionCount;
+  const leasing = replicasIn(live).find(({ partition }) => partition.state.leases.hasExpired(2 ** 47));
+  if (leasing !== undefined) return `${leasing.name} has a lease`;
+  return live.map((world) => unsettledIn(world, count)).find((problem) => problem !== null) ?? difference(live, count);
 }

@@ -6,14 +6,19 @@ import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
 const call = { blocking: false, failover: false, timeoutMs: 1_000, catchUpMs: 0 } as const;
-const counterKey = 'total';
 const sharedKeyCount = 4;
+
+/** A region until it next loses its data. The writes that it has acknowledged may be lost with it. */
+interface Life {
+  readonly world: World;
+  readonly first: World['firstLife'];
+}
 
 /** A key that is written once, and deleted at most once. The regions are those that acknowledged each call. */
 interface Item {
   readonly key: string;
-  setIn: World | null;
-  deleteState: 'none' | 'sent' | World;
+  setIn: Life | null;
+  deleteState: 'none' | 'sent' | Life;
 }
 
 /**
@@ -23,27 +28,30 @@ interface Item {
 export class LocalWrites {
   readonly violations: RunViolation[] = [];
   readonly #system: System;
+  readonly #prefix: string;
   readonly #items: Item[] = [];
   /** The regions that acknowledged each increment. */
-  #increments: World[] = [];
+  readonly #increments: Life[] = [];
   #sentIncrementCount = 0;
   #nextValue = 1;
-  /** How many of each region's committed changes have been checked. */
-  readonly #checkedCounts: Map<World, number> = new Map();
-  /** True once some region may have collected a tombstone without waiting for all others. */
-  #mayHaveLateWrites = false;
+  /**
+   * For each region, the number of its committed changes at which each of its lives began, and the number before any region
+   * was evicted or lost. After that, a write from before a delete may arrive when the tombstone is gone.
+   */
+  readonly #regions: readonly { readonly world: World; readonly lifeStarts: Set<number>; orderedCount: number }[];
 
-  constructor(system: System) {
+  constructor(system: System, prefix: string) {
     this.#system = system;
+    this.#prefix = prefix;
+    this.#regions = system.worlds.map((world) => ({ world, lifeStarts: new Set([0]), orderedCount: 0 }));
   }
 
   /** Makes one call in `world`, which is the client's home. */
   async step(db: Client, world: World, random: SeededRandom): Promise<void> {
+    this.observeRegions();
     const options = { ...call, region: world.region };
-    const sharedKey = `shared${randomInt(random, 1, sharedKeyCount)}`;
-    const life = world.firstLife;
-    const isKept = ({ valid }: { readonly valid: boolean }): boolean =>
-      valid && world.firstLife === life && !world.isGone;
+    const sharedKey = `${this.#prefix}shared${randomInt(random, 1, sharedKeyCount)}`;
+    const life = { world, first: world.firstLife };
     switch (randomPick(random, ['create', 'remove', 'add', 'set', 'set', 'delete', 'delete'] as const)) {
       case 'set':
         return void (await db.set(sharedKey, `v${this.#nextValue++}`, options));
@@ -51,12 +59,12 @@ export class LocalWrites {
         return void (await db.delete(sharedKey, options));
       case 'add':
         this.#sentIncrementCount++;
-        if (isKept(await db.counter(counterKey).add(1, options))) this.#increments.push(world);
+        if ((await db.counter(`${this.#prefix}total`).add(1, options)).valid) this.#increments.push(life);
         return;
       case 'create': {
-        const item: Item = { key: `item${this.#items.length}`, setIn: null, deleteState: 'none' };
+        const item: Item = { key: `${this.#prefix}item${this.#items.length}`, setIn: null, deleteState: 'none' };
         this.#items.push(item);
-        if (isKept(await db.set(item.key, 'v', options))) item.setIn = world;
+        if ((await db.set(item.key, 'v', options)).valid) item.setIn = life;
         return;
       }
       case 'remove': {
@@ -64,36 +72,37 @@ export class LocalWrites {
         if (item?.deleteState !== 'none' || (await db.get(item.key, options)).value === null) return;
         if (item.deleteState !== 'none') return;
         item.deleteState = 'sent';
-        if (isKept(await db.delete(item.key, options))) item.deleteState = world;
+        if ((await db.delete(item.key, options)).valid) item.deleteState = life;
       }
     }
   }
 
-  /** Call it before a region loses its data. The writes that it has acknowledged may be lost with it. */
-  forget(world: World): void {
-    for (const item of this.#items) {
-      if (item.setIn === world) item.setIn = null;
-      if (item.deleteState === world) item.deleteState = 'sent';
+  /** Notices evictions and losses, whichever option causes them. Call it just before one, to check all changes until then. */
+  observeRegions(): void {
+    const { evicted, worlds } = this.#system;
+    const isOrdered = evicted.size === 0 && worlds.every(({ firstLife }) => firstLife === null);
+    for (const region of this.#regions) {
+      region.lifeStarts.add(region.world.firstLife?.committedCount ?? 0);
+      if (isOrdered) region.orderedCount = region.world.observer.committed.length;
     }
-    this.#increments = this.#increments.filter((one) => one !== world);
   }
 
-  /** Call it before a region is evicted or rebuilt. A write from before a delete may then arrive after the tombstone is gone. */
-  allowLateWrites(): void {
-    if (!this.#mayHaveLateWrites)
-      for (const world of this.#system.worlds) this.#checkOrder(world.observer.committed, world);
-    this.#mayHaveLateWrites = true;
+  /** Checks the changes that the regions have committed. */
+  checkChanges(): void {
+    this.observeRegions();
+    for (const { world, lifeStarts, orderedCount } of this.#regions) {
+      const { committed } = world.observer;
+      const starts = [...lifeStarts];
+      this.#checkOrder(committed.slice(0, orderedCount), world);
+      for (const [at, start] of starts.entries()) this.#checkLife(committed.slice(start, starts[at + 1]), world);
+    }
   }
 
-  /** Checks the changes that the region has committed in its current life. */
-  checkChanges(world: World): void {
-    const { committed } = world.observer;
-    const changes = committed.slice(this.#checkedCounts.get(world));
-    this.#checkedCounts.set(world, committed.length);
-    if (!this.#mayHaveLateWrites) this.#checkOrder(changes, world);
+  /** No value that the region has deleted returns. */
+  #checkLife(changes: readonly Committed[], world: World): void {
     const shown: Map<string, string> = new Map();
     const deleted: Set<string> = new Set();
-    for (const { key, version, isDeleted } of changes.filter(isRegister)) {
+    for (const { key, version, isDeleted } of changes.filter(this.#isRegister)) {
       if (isDeleted) deleted.add(`${key} ${shown.get(key)}`);
       else if (deleted.has(`${key} ${version}`))
         this.#fail('I11', `${key} has reappeared in ${world.region}, as ${version}`);
@@ -103,25 +112,29 @@ export class LocalWrites {
 
   /** Call it when the regions have converged. */
   async checkValues(db: Client): Promise<void> {
-    const page = await db.list('item', { ...call, keysOnly: true, limit: 1_000 });
-    const counter = await db.counter(counterKey).get(call);
+    const page = await db.list(`${this.#prefix}item`, { ...call, keysOnly: true, limit: 1_000 });
+    const counter = await db.counter(`${this.#prefix}total`).get(call);
     if (page.timeout || counter.timeout) return this.#fail('liveness', `a read in ${db.home} times out`);
     const keys = new Set(page.entries.map(({ key }) => key));
     for (const { key, setIn, deleteState } of this.#items) {
-      if (setIn !== null && deleteState === 'none' && !keys.has(key))
-        this.#fail('I9', `${db.home} lacks ${key}, which ${setIn.region} acknowledged`);
-      if (typeof deleteState === 'string') continue;
+      if (setIn !== null && isAlive(setIn) && deleteState === 'none' && !keys.has(key))
+        this.#fail('I9', `${db.home} lacks ${key}, which ${setIn.world.region} acknowledged`);
+      if (typeof deleteState === 'string' || !isAlive(deleteState)) continue;
       this.#system.sometimes.saw('deleted key checked');
-      if (keys.has(key)) this.#fail('I11', `${db.home} has ${key}, which ${deleteState.region} deleted`);
+      if (keys.has(key)) this.#fail('I11', `${db.home} has ${key}, which ${deleteState.world.region} deleted`);
     }
-    const [total, least, most] = [Number(counter.value ?? 0), this.#increments.length, this.#sentIncrementCount];
+    const [total, least, most] = [
+      Number(counter.value ?? 0),
+      this.#increments.filter(isAlive).length,
+      this.#sentIncrementCount,
+    ];
     if (total < least || total > most) this.#fail('I9', `${db.home} counts ${total}, not ${least} to ${most}`);
   }
 
   /** No write takes effect after a delete that is newer. */
   #checkOrder(changes: readonly Committed[], { region }: World): void {
     const deletedAt: Map<string, string> = new Map();
-    for (const { key, version, isDeleted } of changes.filter(isRegister)) {
+    for (const { key, version, isDeleted } of changes.filter(this.#isRegister)) {
       const latest = deletedAt.get(key) ?? '';
       if (isDeleted && version > latest) deletedAt.set(key, version);
       if (!isDeleted && version < latest)
@@ -129,11 +142,14 @@ export class LocalWrites {
     }
   }
 
+  readonly #isRegister = ({ key }: Committed): boolean =>
+    key.startsWith(`${this.#prefix}shared`) || key.startsWith(`${this.#prefix}item`);
+
   #fail(invariant: string, message: string): void {
     this.violations.push({ invariant, message });
   }
 }
 
-function isRegister({ key }: Committed): boolean {
-  return key.startsWith('shared') || key.startsWith('item');
+function isAlive({ world, first }: Life): boolean {
+  return world.firstLife === first && !world.isGone;
 }

@@ -1,10 +1,13 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { ControlOperation, Replica } from '@skerry/replica';
+import { membersOf } from '../age/replicas.ts';
 import { ask } from '../clients/retrying-read.ts';
-import { Faults } from '../faults/node-faults.ts';
+import type { FaultControl } from '../framework/option.ts';
+import { sleep } from '../framework/time.ts';
 import { loseDisks } from '../lost-disks.ts';
 import type { RegionEvent, TopologiesPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
+import { noteEviction } from '../voters/evictions.ts';
 import type { World } from '../world.ts';
 import type { LocalWrites } from './local-writes.ts';
 import type { Topology } from './topology.ts';
@@ -19,8 +22,7 @@ interface OperatorOptions {
   readonly plan: TopologiesPlan;
   readonly topology: Topology;
   readonly writes: LocalWrites;
-  /** The regions that are never removed for good. */
-  readonly permanent: readonly World[];
+  readonly faults: FaultControl;
   readonly random: SeededRandom;
 }
 
@@ -34,27 +36,14 @@ export class Stalled extends Error {}
 export class Operator {
   readonly #system: System;
   readonly #options: OperatorOptions;
-  /** The source of node faults in each running region. */
-  readonly #faults: Map<World, Faults> = new Map();
+  /** For each stopped region, the function that lets the random faults of its nodes resume. */
+  readonly #resumes: Map<World, () => void> = new Map();
   readonly #nonVoters: Set<World>;
-  #isHealed = false;
 
   constructor(system: System, options: OperatorOptions) {
     this.#system = system;
     this.#options = options;
     this.#nonVoters = new Set(system.worlds.filter(({ index }) => options.plan.nonVoters.includes(index)));
-    for (const world of system.worlds) this.#start(world);
-  }
-
-  /** Crashes all nodes of a running region. They restart by themselves. */
-  crash(world: World): void {
-    this.#faults.get(world)?.crashAll();
-  }
-
-  /** Ends the node faults. */
-  heal(): void {
-    this.#isHealed = true;
-    for (const faults of this.#faults.values()) faults.heal();
   }
 
   async runEvents(): Promise<void> {
@@ -70,13 +59,11 @@ export class Operator {
   async awaitVoters(): Promise<void> {
     const wanted = this.#voters.map(({ region }) => region).join();
     await this.#await(() => {
-      for (const { machines } of this.#options.topology.present) {
-        for (const { name, replica } of machines.values()) {
-          const status = replica?.votingRegions();
-          const counted = status?.voters.map(({ region, counts }) => (counts ? region : '?')).sort();
-          if (counted?.join() !== wanted || status?.pending !== null)
-            return `${name} has the voters ${JSON.stringify(status)}, not ${wanted}`;
-        }
+      for (const { name, replica } of membersOf(this.#options.topology.present)) {
+        const status = replica?.votingRegions();
+        const counted = status?.voters.map(({ region, counts }) => (counts ? region : '?')).sort();
+        if (counted?.join() !== wanted || status?.pending !== null)
+          return `${name} has the voters ${JSON.stringify(status)}, not ${wanted}`;
       }
       const abstaining = this.#replicasOf(this.#voters).find((replica) => !replica.votingRegions().mayVote);
       return abstaining === undefined ? null : `${abstaining.status().node} may not vote`;
@@ -86,22 +73,23 @@ export class Operator {
   /** Stops the region's nodes, and routes around it. */
   stop(world: World): void {
     this.#system.trace.line(`fault ${world.region} is stopped`);
-    this.#faults.get(world)?.heal();
-    this.#faults.delete(world);
+    this.#resumes.set(world, this.#options.faults.suspend(world));
     for (const machine of world.machines.values()) world.crash(machine, randomChance(this.#options.random, 0.5));
     this.#options.topology.takeAway(world);
   }
 
   /** Evicts the region in one of the others. */
-  async evict({ region }: World): Promise<void> {
-    this.#options.writes.allowLateWrites();
+  async evict(world: World): Promise<void> {
+    const { region } = world;
+    this.#options.writes.observeRegions();
+    noteEviction(this.#system, world);
     await this.#order(this.#anyRegion(), { kind: 'evictRegion', region });
     this.#system.sometimes.saw('region evicted');
   }
 
   /** Runs an event on a region that it suits, if there is one. */
   async #run(event: RegionEvent): Promise<void> {
-    const { topology, random, permanent } = this.#options;
+    const { topology, random, plan } = this.#options;
     const { present } = topology;
     const voterCount = this.#voters.length;
     // The other voters must be able to agree on the change.
@@ -111,7 +99,7 @@ export class Operator {
       rebuild: present.filter((world) => this.#nonVoters.has(world) || voterCount >= 2),
       replace: leaving,
       changeRole: present.filter((world) => this.#nonVoters.has(world) || voterCount >= 2),
-      remove: present.length > regionsMin ? leaving.filter((world) => !permanent.includes(world)) : [],
+      remove: present.length > regionsMin ? leaving.filter((world) => !plan.permanent.includes(world.index)) : [],
       reuseName: leaving,
     }[event];
     if (candidates.length === 0) return;
@@ -147,7 +135,7 @@ export class Operator {
 
   /** The region restarts at once with empty disks, while the others still have its reports and routes. */
   async #rebuild(world: World): Promise<void> {
-    this.#faults.get(world)?.heal();
+    this.#resumes.set(world, this.#options.faults.suspend(world));
     this.#startEmpty(world);
     await this.#awaitUp();
   }
@@ -201,22 +189,18 @@ export class Operator {
 
   async #remove(world: World): Promise<void> {
     this.stop(world);
-    this.#options.writes.forget(world);
     await this.evict(world);
     await this.#order(this.#anyRegion(), { kind: 'removeRegion', region: world.region });
     this.#system.sometimes.saw('region removed');
   }
 
   #startEmpty(world: World): void {
-    const { writes } = this.#options;
-    writes.allowLateWrites();
-    writes.checkChanges(world);
-    writes.forget(world);
+    this.#options.writes.observeRegions();
     this.#system.sometimes.saw('region rebuilt');
     loseDisks(world, null);
     // A real region needs time to copy the data. Meanwhile, it has less than its earlier life had reported.
-    const { links, queue, plan } = this.#system;
-    if ((plan.seed + world.index) % 3 > 0) {
+    const { links, queue } = this.#system;
+    if (randomChance(this.#options.random, 2 / 3)) {
       links?.starved.add(world.region);
       queue.after(slowCopyMs, () => links?.starved.delete(world.region));
     }
@@ -224,10 +208,9 @@ export class Operator {
   }
 
   #start(world: World): void {
-    for (const machine of world.machines.values()) world.start(machine);
-    const faults = new Faults(world, this.#options.random.fork());
-    if (this.#isHealed) faults.heal();
-    this.#faults.set(world, faults);
+    for (const machine of world.machines.values()) if (!machine.isUp) world.start(machine);
+    this.#resumes.get(world)?.();
+    this.#resumes.delete(world);
   }
 
   #awaitUp(): Promise<void> {
@@ -272,7 +255,7 @@ export class Operator {
   }
 
   #sleep(ms: number): Promise<void> {
-    return this.#system.run(this.#system.queue.nowMs + ms);
+    return sleep(this.#system, ms);
   }
 
   #anyRegion(): World {
@@ -280,7 +263,7 @@ export class Operator {
   }
 
   #replicasOf(worlds: readonly World[]): Replica[] {
-    return worlds.flatMap(({ machines }) => [...machines.values()].flatMap(({ replica }) => replica ?? []));
+    return membersOf(worlds).flatMap(({ replica }) => replica ?? []);
   }
 
   get #voters(): World[] {

@@ -1,17 +1,13 @@
 import { assertPresent, randomInt, randomPick, randomShuffle, type RegionId, type SeededRandom } from '@skerry/base';
-import { LinkFaults } from '../faults/link-faults.ts';
+import { membersOf } from '../age/replicas.ts';
+import type { FaultControl, Run, Workload } from '../framework/option.ts';
+import { sleep } from '../framework/time.ts';
 import type { Links } from '../links.ts';
-import { difference } from '../liveness.ts';
-import type { TopologiesPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected, lookEveryMs, type Caller } from '../voters/callers.ts';
-import { GlobalLocks } from '../voters/global-locks.ts';
-import { ReplicatedRemovals } from '../voters/replicated-removals.ts';
-import { ReplicatedWrites } from '../voters/replicated-writes.ts';
 import type { World } from '../world.ts';
-import { falseStatusIn, leftoverIn, partitionsOf, unretiredLogIn, type Situation } from './judge.ts';
+import { falseStatusIn, leftoverIn, partitionsOf, unrestIn, unretiredLogIn, type Situation } from './judge.ts';
 import { LocalWrites } from './local-writes.ts';
 import { Operator, Stalled } from './operator.ts';
 import { StablePositionChecker } from './stable-positions.ts';
@@ -25,115 +21,97 @@ const outageMs = { min: 4_000, max: 8_000 };
 /** The load ends at this time, even if the operator is still waiting. */
 const loadMsMax = 16_000;
 
-/** Runs the `--topologies` mode (I27). The links that the topology has broken stay broken during all final checks. */
-export class TopologiesRun {
+/** The `--topologies` workload (I27). The links that the topology has broken stay broken during all final checks. */
+export class TopologiesRun implements Workload {
   callCount = 0;
   readonly #system: System;
   readonly #links: Links;
   readonly #random: SeededRandom;
+  readonly #faults: FaultControl;
+  readonly #thinkMsMax: number;
   readonly #callers: Callers;
   readonly #callerOf: Map<World, Caller> = new Map();
   readonly #topology: Topology;
   readonly #operator: Operator;
   readonly #localWrites: LocalWrites;
-  readonly #writes: ReplicatedWrites;
-  readonly #removals: ReplicatedRemovals;
-  readonly #locks: GlobalLocks;
   readonly #stable: StablePositionChecker;
   #isStopped = false;
 
-  constructor(system: System, plan: TopologiesPlan, random: SeededRandom) {
+  constructor({ system, random, faults }: Run) {
+    const plan = assertPresent(system.plan.topologies, 'the plan of --topologies');
     const links = assertPresent(system.links, 'topologies need several regions');
-    const permanent = randomShuffle(random, [...system.worlds]).slice(0, 2);
     this.#system = system;
     this.#links = links;
     this.#random = random;
+    this.#faults = faults;
+    this.#thinkMsMax = plan.thinkMsMax;
     this.#callers = new Callers(system);
-    this.#localWrites = new LocalWrites(system);
-    this.#writes = new ReplicatedWrites(system, { isStable: false });
-    this.#removals = new ReplicatedRemovals(system);
-    this.#locks = new GlobalLocks(system, { doors: this.#callers.doors, random: random.fork(), homes: permanent });
     this.#stable = new StablePositionChecker(system);
+    const writes = (this.#localWrites = new LocalWrites(system, 'local/'));
     const topology = (this.#topology = new Topology(system, { plan, links, random: random.fork() }));
-    const writes = this.#localWrites;
-    this.#operator = new Operator(system, { plan, topology, writes, permanent, random: random.fork() });
+    this.#operator = new Operator(system, { plan, topology, writes, faults, random: random.fork() });
   }
 
   get violations(): RunViolation[] {
-    const checkers = [this.#stable, this.#localWrites, this.#writes, this.#removals, this.#locks, this.#callers];
-    return checkers.flatMap(({ violations }) => violations);
+    return [this.#stable, this.#localWrites, this.#callers].flatMap(({ violations }) => violations);
   }
 
-  async run(): Promise<void> {
+  /** The operator waits for a healthy cluster between its events, so the random faults pause at their planned end. */
+  async play(): Promise<void> {
+    const system = this.#system;
+    for (const world of system.worlds) this.#callers.spawn(this.#call(world));
+    const events = this.#reportStall(() => this.#operator.runEvents()).then(() => sleep(system, 500));
+    const [resume] = await Promise.all([
+      sleep(system, system.plan.safetyMs).then(() => this.#faults.suspend()),
+      events,
+    ]);
+    resume();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  finish(): Promise<void> {
+    return this.#callers.idle();
+  }
+
+  async check(): Promise<void> {
+    if (this.#system.plan.slowLinks !== undefined) this.#topology.redraw();
+    await this.#reportStall(() => this.#checkRecovery());
+    await this.#reportStall(() => this.#checkOutage());
+    this.#localWrites.checkChanges();
+    if (this.violations.length === 0) await this.#callers.close();
+  }
+
+  /** Skips the step after a violation, which it would only repeat. */
+  async #reportStall(step: () => Promise<void>): Promise<void> {
     try {
-      await this.#runLoad();
-      await this.#checkRecovery();
-      if (this.violations.length === 0) await this.#checkOutage();
+      if (this.violations.length === 0) await step();
     } catch (error) {
       if (!(error instanceof Stalled)) throw error;
       this.#callers.violations.push({ invariant: 'I27', message: error.message });
     }
-    for (const world of this.#system.worlds) this.#localWrites.checkChanges(world);
-    if (this.violations.length > 0) return;
-    await this.#locks.close();
-    await this.#callers.close();
-  }
-
-  async #runLoad(): Promise<void> {
-    const system = this.#system;
-    const crash = (world: World): void => this.#operator.crash(world);
-    const linkFaults = new LinkFaults(system, this.#links, { random: this.#random.fork(), crash });
-    system.queue.at(system.plan.safetyMs, () => {
-      linkFaults.heal();
-      this.#operator.heal();
-    });
-    for (const world of system.worlds) this.#callers.spawn(this.#call(world));
-    this.#locks.start();
-    system.queue.at(loadMsMax, () => this.#locks.heal());
-    try {
-      await this.#operator.runEvents();
-      await system.run(Math.max(system.plan.safetyMs, system.queue.nowMs + 500));
-    } finally {
-      this.#isStopped = true;
-      this.#locks.heal();
-    }
-    await this.#callers.until(() => this.#callers.openCount === 0, 'calls are still open');
   }
 
   async #call(world: World): Promise<void> {
-    const { plan, queue } = this.#system;
     const random = this.#random.fork();
     const caller = await this.#callers.connect(world, random);
-    const { db, process } = caller;
     this.#callerOf.set(world, caller);
-    const loop = async (pauseMsMax: number, step: () => Promise<void>): Promise<void> => {
-      for (;;) {
-        await process.sleep(randomInt(random, 1, pauseMsMax));
-        if (this.#isStopped || world.isGone || queue.nowMs > loadMsMax) return;
-        this.callCount++;
-        await step().catch(ignoreRejected);
-      }
-    };
-    await Promise.all([
-      loop(plan.thinkMsMax, () => this.#localWrites.step(db, world, random)),
-      loop(2 * plan.thinkMsMax, () =>
-        randomPick(random, [this.#writes, this.#writes, this.#removals]).step(db, random),
-      ),
-    ]);
+    for (;;) {
+      await caller.process.sleep(randomInt(random, 1, this.#thinkMsMax));
+      if (this.#isStopped || world.isGone || this.#system.queue.nowMs > loadMsMax) return;
+      this.callCount++;
+      await this.#localWrites.step(caller.db, world, random).catch(ignoreRejected);
+    }
   }
 
-  /** Without further faults, locks and majority reads work, and the regions converge and clean up. */
+  /** Without further faults, the intended regions vote, and all converge and clean up. */
   async #checkRecovery(): Promise<void> {
     const live = this.#topology.present;
     await this.#operator.awaitVoters();
-    await this.#locks.finish(this.#callers);
     await this.#settle({ links: this.#links, live, dead: null, writtenMs: 0 });
-    const majority = { blocking: false, failover: false, timeoutMs: 5_000, regions: 'majority' } as const;
-    await this.#inRegions([randomPick(this.#random, live)], async ({ db }) => {
-      await this.#localWrites.checkValues(db);
-      if (!(await this.#writes.readAll(db, majority)) || !(await this.#removals.readAll(db, majority)))
-        this.#callers.violations.push({ invariant: 'I27', message: `a majority read in ${db.home} times out` });
-    });
+    await this.#inRegions([randomPick(this.#random, live)], ({ db }) => this.#localWrites.checkValues(db));
   }
 
   /**
@@ -150,14 +128,14 @@ export class TopologiesRun {
     const live = this.#topology.present;
     links.logs.stalls = true;
     links.starved.add(starved.region);
-    await this.#system.run(queue.nowMs + outageMs.min / 2);
+    await sleep(this.#system, outageMs.min / 2);
     const writtenMs = queue.nowMs;
     await this.#inRegions(live, async ({ db }, region) => {
       const call = { region, failover: false, catchUpMs: 0 };
-      await db.set(`last/${region}`, 'v', call);
-      await db.delete(`last/${region}`, call);
+      await db.set(`local/last/${region}`, 'v', call);
+      await db.delete(`local/last/${region}`, call);
     });
-    await this.#system.run(writtenMs + outageMs.min);
+    await sleep(this.#system, Math.max(0, writtenMs + outageMs.min - queue.nowMs));
     await this.#expect(
       () => falseStatusIn(this.#system, { links, live, dead, writtenMs }),
       outageMs.max - outageMs.min,
@@ -172,16 +150,16 @@ export class TopologiesRun {
   }
 
   async #settle(situation: Situation): Promise<void> {
-    const { plan, queue, sometimes } = this.#system;
+    const { queue, sometimes } = this.#system;
     const { live } = situation;
-    const machines = live.flatMap((world) => [...world.machines.values()]);
+    const machines = membersOf(live);
     const falseStatus = (): string | null => falseStatusIn(this.#system, situation);
-    await this.#expect(() => (machines.every(isFinalized) ? null : 'a node is not finalized'), settleMsMax);
+    await this.#expect(() => unrestIn(this.#system, live), settleMsMax);
     const problemOf = (): string | null =>
-      difference(live, plan.partitionCount) ?? falseStatus() ?? leftoverIn(live) ?? unretiredLogIn(situation);
+      unrestIn(this.#system, live) ?? falseStatus() ?? leftoverIn(live) ?? unretiredLogIn(situation);
     await this.#expect(problemOf, settleMsMax);
     for (const endMs = queue.nowMs + steadyMs; queue.nowMs < endMs;) {
-      await this.#system.run(queue.nowMs + lookEveryMs);
+      await sleep(this.#system, lookEveryMs);
       await this.#expect(falseStatus, 0);
     }
     for (const { indirect } of machines.flatMap(({ replica }) => replica?.regions() ?? [])) {
@@ -190,19 +168,19 @@ export class TopologiesRun {
     }
   }
 
-  /** Runs the system until there is no problem, for at most `msMax`. */
+  /** Waits until there is no problem, for at most `msMax`. */
   async #expect(problemOf: () => string | null, msMax: number): Promise<void> {
     const { queue } = this.#system;
     const startMs = queue.nowMs;
     for (let problem = problemOf(); problem !== null; problem = problemOf()) {
       if (queue.nowMs >= startMs + msMax) throw new Stalled(`${msMax} ms after ${Math.round(startMs)} ms, ${problem}`);
-      await this.#system.run(queue.nowMs + lookEveryMs);
+      await sleep(this.#system, lookEveryMs);
     }
   }
 
   async #inRegions(worlds: readonly World[], task: (caller: Caller, region: RegionId) => Promise<void>): Promise<void> {
     for (const world of worlds)
       this.#callers.spawn(task(assertPresent(this.#callerOf.get(world), 'a client'), world.region));
-    await this.#callers.until(() => this.#callers.openCount === 0, 'calls are still open');
+    await this.#callers.idle();
   }
 }

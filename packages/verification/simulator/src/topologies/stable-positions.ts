@@ -29,13 +29,19 @@ export class StablePositionChecker {
   constructor(system: System) {
     this.#system = system;
     // A region's state is observed before its frames leave, so no report is ahead of the observations.
-    for (const world of system.worlds) world.onLinkEffects = (machine) => this.#observe(machine);
+    for (const world of system.worlds) {
+      const earlier = world.onLinkEffects;
+      world.onLinkEffects = (machine) => {
+        earlier(machine);
+        this.#observe(machine);
+      };
+    }
   }
 
   #observe({ name, replica }: Machine): void {
     for (const partition of replica?.partitionsForTests ?? []) {
       const { applied } = partition.state.header;
-      if (this.#observed.get(partition) === applied) continue;
+      if (!partition.hasState || this.#observed.get(partition) === applied) continue;
       this.#observed.set(partition, applied);
       this.#record(partition);
       const problem = this.violations.length === 0 ? this.#falseClaimOf(partition) : null;

@@ -49,6 +49,11 @@ export class Topology {
     this.#reconnect();
   }
 
+  /** Breaks the links again, after another option has rewired them. */
+  redraw(): void {
+    this.#draw(this.#options.plan.shapes.at(-1) ?? 'mesh');
+  }
+
   /** Repairs the links of a region that stays away, so that it can call the others. */
   open(world: World): void {
     for (const other of this.present) this.#repair(world, other);

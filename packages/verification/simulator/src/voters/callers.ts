@@ -1,5 +1,6 @@
 import type { SeededRandom } from '@skerry/base';
 import { connectWith, SkerryError, type Client } from '@skerry/client';
+import { until } from '../framework/time.ts';
 import type { System } from '../system.ts';
 import { ClientListeners } from '../users/client-listeners.ts';
 import { Road } from '../users/road.ts';
@@ -12,6 +13,7 @@ const waitMsMax = 80_000;
 
 /** A real client in one region. */
 export interface Caller {
+  readonly world: World;
   readonly db: Client;
   readonly process: UserProcess;
 }
@@ -41,7 +43,7 @@ export class Callers {
       onRun: () => this.#system.owePromises(),
     });
     const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
-    const caller = { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000 }), process };
+    const caller = { world, db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000 }), process };
     this.all.push(caller);
     return caller;
   }
@@ -54,12 +56,15 @@ export class Callers {
     this.#system.owePromises();
   }
 
-  /** Runs the system until `isDone`, and otherwise records `problem` as a violation of liveness. */
+  /** Waits until `isDone`, and otherwise records `problem` as a violation of liveness. */
   async until(isDone: () => boolean, problem: string): Promise<void> {
-    const { queue } = this.#system;
-    const endMs = queue.nowMs + waitMsMax;
-    while (!isDone() && queue.nowMs < endMs) await this.#system.run(queue.nowMs + lookEveryMs);
-    if (!isDone()) this.violations.push({ invariant: 'liveness', message: `long after the last fault, ${problem}` });
+    if (!(await until(this.#system, isDone, waitMsMax)))
+      this.violations.push({ invariant: 'liveness', message: `long after the last fault, ${problem}` });
+  }
+
+  /** Waits until every task has ended. */
+  idle(): Promise<void> {
+    return this.until(() => this.openCount === 0, 'calls are still open');
   }
 
   async close(): Promise<void> {

@@ -31,8 +31,8 @@ interface Tenure {
 interface GlobalLocksOptions {
   readonly doors: ClientListeners;
   readonly random: SeededRandom;
-  /** The regions in which contenders may run. The default is all. */
-  readonly homes?: readonly World[];
+  /** The regions in which contenders may run. */
+  readonly homes: readonly World[];
 }
 
 /** Real clients compete in a global election while they are paused and cut off. Their holds are compared in true time (I20). */
@@ -49,7 +49,7 @@ export class GlobalLocks {
   #isHealed = false;
   #isVoid = false;
 
-  constructor(system: System, { doors, random, homes = system.worlds }: GlobalLocksOptions) {
+  constructor(system: System, { doors, random, homes }: GlobalLocksOptions) {
     this.#system = system;
     this.#random = random;
     this.#ttlMs = system.plan.timing.globalLockTtlMsMax ?? 1_000;

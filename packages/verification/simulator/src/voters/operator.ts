@@ -3,14 +3,15 @@ import type { ControlOperation } from '@skerry/replica';
 import { ask } from '../clients/retrying-read.ts';
 import type { Links } from '../links.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
-import type { VotersPlan } from '../plan-regions.ts';
+import type { RegionChanges } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
+import { noteEviction } from './evictions.ts';
 
 type Order = Extract<ControlOperation, { kind: 'addRegion' | 'evictRegion' | 'forceVoters' }>;
 
 interface OperatorOptions {
-  readonly plan: VotersPlan;
+  readonly plan: RegionChanges;
   readonly links: Links;
   readonly random: SeededRandom;
 }
@@ -30,6 +31,8 @@ export class Operator {
     const { random } = options;
     const someTime = (): number => randomInt(random, 1_500, plan.safetyMs - 1_000);
     for (let left = options.plan.outages; left > 0; left--) queue.at(someTime(), () => this.#outage());
+    // Tombstone collection waits for an unknown region no more than for an evicted one.
+    if (options.plan.founders < worlds.length) for (const world of worlds) noteEviction(system, world);
     for (const late of worlds.slice(options.plan.founders)) queue.at(someTime(), () => this.#add(late));
     for (let left = options.plan.losses; left > 0; left--) {
       const [world, atMs] = [randomPick(random, worlds), someTime()];
@@ -50,9 +53,11 @@ export class Operator {
    * require forcing the voters.
    */
   get mayHaveLostMajority(): boolean {
-    const { outages, founders } = this.#options.plan;
-    const isChanging = outages > 0 || founders < this.#system.worlds.length;
-    return this.#lost.length > (isChanging ? 0 : 1);
+    const { worlds, evicted, plan } = this.#system;
+    // The operator of `--topologies` lets each change of the voters finish before the next loss.
+    if (plan.topologies !== undefined && plan.returns === undefined) return false;
+    const lossCount = Math.max(this.#lost.length, worlds.filter(({ firstLife }) => firstLife !== null).length);
+    return lossCount > (this.#options.plan.outages > 0 || evicted.size > 0 ? 0 : 1);
   }
 
   force(world: World): void {
@@ -71,6 +76,7 @@ export class Operator {
         queue.after(forMs, () => links.heal(by.region, other.region));
         if (other.index >= plan.founders || !randomChance(random, 0.6)) continue;
         sometimes.saw('region evicted');
+        noteEviction(this.#system, other);
         this.#order(by, { kind: 'evictRegion', region: other.region });
       }
     }

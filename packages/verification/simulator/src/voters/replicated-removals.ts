@@ -83,7 +83,7 @@ export class ReplicatedRemovals {
     if (randomChance(random, 0.2)) return void (await this.#read(db, this.#removed.slice(-1), options));
     const written = randomChance(random, 0.6) && !this.#removesAsPreviousRelease ? this.#written.pop() : undefined;
     if (written === undefined) {
-      const item = { key: `removed${this.#nextKey++}`, kind: randomPick(random, kinds) };
+      const item = { key: `majority/removed${this.#nextKey++}`, kind: randomPick(random, kinds) };
       if ((await item.kind.write(db, item.key, options)).valid) this.#written.push(item);
     } else if ((await written.kind.remove(db, written.key, options)).valid) {
       trace.line(`${written.kind.name} of ${written.key} acknowledged in ${db.home}`);

@@ -46,7 +46,7 @@ export class ReplicatedWrites {
   /** Returns false if the read timed out. */
   async readAll(db: Client, options: CallOptions & { readonly regions: RegionCount }): Promise<boolean> {
     const expected = this.#visibleTo(options.regions);
-    const page = await db.list('w', { ...options, keysOnly: true, limit: 1_000, catchUpMs: 0 });
+    const page = await db.list('majority/w', { ...options, keysOnly: true, limit: 1_000, catchUpMs: 0 });
     if (page.timeout) return false;
     const keys = new Set(page.entries.map(({ key }) => key));
     const missing = expected.find(({ key }) => !keys.has(key));
@@ -73,7 +73,7 @@ export class ReplicatedWrites {
   }
 
   async #write(db: Client, options: CallOptions & { readonly regions: RegionCount }, style: number): Promise<void> {
-    const keys = Array.from({ length: style === 0 ? 3 : 1 }, () => `w${this.#nextKey++}`);
+    const keys = Array.from({ length: style === 0 ? 3 : 1 }, () => `majority/w${this.#nextKey++}`);
     const key = keys[0] as string;
     let result: { readonly valid: boolean; readonly replicatedTo?: readonly string[] };
     if (style === 0) result = await db.txn({ then: keys.map((one) => ({ set: one, value: 'v' })) }, options);

@@ -1,9 +1,7 @@
 import { assertPresent, randomInt, type SeededRandom } from '@skerry/base';
-import { Faults } from '../faults/node-faults.ts';
-import { LinkFaults } from '../faults/link-faults.ts';
-import type { VotersPlan } from '../plan-regions.ts';
-import { askForSplits } from '../splits.ts';
-import { regionRandom, type System } from '../system.ts';
+import type { Run, Workload } from '../framework/option.ts';
+import type { Plan } from '../plan.ts';
+import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { Callers, ignoreRejected, lookEveryMs, type Caller } from './callers.ts';
@@ -16,13 +14,14 @@ import { ReplicatedWrites } from './replicated-writes.ts';
 const recoveryMsMax = 40_000;
 
 /**
- * Runs the `--voters` mode. Real clients make calls under faults. Afterwards, every region must vote and read every
+ * The `--voters` workload. Real clients make calls under faults. Afterwards, every region must vote and read every
  * write, and global locks must work.
  */
-export class VotersRun {
+export class VotersRun implements Workload {
   callCount = 0;
   readonly #system: System;
-  readonly #plan: VotersPlan;
+  readonly #thinkMsMax: number;
+  readonly #operator: Operator;
   readonly #random: SeededRandom;
   readonly #writes: ReplicatedWrites;
   readonly #removals: ReplicatedRemovals;
@@ -30,14 +29,17 @@ export class VotersRun {
   readonly #callers: Callers;
   #isStopped = false;
 
-  constructor(system: System, plan: VotersPlan, random: SeededRandom) {
+  constructor({ system, random }: Run) {
+    const plan = assertPresent(system.plan.voters, 'the plan of --voters');
+    const links = assertPresent(system.links, 'voters need several regions');
+    const homes = system.worlds.filter(({ index }) => system.plan.topologies?.permanent.includes(index) ?? true);
     this.#system = system;
-    this.#plan = plan;
+    this.#thinkMsMax = plan.thinkMsMax;
     this.#random = random;
     this.#callers = new Callers(system);
-    const isStable = plan.outages + plan.losses === 0 && plan.founders === system.worlds.length;
-    this.#locks = new GlobalLocks(system, { doors: this.#callers.doors, random: regionRandom(system.plan.seed, 30) });
-    this.#writes = new ReplicatedWrites(system, { isStable });
+    this.#operator = new Operator(system, { plan, links, random: random.fork() });
+    this.#locks = new GlobalLocks(system, { doors: this.#callers.doors, random: random.fork(), homes });
+    this.#writes = new ReplicatedWrites(system, { isStable: keepsVoters(system.plan) });
     this.#removals = new ReplicatedRemovals(system);
   }
 
@@ -50,25 +52,18 @@ export class VotersRun {
     ];
   }
 
-  async run(): Promise<void> {
-    const system = this.#system;
-    const random = this.#random;
-    const links = assertPresent(system.links, 'voters need several regions');
-    const faults = system.worlds.map((world) => {
-      for (const machine of world.machines.values()) world.start(machine);
-      return new Faults(world, random.fork());
-    });
-    const crash = (world: World): void => faults[world.index]?.crashAll();
-    const linkFaults = new LinkFaults(system, links, { random: random.fork(), crash });
-    const operator = new Operator(system, { plan: this.#plan, links, random: random.fork() });
-    askForSplits(system);
-    for (const world of system.worlds) this.#callers.spawn(this.#live(world));
+  play(): void {
+    for (const world of this.#system.worlds) this.#callers.spawn(this.#live(world));
     this.#locks.start();
-    await system.run(system.plan.safetyMs);
+  }
+
+  stop(): void {
     this.#isStopped = true;
     this.#locks.heal();
-    linkFaults.heal();
-    for (const one of faults) one.heal();
+  }
+
+  async finish(): Promise<void> {
+    const [system, operator] = [this.#system, this.#operator];
     await this.#callers.until(() => this.#callers.openCount + operator.openCount === 0, 'calls are still open');
     let problem = await this.#recover(operator.mayHaveLostMajority ? recoveryMsMax / 4 : recoveryMsMax);
     if (problem !== null && operator.mayHaveLostMajority) {
@@ -90,8 +85,8 @@ export class VotersRun {
     const { db, process } = await this.#callers.connect(world, random);
     // Run several calls concurrently, so that they share cross-region round trips.
     const loop = async (workload: ReplicatedWrites | ReplicatedRemovals): Promise<void> => {
-      while (!this.#isStopped) {
-        await process.sleep(randomInt(random, 1, this.#system.plan.thinkMsMax));
+      while (!this.#isStopped && !world.isGone) {
+        await process.sleep(randomInt(random, 1, this.#thinkMsMax));
         this.callCount++;
         await workload.step(db, random).catch(ignoreRejected);
       }
@@ -101,14 +96,19 @@ export class VotersRun {
 
   /** Waits until each region sees all regions as counting voters and has read all writes. Returns what is still wrong at the end. */
   async #recover(msMax: number): Promise<string | null> {
-    const { queue, worlds, sometimes } = this.#system;
+    const { queue, worlds, sometimes, plan } = this.#system;
     const endMs = queue.nowMs + msMax;
     const problems = new Map<Caller, string>();
-    const call = { blocking: false, failover: false, timeoutMs: 2_000 };
+    const call = {
+      blocking: false,
+      failover: false,
+      timeoutMs: (plan.topologies ?? plan.slowLinks) === undefined ? 2_000 : 5_000,
+    };
     const problemOf = async ({ db }: Caller): Promise<string | null> => {
       const voters = await db.voters({ ...call, region: db.home });
-      if (voters.voters.filter(({ counts }) => counts).length < worlds.length || !voters.mayVote)
-        return `${db.home} has the voters ${JSON.stringify(voters)}`;
+      const allVote = voters.voters.filter(({ counts }) => counts).length >= worlds.length && voters.mayVote;
+      // `--topologies` has non-voters, and itself checks that exactly the intended regions vote.
+      if (!allVote && plan.topologies === undefined) return `${db.home} has the voters ${JSON.stringify(voters)}`;
       if (voters.version > 1) sometimes.saw('voters changed');
       const majority = { ...call, regions: 'majority' } as const;
       const isRead = (await this.#writes.readAll(db, majority)) && (await this.#removals.readAll(db, majority));
@@ -121,8 +121,16 @@ export class VotersRun {
         problems.set(caller, problem);
       }
     };
-    for (const caller of this.#callers.all) this.#callers.spawn(recover(caller));
+    for (const caller of this.#callers.all) if (!caller.world.isGone) this.#callers.spawn(recover(caller));
     await this.#callers.until(() => this.#callers.openCount === 0, 'reads are still open');
     return problems.size === 0 ? null : `after ${msMax} ms without faults, ${[...problems.values()].join('; ')}`;
   }
+}
+
+/** True if no option of the run adds, evicts or loses a region, or changes its role. */
+function keepsVoters({ voters, others, link, topologies, returns, instances }: Plan): boolean {
+  const hasOwnChanges = voters?.outages !== 0 || voters.losses > 0 || voters.founders <= others.length;
+  return (
+    !hasOwnChanges && !link.faults.has('regionEvict') && (topologies ?? returns ?? instances?.disaster ?? null) === null
+  );
 }

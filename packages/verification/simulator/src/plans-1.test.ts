@@ -1,0 +1,3 @@
+import { testPlans } from './testing/plans.ts';
+
+testPlans('ci', { part: 1, of: 3 });

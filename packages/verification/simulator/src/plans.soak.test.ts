@@ -1,0 +1,3 @@
+import { testPlans } from './testing/plans.ts';
+
+testPlans('soak');

@@ -1,4 +1,0 @@
-import { ciSeeds } from '../../../../test/support/simulator-seeds.ts';
-import { testSeeds } from './testing/seeds.ts';
-
-testSeeds(ciSeeds.store);
