@@ -23,11 +23,11 @@ describe("the simulator's command line", () => {
   });
 
   it('prints one object with -o json', async () => {
-    const { code, lines } = await run(['--seeds', '1', '-o', 'json']);
+    const { code, lines } = await run(['--seeds', '1', '--lasting', '--keys', '-o', 'json']);
     expect(code).toBe(0);
     expect(lines).toHaveLength(1);
     const summary = JSON.parse(lines[0] ?? '') as object;
-    expect(summary).toMatchObject({ seeds: 1, violations: 0, unknown: 0 });
+    expect(summary).toMatchObject({ seeds: 1, violations: 0, unknown: 0, options: { lasting: 1, keys: 1 } });
     expect(Object.keys(summary)).toEqual([
       'seeds',
       'violations',
@@ -42,6 +42,13 @@ describe("the simulator's command line", () => {
       'medianSeedsPerMinute',
     ]);
     expect(summary).toMatchObject({ processorSeconds: 0.05, seedsPerMinute: 1_200, medianSeedsPerMinute: 1_200 });
+  });
+
+  it('refuses a combination that cannot run, with the reason', async () => {
+    expect(await run(['--placement', '--survivors'])).toEqual({
+      code: 2,
+      lines: ['--survivors cannot run with --placement: recovery from a sole survivor needs a node that holds every partition'],
+    });
   });
 
   it('exits with code 2 on an unknown flag or invalid arguments', async () => {

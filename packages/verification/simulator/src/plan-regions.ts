@@ -193,6 +193,8 @@ export interface ReturnsPlan {
     readonly atMs: number;
     /** If true, only one node keeps its disk as of `backupAtMs`, and it starts with `--sole-survivor`. */
     readonly isSurvivor?: boolean;
+    /** If true, the nodes may start without `--restored`. */
+    readonly mayBeUntold?: boolean;
   } | null;
 }
 

@@ -35,11 +35,14 @@ interface LastingFault {
   readonly cuts: readonly (readonly [NodeId, NodeId])[];
 }
 
+const majorityReason = 'calls must complete only while a majority of the nodes is running, on working disks (I15)';
+
 export const lasting: Option = {
   name: 'lasting',
   help: 'links stay slow or broken and nodes stay down, but a majority remains; calls must complete during the fault',
   kind: 'disturbance',
   chance: 0.03,
+  cannotTolerate: { crash: majorityReason, pause: majorityReason, slowDisk: majorityReason },
   shape,
   fit,
   // With fewer than three replicas, one broken link would leave a partition without a majority.

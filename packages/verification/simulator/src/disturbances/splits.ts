@@ -17,7 +17,6 @@ export const splits: Option = {
   help: 'an operator splits the partitions in two, once or several times',
   kind: 'disturbance',
   chance: 0.12,
-  cannotTolerate: { disksLost: 'a sole survivor cannot know which partitions the other nodes had created' },
   fit: (plan, { random }) => ({
     ...plan,
     partitionCount: randomChance(random, 0.6) ? 1 : Math.min(plan.partitionCount, 3),

@@ -70,7 +70,7 @@ export class Backup {
     });
     world.putBack(this.#disks, { position: journal.position, ledger });
     const isAllReplicated = world.ownWrites?.isAllWithin((partition, origin) => this.#heldByOthers(partition, origin));
-    const isTold = survivor !== null || isAllReplicated !== true || randomChance(random, 0.3);
+    const isTold = world.plan.returns?.restore?.mayBeUntold !== true || isAllReplicated !== true || randomChance(random, 0.3);
     world.ownWrites?.putBack(({ partition, origin }) =>
       Math.max(this.#kept.get(origin) ?? 0, this.#heldByOthers(partition, origin)),
     );

@@ -1,7 +1,10 @@
+import { assertPresent, hashText } from '@skerry/base';
 import { judgeByRule, type RuledWrite } from '@skerry/checkers';
 import { dotToText, stampToText, removedWrites, valueDots, type OperationBody, type Value } from '@skerry/crdt';
 import { textOf } from '../clients/caller.ts';
 import type { Conflict } from '../judges/judge-merges.ts';
+import { holdersIn } from '../placement.ts';
+import { partitionCountIn } from '../splits.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { OwnWrite } from './own-writes.ts';
@@ -62,11 +65,11 @@ function leftBy(body: OperationBody): RuledWrite['leaves'] {
  * Returns the dots of the key's live writes. Reading one node is enough, because the liveness check requires all nodes
  * to agree.
  */
-function aliveAt({ machines }: System, key: string): string[] {
-  const states = machines[0]?.replica?.partitionsForTests ?? [];
-  const value: Value | undefined = states
-    .map(({ state }) => state.values.read(key)?.value)
-    .find((one) => one !== undefined);
+function aliveAt({ worlds }: System, key: string): string[] {
+  const world = assertPresent(worlds[0], 'a region');
+  const partition = hashText(key) % partitionCountIn(world);
+  const { replica } = world.machine(assertPresent(holdersIn(world, partition)[0], 'a replica'));
+  const value: Value | undefined = replica?.partitionsForTests[partition]?.state.values.read(key)?.value;
   const parts = (value?.parts ?? []).filter((part) => part.type !== 'register' || part.value !== null);
   return valueDots({ parts }).map(dotToText);
 }

@@ -8,7 +8,7 @@ export const users: Option = {
   name: 'users',
   help: 'the real client library, with its defaults, and the recipes make calls',
   kind: 'workload',
-  chance: 0.1,
+  chance: 0.06,
   usesJournal: true,
   cannotTolerate: {
     regionLoss: 'a region that loses acknowledged writes grants locks, log records and stock a second time',
