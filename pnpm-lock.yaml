@@ -308,6 +308,34 @@ importers:
         specifier: 'catalog:'
         version: 8.3.8(@types/node@20.19.43)(yaml@2.9.1)
 
+  packages/apps/node:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/delivery-records':
+        specifier: workspace:*
+        version: link:../../delivery/delivery-records
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../../store/protocol
+      '@skerry/replica':
+        specifier: workspace:*
+        version: link:../../store/replica
+      '@skerry/schemas':
+        specifier: workspace:*
+        version: link:../../delivery/schemas
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
+    devDependencies:
+      pino:
+        specifier: 'catalog:'
+        version: 10.4.0
+
   packages/apps/server:
     dependencies:
       '@skerry/base':
@@ -331,6 +359,9 @@ importers:
       '@skerry/link-nats':
         specifier: workspace:*
         version: link:../../store/link-nats
+      '@skerry/node':
+        specifier: workspace:*
+        version: link:../node
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -349,9 +380,6 @@ importers:
       fastify:
         specifier: 'catalog:'
         version: 5.12.8
-      jose:
-        specifier: 'catalog:'
-        version: 6.3.1
       lossless-json:
         specifier: 'catalog:'
         version: 4.3.3
@@ -367,6 +395,10 @@ importers:
       zod:
         specifier: 'catalog:'
         version: 4.6.7
+    devDependencies:
+      jose:
+        specifier: 'catalog:'
+        version: 6.3.1
 
   packages/delivery/agent:
     dependencies:
@@ -706,6 +738,9 @@ importers:
       '@skerry/delivery-records':
         specifier: workspace:*
         version: link:../../delivery/delivery-records
+      '@skerry/node':
+        specifier: workspace:*
+        version: link:../../apps/node
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -718,9 +753,6 @@ importers:
       '@skerry/replica':
         specifier: workspace:*
         version: link:../../store/replica
-      '@skerry/server':
-        specifier: workspace:*
-        version: link:../../apps/server
 
   test:
     devDependencies:

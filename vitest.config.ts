@@ -84,7 +84,7 @@ const system: Options = {
 };
 /** Loading and optimizing the server and the CLI takes longer than most of these files, so they share their processes. */
 const sharing = [
-  'packages/apps/server/src/**/*.system.test.ts',
+  'packages/apps/{node,server}/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
   'packages/apps/cli/src/{{backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
   'test/integration/{agent,chart,cli,deploy,errors,http,link-nats,monitoring,region,scenarios,schemas,secure,storage,versions}/!(login).system.test.ts',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { BindingIndex } from '../../packages/apps/server/src/callers/jwt/bindings.ts';
-import type { BindingRecord } from '../../packages/apps/server/src/callers/jwt/records.ts';
-import { bindingWarnings } from '../../packages/apps/server/src/callers/warnings.ts';
+import { BindingIndex } from '../../packages/apps/node/src/callers/jwt/bindings.ts';
+import type { BindingRecord } from '../../packages/apps/node/src/callers/jwt/records.ts';
+import { bindingWarnings } from '../../packages/apps/node/src/callers/warnings.ts';
 import { commandsOf } from './documents.ts';
 import { readSource } from './source.ts';
 

@@ -15,7 +15,7 @@ export function halfFindings(files: readonly SourceFile[], layers: Layers): Find
     const imports = importsOf(text).filter(({ specifier }) =>
       specifier.startsWith('.')
         ? isInDelivery(posix.join(posix.dirname(path), specifier))
-        : deliveryPackages.has(/^@skerry\/([^/]+)/.exec(specifier)?.[1] ?? ''),
+        : specifier === '@skerry/node/delivery' || deliveryPackages.has(/^@skerry\/([^/]+)/.exec(specifier)?.[1] ?? ''),
     );
     if (wiring?.includes(pathInSource(path)) === true)
       return imports.length > 0

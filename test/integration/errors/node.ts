@@ -1,5 +1,5 @@
 import type { RunningServer } from '../../../packages/apps/server/src/server.ts';
-import { silentLog } from '../../../packages/apps/server/src/testing/logs.ts';
+import { silentLog } from '../../../packages/apps/node/src/testing/logs.ts';
 import { TestRegion } from '../../../packages/apps/server/src/testing/region.ts';
 import { TestClient } from '../../../packages/apps/server/src/testing/test-client.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';

@@ -7,7 +7,7 @@ import {
   OpenRequests,
   type ClientSocket,
   type ConnectionHost,
-} from '@skerry/server';
+} from '@skerry/node';
 import { FakeCluster, keyAnswer } from '../../../packages/store/client/src/testing/fake-cluster.ts';
 import { Lane, type LineQuality } from '../../support/lane.ts';
 
@@ -62,6 +62,7 @@ export class SlowLineNode {
       requests,
       backlog: new Set(),
       nowMs: clock.nowMs,
+      wallMs: Date.now,
       turn: clock.nowMs,
       schedule,
       nextTurn: (run) => schedule(1, run),

@@ -1,7 +1,7 @@
 import { schemaKeys } from '@skerry/delivery-records';
 import { partitionOf } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
-import { schemaPrefix } from '../../../packages/apps/server/src/callers/records.ts';
+import { schemaPrefix } from '../../../packages/apps/node/src/callers/records.ts';
 import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';
 import { skerry } from '../../support/harness/in-process.ts';
 import type { RegionNode } from '../../support/harness/node.ts';

@@ -5,7 +5,7 @@ import { createServer as createSecureServer, type ServerOptions } from 'node:htt
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { TestKey } from '../../../packages/apps/server/src/testing/test-issuers.ts';
+import { TestKey } from '../../../packages/apps/node/src/testing/test-issuers.ts';
 
 /** `broker` is a provider that passes `prompt` on to Entra ID. */
 export type Vendor = 'entra' | 'google' | 'okta' | 'keycloak' | 'broker';

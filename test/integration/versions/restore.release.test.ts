@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordKey } from '@skerry/delivery-records';
 import { describe, expect, test } from 'vitest';
-import { TestKey } from '../../../packages/apps/server/src/testing/test-issuers.ts';
+import { TestKey } from '../../../packages/apps/node/src/testing/test-issuers.ts';
 import { binOf, previousRelease, whyNoBuilds } from '../../support/harness/builds.ts';
 import { skerry } from '../../support/harness/in-process.ts';
 import type { Region } from '../../support/harness/region.ts';

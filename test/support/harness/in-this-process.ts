@@ -1,6 +1,6 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { loadConfig, startServer, type RunningServer } from '@skerry/server';
-import { logTo } from '../../../packages/apps/server/src/testing/logs.ts';
+import { logTo } from '../../../packages/apps/node/src/testing/logs.ts';
 import { skerryBin } from './cli.ts';
 import type { NodeRun, NodeStart } from './node.ts';
 

@@ -1,7 +1,3 @@
-export type { ClientSocket } from './clients/client-socket.ts';
-export { ClientConnection, type ConnectionHost } from './clients/connection.ts';
-export { MembersView } from './clients/members.ts';
-export { AppliedPositionsTracker } from './clients/seen.ts';
 export {
   ConfigError,
   describeConfig,
@@ -16,7 +12,6 @@ export {
   type RegionAddress,
   type ServerConfig,
 } from './config/config.ts';
-export { exitCodes, type Fatal } from './runtime/fatal.ts';
-export { defaultClientLimits, defaultPeerLimits, type ClientLimits, type PeerLimits } from './config/limits.ts';
-export { OpenRequests } from './requests/requests.ts';
+export { exitCodes, defaultClientLimits, type Fatal, type ClientLimits } from '@skerry/node';
+export { defaultPeerLimits, type PeerLimits } from './config/limits.ts';
 export { startServer, type RunningServer, type ServerEvents, type RecoveryMode } from './server.ts';

@@ -10,12 +10,12 @@ import {
 } from '@skerry/replica';
 import { openStorage, retireFolder } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
+import { fatalOf, readClocks, systemRuntime, type Fatal, type NotReadyReason, type ReplicaLike } from '@skerry/node';
 import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
 import type { ServerConfig } from './config/config.ts';
 import { intervalKeysMax } from './runtime/heap.ts';
 import { defaultNameWarning } from './lifecycle/cluster-name.ts';
-import { fatalOf, type Fatal } from './runtime/fatal.ts';
-import { lostDataDirectory, outdatedDataDirectory, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
+import { lostDataDirectory, outdatedDataDirectory } from './lifecycle/directory-reasons.ts';
 import { claimDataDirectory, DataDirectoryMismatchError } from './lifecycle/owner.ts';
 import {
   hasJoined,
@@ -38,7 +38,6 @@ import { listenForPeers } from './peers/listener.ts';
 import { cryptoRandom } from './runtime/random.ts';
 import { linkHasLog, loadLink } from './links/region-link.ts';
 import { reload } from './node/reload.ts';
-import { readClocks, type ReplicaLike } from './loop/replica-like.ts';
 
 /** A node that has started. */
 export interface RunningServer extends Urls, FrontEndUrls {
@@ -190,7 +189,8 @@ async function startNode(
     });
     const urls = await server.listen(peerListener);
     if (certificates !== null) watchCertificateFiles(certificates, config, log);
-    const makeReplica = parts.makeReplica ?? ((options, source) => new Replica(options, source, readClocks()));
+    const makeReplica =
+      parts.makeReplica ?? ((options, source) => new Replica(options, source, readClocks(systemRuntime)));
     const startReplica = (isJoining: boolean): void => {
       const founders = hasJoined(storage) ? [] : config.bootstrap;
       const isSoleVoter = recovery === 'soleSurvivor';

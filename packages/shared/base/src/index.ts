@@ -73,3 +73,5 @@ export { RoundTripEstimate, roundTripSampleCount, silenceAllowanceMs } from './r
 export { timerMsMax, withLongDelays, type SetTimer } from './long-timer.ts';
 export { pathProblem } from './relative-path.ts';
 export { wallMsMaxFor } from './cpu-limit.ts';
+export { closeReason } from './close-reason.ts';
+export { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';

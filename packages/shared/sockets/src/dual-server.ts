@@ -1,12 +1,12 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
+import { setupStepsPerTurn, TurnQueue } from '@skerry/base';
 import { explainHeaderLimit } from './header-limit.ts';
 import { Http1Shutdown } from './http1-shutdown.ts';
 import { Http2Connection } from './http2/connection.ts';
 import type { Http2Stream } from './http2/stream.ts';
 import { listen, makeServer, type ListenAddress, type ServerTls } from './listen.ts';
-import { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
 
 /** The start of the HTTP/2 connection preface (RFC 9113, section 3.4). No HTTP/1.1 request begins like this. */
 const preface = Buffer.from('PRI ');
@@ -34,7 +34,7 @@ export class DualServer {
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<Http2Connection>();
   readonly #http1: Http1Shutdown;
-  readonly #setups = new TurnQueue(setupStepsPerTurn);
+  readonly #setups = new TurnQueue(setupStepsPerTurn, (run) => void setImmediate(run));
   #isDraining = false;
 
   constructor(options: DualServerOptions) {

@@ -1,5 +1,5 @@
 export { queueConnections } from './accept-queue.ts';
-export { closeReason, closeWithReason, nodeCloseCode } from './close.ts';
+export { closeWithReason, nodeCloseCode } from './close.ts';
 export { Dialer, handshakeMsMax, type Dialed, type DialFailure } from './dialer.ts';
 export { Keepalive } from './keepalive.ts';
 export { dial, dialNode, type CallerTls, type DialOptions } from './dial.ts';
@@ -40,5 +40,4 @@ export { LiveCertificates, type TestedCertificates } from './tls/live-certificat
 export { describeName, isSameNode, nodeUri, readNodeName, splitNames, type NodeName } from './tls/node-name.ts';
 export { refusalHeader } from './tls/plain-text.ts';
 export { problemWith, proofOf, proofOfWebSocket, setProof, type Proof } from './tls/proof.ts';
-export { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
 export { writeNow } from './write-now.ts';

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { TurnQueue } from './turn-queue.ts';
+import { TurnQueue } from '@skerry/base';
 
 /** The limit on concurrent requests per connection. Their responses stay in memory until the caller reads them. */
 const atOnceMax = 16;
@@ -70,7 +70,7 @@ export interface PipelinesOptions {
 export class Pipelines {
   readonly #options: PipelinesOptions;
   readonly #pipelines = new WeakMap<Socket, Pipeline>();
-  readonly #starts = new TurnQueue(startsPerTurn);
+  readonly #starts = new TurnQueue(startsPerTurn, (run) => void setImmediate(run));
 
   constructor(options: PipelinesOptions) {
     this.#options = options;

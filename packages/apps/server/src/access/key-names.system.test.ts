@@ -2,7 +2,7 @@ import type { Answer } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { bootstrapToken, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';
-import { accessPrefix } from '../callers/records.ts';
+import { accessPrefix } from '../../../node/src/callers/records.ts';
 
 /* I17: a query gives the same response whether or not keys exist that its caller may not see. */
 

@@ -7,11 +7,10 @@ import {
   type StorageReader,
   type StoredPartition,
 } from '@skerry/replica';
-import { accessPrefix, readRecord, schemaPrefix, type RoleRecord } from '../callers/records.ts';
-import { isSystemKey, type AccessAction } from '../callers/rights.ts';
+import { isSystemKey } from '@skerry/protocol';
+import { accessPrefix, readRecord, schemaPrefix, type RoleRecord, type AccessAction } from '@skerry/node';
+import { prefixOfCurrent, readSchema } from '@skerry/node/delivery';
 import { conflictBody, entryBody } from '../http/bodies.ts';
-import { prefixOfCurrent } from '../delivery/checks/schemas/prefix-schemas.ts';
-import { readSchema } from '../delivery/checks/schemas/schema-table.ts';
 
 /**
  * The `format` numbers of a complete backup, and of one part of a backup that has several. They describe the line

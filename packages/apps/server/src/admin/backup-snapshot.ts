@@ -1,10 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CutPoint, PartitionHistory } from '@skerry/protocol';
 import { storedPartitions, type OpenRecording, type StorageView, type StoredPartition } from '@skerry/replica';
+import type { ReplicaLike, OpenRequests } from '@skerry/node';
 import { expectAnswer, requireInTime } from '../http/bodies.ts';
 import { HttpError } from '../http/problem.ts';
-import type { ReplicaLike } from '../loop/replica-like.ts';
-import type { OpenRequests } from '../requests/requests.ts';
 import type { BackupHeader } from './backup-lines.ts';
 
 export interface BackupParts {

@@ -1,5 +1,5 @@
 import type { ClockStatus } from '@skerry/replica';
-import type { Warning } from '../runtime/warning.ts';
+import type { Warning } from '@skerry/node';
 
 /** Timestamps that are ahead by less are back to normal before an operator could act. The alert has the same limit. */
 const stampsAheadMsMax = 60_000;

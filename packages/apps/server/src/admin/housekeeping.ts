@@ -1,5 +1,5 @@
 import type { HousekeepingStall, HousekeepingTask } from '@skerry/replica';
-import type { Warning } from '../runtime/warning.ts';
+import type { Warning } from '@skerry/node';
 
 export const taskNames: Readonly<Record<HousekeepingTask, string>> = {
   leases: 'lease expiry',

@@ -2,7 +2,7 @@ import { isLagKnown } from '@skerry/protocol';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { NodeStatus, RegionStatus, Replica } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
-import type { Rights } from '../callers/rights.ts';
+import type { Rights } from '@skerry/node';
 import { histogramOf, type LatencySource } from './histograms.ts';
 import { helpOf } from '../runtime/metric-help.ts';
 import type { PrefixCensus } from '../delivery/services/metrics/rollout-census.ts';

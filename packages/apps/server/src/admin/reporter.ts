@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { ReplicaLike } from '../loop/replica-like.ts';
+import type { ReplicaLike } from '@skerry/node';
 import { statusChanges, type StatusSnapshot } from './status-changes.ts';
 
 const everyMs = 1_000;

@@ -1,5 +1,5 @@
 import type { UpgradeStatus } from '@skerry/replica';
-import type { Warning } from '../runtime/warning.ts';
+import type { Warning } from '@skerry/node';
 
 export function peerWarning({ node, detail }: { readonly node: string; readonly detail: string }): Warning {
   return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };

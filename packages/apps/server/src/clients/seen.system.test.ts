@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { TestClient } from '../testing/test-client.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 import { until } from '../testing/until.ts';
-import { AppliedPositionsTracker } from './seen.ts';
+import { AppliedPositionsTracker } from '../../../node/src/clients/seen.ts';
 
 /** Builds a `Seen` with, for each partition, the applied entries of origin 5 and the promoted writes of replica 1. */
 function seen(version: number, ...partitions: readonly (readonly [applied: number, settled: number])[]): Seen {

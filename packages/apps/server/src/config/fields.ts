@@ -3,8 +3,9 @@ import { defaultDirectLinkLimits, type DirectLinkLimits } from '@skerry/link-dir
 import { defaultLimits, defaultTiming, type ReplicaLimits, type ReplicaTiming } from '@skerry/replica';
 import { isProxyUrl } from '@skerry/sockets';
 import { z } from 'zod';
+import { defaultClientLimits, type ClientLimits } from '@skerry/node';
 import { dashed, environmentName, type ConfigFieldKind } from './text.ts';
-import { defaultClientLimits, defaultPeerLimits, type ClientLimits, type PeerLimits } from './limits.ts';
+import { defaultPeerLimits, type PeerLimits } from './limits.ts';
 import { readOrigin } from '../network/origins.ts';
 
 /** Settings written for version 0.1 may contain this limit. */

@@ -1,4 +1,4 @@
-import type { ClientLimits } from '../config/limits.ts';
+import type { ClientLimits } from '@skerry/node';
 import type { WorkerOutcome } from '../workers/worker-process.ts';
 import { WorkerQueue, type WorkerQueueOptions } from '../workers/worker-queue.ts';
 import { ContentCache } from './content-cache.ts';

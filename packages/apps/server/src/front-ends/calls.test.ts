@@ -2,8 +2,8 @@ import { regionId } from '@skerry/base';
 import type { Answer, ClientRequest } from '@skerry/protocol';
 import { defaultTiming } from '@skerry/replica';
 import { expect, test } from 'vitest';
-import { anyone } from '../callers/table.ts';
-import { OpenRequests } from '../requests/requests.ts';
+import { anyone } from '../../../node/src/callers/table.ts';
+import { OpenRequests } from '../../../node/src/requests/requests.ts';
 import { FrontEndCalls } from './calls.ts';
 
 const get = { kind: 'get', key: 'k', consistent: false } as const;

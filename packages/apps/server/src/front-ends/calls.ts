@@ -10,14 +10,22 @@ import {
   type FrontEndReceiver,
 } from '@skerry/protocol';
 import type { RequestHandle } from '@skerry/replica';
-import { CallerView, cleanupCallerOf } from '../callers/caller-view.ts';
-import { callerKey, type Caller } from '../callers/table.ts';
-import { starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
-import type { RequestOwner } from '../requests/open-request.ts';
-import { countdown } from '../runtime/countdown.ts';
-import { untilDrained } from '../runtime/poll.ts';
-import type { OpenRequests } from '../requests/requests.ts';
-import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';
+import {
+  CallerView,
+  cleanupCallerOf,
+  callerKey,
+  starting,
+  countdown,
+  SessionPool,
+  systemRuntime,
+  type Caller,
+  type NotReadyReason,
+  type RequestOwner,
+  type OpenRequests,
+  type PooledWrite,
+  type SessionPoolOptions,
+} from '@skerry/node';
+import { untilDrained } from '../runtime/drain.ts';
 
 export interface FrontEndCallsOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {
   readonly region: RegionId;
@@ -44,6 +52,7 @@ export class FrontEndCalls {
   constructor(options: FrontEndCallsOptions) {
     this.#options = options;
     this.#sessions = new SessionPool({
+      runtime: systemRuntime,
       timing: options.timing,
       clusterNowMs: options.clusterNowMs,
       acknowledge: (next) => {

@@ -2,8 +2,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Backoff } from '@skerry/base';
 import type { ClientRequest } from '@skerry/protocol';
 import type { Logger } from 'pino';
+import type { OpenRequests } from '@skerry/node';
 import { cryptoRandom } from '../runtime/random.ts';
-import type { OpenRequests } from '../requests/requests.ts';
 
 interface Preparation {
   readonly requests: Pick<OpenRequests, 'ask'>;

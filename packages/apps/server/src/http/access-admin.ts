@@ -1,8 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { accessEnabledKey, type NodeAccess } from '@skerry/node';
 import { markAudited } from './audit-routes.ts';
 import { requireOperate, senderOf, setCaller } from './callers.ts';
-import type { NodeAccess } from '../policies/node-access.ts';
-import { accessEnabledKey } from '../callers/records.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { HttpError } from './problem.ts';
 import { writeSystemRecord } from './system-records.ts';

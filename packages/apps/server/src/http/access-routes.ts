@@ -1,18 +1,19 @@
 import type { FastifyInstance } from 'fastify';
-import { auditRoutes, auditUnauthenticated } from './audit-routes.ts';
-import { callerOf } from './callers.ts';
-import { needsFinalization } from '../access/guard.ts';
-import type { NodeAccess } from '../policies/node-access.ts';
 import {
+  needsFinalization,
   newToken,
   roleKey,
   roleSchema,
   savedTokenSchema,
   tokenKey,
   tokenRequestSchema,
+  lockoutWarnings,
+  prefixWarnings,
+  type NodeAccess,
   type TokenRecord,
-} from '../callers/records.ts';
-import { lockoutWarnings, prefixWarnings } from '../callers/warnings.ts';
+} from '@skerry/node';
+import { auditRoutes, auditUnauthenticated } from './audit-routes.ts';
+import { callerOf } from './callers.ts';
 import { AccessAdmin } from './access-admin.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { addIssuerRoutes, addLoginRoute } from './issuer-routes.ts';

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { Audit } from '@skerry/node';
 import { HttpError } from './problem.ts';
-import type { Audit } from '../access/audit.ts';
 import { senderOf } from './callers.ts';
 
 /** The `what` of audit lines, by route. Other routes that change something are named by method and path. */

@@ -1,9 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { ErrorCode } from '@skerry/protocol';
+import { needsOperate, allRights, anyone, type Rights, type Caller } from '@skerry/node';
 import { HttpError } from './problem.ts';
-import { needsOperate } from '../access/decide.ts';
-import { allRights, type Rights } from '../callers/rights.ts';
-import { anyone, type Caller } from '../callers/table.ts';
 
 /** Browsers cannot set headers on a WebSocket, so they send the token as an additional subprotocol with this prefix. */
 const protocolPrefix = 'skerry.token.';

@@ -21,18 +21,23 @@ import {
   type ValueType,
 } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
-import { countdown } from '../runtime/countdown.ts';
+import {
+  countdown,
+  callerKey,
+  keysNamedBy,
+  SessionPool,
+  systemRuntime,
+  type ClientLimits,
+  type OpenRequests,
+  type PooledWrite,
+  type SessionPoolOptions,
+} from '@skerry/node';
 import { callerOf } from './callers.ts';
-import { callerKey } from '../callers/table.ts';
-import { keysNamedBy } from '../callers/named-keys.ts';
-import type { ClientLimits } from '../config/limits.ts';
-import type { OpenRequests } from '../requests/requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 import { carrierTransaction, idempotencyOf } from './idempotency.ts';
 import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
-import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';
 import { HttpError } from './problem.ts';
 
 export interface HttpDispatcherOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {
@@ -86,6 +91,7 @@ export class HttpDispatcher {
   constructor(options: HttpDispatcherOptions) {
     this.#options = options;
     this.#sessions = new SessionPool({
+      runtime: systemRuntime,
       timing: options.timing,
       clusterNowMs: options.clusterNowMs,
       acknowledge: (next) => {

@@ -9,8 +9,7 @@ import {
 } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { keysNamedBy } from '../callers/named-keys.ts';
-import { countdown } from '../runtime/countdown.ts';
+import { keysNamedBy, countdown } from '@skerry/node';
 import { rollbackBytesMax } from '../runtime/heap.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';

@@ -7,9 +7,9 @@ import {
 } from '@skerry/protocol';
 import { defaultTiming, type Answer, type ClientRequest, type KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { OpenRequests } from '../requests/requests.ts';
+import { OpenRequests } from '../../../node/src/requests/requests.ts';
 import { scriptedLimits } from '../testing/http-api-harness.ts';
-import { silentLog } from '../testing/logs.ts';
+import { silentLog } from '../../../node/src/testing/logs.ts';
 import { until } from '../testing/until.ts';
 import { HttpApi } from './http-api.ts';
 

@@ -1,12 +1,17 @@
 import { loginPath } from '@skerry/protocol';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { needsFinalization } from '../access/guard.ts';
-import { explain } from '../callers/jwt/explain.ts';
-import { bindingSchema, issuerSchema, type IssuerRecord } from '../callers/jwt/records.ts';
-import type { NodeAccess } from '../policies/node-access.ts';
-import { bindingKey, issuerKey } from '../callers/records.ts';
-import { bindingWarnings } from '../callers/warnings.ts';
+import {
+  needsFinalization,
+  explain,
+  bindingSchema,
+  issuerSchema,
+  bindingKey,
+  issuerKey,
+  bindingWarnings,
+  type IssuerRecord,
+  type NodeAccess,
+} from '@skerry/node';
 import type { AccessAdmin } from './access-admin.ts';
 import { readJson } from './json.ts';
 import { nameIn } from './parameters.ts';

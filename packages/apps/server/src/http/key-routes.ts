@@ -2,7 +2,7 @@ import { utf8Decode } from '@skerry/base';
 import { httpSwapBodySchema } from '@skerry/protocol';
 import type { KeyAnswer, TxnOperation, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { ClientLimits } from '../config/limits.ts';
+import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyAnswerOfTxn, keyBody, listJson, requireInTime } from './bodies.ts';
 import { negotiateRepresentation } from './content-negotiation.ts';

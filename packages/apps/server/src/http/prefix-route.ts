@@ -2,7 +2,7 @@ import { isRuleRefusal } from '@skerry/delivery-records';
 import type { HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { countdown } from '../runtime/countdown.ts';
+import { countdown } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { MultiStepRequest } from './multi-step.ts';

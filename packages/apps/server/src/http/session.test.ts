@@ -2,7 +2,8 @@ import { defaultTiming, type Answer, type KeyAnswer } from '@skerry/replica';
 import { afterEach, expect, test, vi } from 'vitest';
 import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { until } from '../testing/until.ts';
-import { SessionPool } from '../requests/session-pool.ts';
+import { SessionPool } from '../../../node/src/requests/session-pool.ts';
+import { systemRuntime } from '../../../node/src/runtime/system-runtime.ts';
 
 const applied: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: null, version: '1', outcome: 'applied' };
 const undecided: Answer = { ...applied, valid: false, timeout: true, outcome: 'undecided', ticket: 't' };
@@ -29,7 +30,12 @@ test('after a write with an undecided outcome, other HTTP writes use another ded
 });
 
 test('a deduplication session is used for only one caller, and never for both consistent and quorum-less writes', () => {
-  const sessions = new SessionPool({ timing: defaultTiming, clusterNowMs: () => 1, acknowledge: () => {} });
+  const sessions = new SessionPool({
+    runtime: systemRuntime,
+    timing: defaultTiming,
+    clusterNowMs: () => 1,
+    acknowledge: () => {},
+  });
   const clientIdOf = (caller: string, consistent: boolean): string => {
     const write = sessions.begin({ partition: 0, caller, consistent });
     write.release(applied);

@@ -1,7 +1,7 @@
 import { httpTxnBodySchema, type HttpCondition, type HttpTxnOperation } from '@skerry/protocol';
 import type { Compare, TxnOperation } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
-import { keysNamedBy } from '../callers/named-keys.ts';
+import { keysNamedBy } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime, txnBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';

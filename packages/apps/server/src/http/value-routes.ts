@@ -7,7 +7,7 @@ import {
   type ValueType,
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { ClientLimits } from '../config/limits.ts';
+import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';

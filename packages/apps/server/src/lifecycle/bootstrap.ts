@@ -1,8 +1,9 @@
 import { handshakeFeatures } from '@skerry/replica';
+import type { NotReadyReason } from '@skerry/node';
 import { contactsOf, helloOf, type NodeServerParts } from './node-parts.ts';
 import { BootstrapCheck, type BootstrapCheckEvents, type Contact } from '../peers/bootstrap-check.ts';
 import { cryptoRandom } from '../runtime/random.ts';
-import { lostDataDirectory, regionAlreadyExists, waitingForVoters, type NotReadyReason } from './not-ready-reason.ts';
+import { lostDataDirectory, regionAlreadyExists, waitingForVoters } from './directory-reasons.ts';
 
 export type BootstrapEvents = Pick<BootstrapCheckEvents, 'agreed' | 'lost' | 'unknown'>;
 

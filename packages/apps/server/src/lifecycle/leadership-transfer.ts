@@ -1,8 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { NodeStatus } from '@skerry/replica';
 import type { Logger } from 'pino';
-import { pollUntil } from '../runtime/poll.ts';
-import type { OpenRequests } from '../requests/requests.ts';
+import { pollUntil, type OpenRequests } from '@skerry/node';
 
 /** The maximum time that a graceful shutdown spends on transferring leadership. */
 export const leadershipTransferMsMax = 1_000;

@@ -2,23 +2,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeId } from '@skerry/base';
 import type { NodeStatus, Storage } from '@skerry/replica';
 import type { Logger } from 'pino';
-import type { OpenRequests } from '../requests/requests.ts';
+import type { OpenRequests } from '@skerry/node';
 import { setSoleSurvivorDone } from './directory-state.ts';
 
 /** The retry delay for requests that the node sends to its own replica. */
 const retryDelayMs = 100;
 const memberChangeTimeoutMs = 10_000;
-
-/**
- * Resolves once this node has applied everything that was committed at the time of the call, because only then does a
- * consistent read of all partitions succeed. If the node is never admitted to the region, it resolves only when
- * `isStopped` returns true.
- */
-export async function untilCaughtUp(requests: OpenRequests, isStopped = (): boolean => false): Promise<void> {
-  const operation = { kind: 'list', prefix: '', after: '', limit: 1, consistent: true, keysOnly: true } as const;
-  while (!isStopped() && (await requests.ask({ operation, timeoutMs: null }, null).answer).kind !== 'list')
-    await delay(retryDelayMs);
-}
 
 /** Returns false only if this node knows the region's membership and `node` is not part of it. */
 export function mayBeMember(

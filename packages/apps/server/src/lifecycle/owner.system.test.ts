@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { loadConfig } from '../config/config.ts';
 import type { NodeStorage } from '../node/node-server.ts';
 import { startServer } from '../server.ts';
-import { silentLog } from '../testing/logs.ts';
+import { silentLog } from '../../../node/src/testing/logs.ts';
 import { TestRegion } from '../testing/region.ts';
 
 let region: TestRegion | null = null;

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkedLives, RefusedRegion } from '@skerry/replica';
-import type { Warning } from '../runtime/warning.ts';
+import type { Warning } from '@skerry/node';
 
 const seeIdentity = '(docs/identity.md)';
 const rejoin = 'Stop this region, or add it again (docs/failover.md#remove-a-region).';

@@ -2,9 +2,9 @@ import type { RegionId } from '@skerry/base';
 import type { LinkEvents, RegionLink } from '@skerry/replica';
 import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
+import type { Warning } from '@skerry/node';
 import type { ServerConfig } from '../config/config.ts';
 import type { Upgrade } from '../peers/listener.ts';
-import type { Warning } from '../runtime/warning.ts';
 
 /** A node's connection to NATS. `servers` contains no credentials. */
 export interface NatsStatus {

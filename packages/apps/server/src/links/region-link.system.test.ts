@@ -3,7 +3,7 @@ import type { LinkEvents, RegionDirectoryEntry, RegionLink } from '@skerry/repli
 import { afterEach, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { contactsOf, LinkedRegions } from './region-link.ts';
-import { silentLog } from '../testing/logs.ts';
+import { silentLog } from '../../../node/src/testing/logs.ts';
 import { TestRegion } from '../testing/region.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 

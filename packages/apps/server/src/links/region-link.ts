@@ -8,8 +8,8 @@ import type {
   RegionDirectoryEntry,
 } from '@skerry/replica';
 import type { Logger } from 'pino';
+import type { Warning } from '@skerry/node';
 import type { ServerConfig } from '../config/config.ts';
-import type { Warning } from '../runtime/warning.ts';
 import { lifeMetrics, refusalWarning, removalWarning } from './life-warnings.ts';
 import type { MakeLink, NodeLink } from './node-link.ts';
 import { VersionGate } from './version-gate.ts';

@@ -1,7 +1,7 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
 import type { DirectoryEntry } from '@skerry/replica';
 import type { Logger } from 'pino';
-import type { OpenRequests } from '../requests/requests.ts';
+import type { OpenRequests } from '@skerry/node';
 import { canRebuild, type RegionView } from './rules.ts';
 
 const featurePrefix = 'auto-join=';

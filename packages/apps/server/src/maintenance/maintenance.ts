@@ -2,12 +2,10 @@ import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { nodeId, type NodeId } from '@skerry/base';
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
-import { untilCaughtUp } from '../lifecycle/membership.ts';
+import { untilCaughtUp, pollUntil, systemRuntime, type OpenRequests } from '@skerry/node';
 import type { NodeServerParts } from '../lifecycle/node-parts.ts';
 import type { PeerHello } from '../peers/handshake.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
-import type { OpenRequests } from '../requests/requests.ts';
-import { pollUntil } from '../runtime/poll.ts';
 import { untilBacklogIsApplied } from './catch-up.ts';
 import { AutoJoinAdmitter } from './auto-join-admitter.ts';
 import { formatPresence, readPresence, type Presence } from './presence.ts';
@@ -104,7 +102,7 @@ export class Maintenance {
   #isCaughtUp(): boolean {
     if (this.#catchUp === 'unknown') {
       this.#catchUp = 'underWay';
-      const read = (): Promise<void> => untilCaughtUp(this.#sources.requests, () => this.#isStopped);
+      const read = (): Promise<void> => untilCaughtUp(this.#sources.requests, systemRuntime, () => this.#isStopped);
       void untilBacklogIsApplied(read, () => performance.now()).then(() => (this.#catchUp = 'done'));
     }
     return this.#catchUp === 'done';

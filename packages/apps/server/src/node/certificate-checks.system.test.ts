@@ -12,7 +12,7 @@ import {
 import { certificatesOf, watchCertificateFiles } from './certificates.ts';
 import { loadConfig, type ServerConfig } from '../config/config.ts';
 import { startServer } from '../server.ts';
-import { capturingLog } from '../testing/logs.ts';
+import { capturingLog } from '../../../node/src/testing/logs.ts';
 
 const name = { cluster: 'test', region: 'north', node: 'a' };
 const withPeer = { peers: [{ node: 'b', peerUrl: 'wss://127.0.0.1:1' }] };

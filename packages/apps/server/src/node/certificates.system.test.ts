@@ -6,7 +6,7 @@ import { makeCertificates } from '../../../cli/src/certs/folder.ts';
 import { filesOf } from '../../../cli/src/certs/files.ts';
 import { type ConfigError, loadConfig, type ServerConfig } from '../config/config.ts';
 import { startServer } from '../server.ts';
-import { capturingLog } from '../testing/logs.ts';
+import { capturingLog } from '../../../node/src/testing/logs.ts';
 
 const hosts = ['localhost', '127.0.0.1'];
 let folder = '';

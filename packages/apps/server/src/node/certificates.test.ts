@@ -1,7 +1,7 @@
 import type { LiveCertificates } from '@skerry/sockets';
 import { afterEach, expect, test, vi } from 'vitest';
 import { watchCertificateFiles } from './certificates.ts';
-import { capturingLog } from '../testing/logs.ts';
+import { capturingLog } from '../../../node/src/testing/logs.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;

@@ -1,20 +1,22 @@
 import type { ErrorCode } from '@skerry/protocol';
 import type { NodeStatus, RegionStatus } from '@skerry/replica';
-import type { NodeAccess } from '../policies/node-access.ts';
-import { keyWarnings } from '../callers/warnings.ts';
+import {
+  keyWarnings,
+  type NodeAccess,
+  type ClientGateway,
+  type TurnLoop,
+  type ReplicaLike,
+  type OpenRequests,
+} from '@skerry/node';
 import { Metrics } from '../admin/metrics.ts';
 import { takeCensus, type StatedInstances } from '../delivery/services/metrics/rollout-census.ts';
 import { certificateMetrics } from './certificates.ts';
-import type { ClientGateway } from '../clients/gateway.ts';
 import type { FrontEnds } from '../front-ends/front-ends.ts';
 import type { HttpApi } from '../http/http-api.ts';
-import type { TurnLoop } from '../loop/loop.ts';
 import type { Maintenance } from '../maintenance/maintenance.ts';
 import type { NodeServerParts } from '../lifecycle/node-parts.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { LinkedRegions } from '../links/region-link.ts';
-import type { ReplicaLike } from '../loop/replica-like.ts';
-import type { OpenRequests } from '../requests/requests.ts';
 
 export interface MetricSources {
   readonly requests: OpenRequests;

@@ -1,6 +1,5 @@
 import type { UpgradeStatus } from '@skerry/replica';
-import type { NodeAccess } from '../policies/node-access.ts';
-import { keyWarnings } from '../callers/warnings.ts';
+import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@skerry/node';
 import { clockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
@@ -10,8 +9,6 @@ import { lowMemoryWarnings } from '../runtime/low-memory.ts';
 import type { OpenFiles } from '../runtime/open-files.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { LinkedRegions } from '../links/region-link.ts';
-import type { ReplicaLike } from '../loop/replica-like.ts';
-import type { Warning } from '../runtime/warning.ts';
 
 /** A part is null until the node has started it. */
 interface WarningSources {

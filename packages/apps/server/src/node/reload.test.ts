@@ -1,9 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { NodeAccess } from '../policies/node-access.ts';
+import { NodeAccess } from '../../../node/src/policies/node-access.ts';
 import { ConfigError, loadConfig, type ServerConfig } from '../config/config.ts';
 import { Origins } from '../network/origins.ts';
 import { reload, applyReloadable, type ReloadTargets } from './reload.ts';
-import { capturingLog } from '../testing/logs.ts';
+import { capturingLog } from '../../../node/src/testing/logs.ts';
+import { accessPartsOf } from './access-parts.ts';
 
 const file = { node: 'a', region: 'north', dataFolder: 'a', bootstrap: ['a'] };
 const load = (change: object): ServerConfig => loadConfig({ file: { ...file, ...change } });
@@ -18,7 +19,10 @@ beforeEach(() => {
     config,
     log,
     certificates: null,
-    access: new NodeAccess(config, log, () => ({ clusterVersion: 5, mayReachVersion: () => true })),
+    access: new NodeAccess(config, accessPartsOf(config, log), () => ({
+      clusterVersion: 5,
+      mayReachVersion: () => true,
+    })),
     origins: new Origins([]),
   };
 });

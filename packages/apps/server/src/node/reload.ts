@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
-import type { NodeAccess } from '../policies/node-access.ts';
+import type { NodeAccess } from '@skerry/node';
 import { describeConfig, type ServerConfig } from '../config/config.ts';
 import { exposureWarning } from '../network/exposure.ts';
 import type { Origins } from '../network/origins.ts';

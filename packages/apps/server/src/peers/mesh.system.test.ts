@@ -6,7 +6,7 @@ import { WebSocket } from 'ws';
 import { handshakeFeatures } from '@skerry/replica';
 import { featuresHeader } from './features.ts';
 import { peerProtocolVersion, type PeerHello } from './handshake.ts';
-import { capturingLog } from '../testing/logs.ts';
+import { capturingLog } from '../../../node/src/testing/logs.ts';
 import { instantStorage, introduce, startMeshNode, type TestNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 

@@ -4,7 +4,7 @@ import { nodeId, SeededRandom } from '@skerry/base';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { defaultPeerLimits } from '../config/limits.ts';
-import { capturingLog, silentLog } from '../testing/logs.ts';
+import { capturingLog, silentLog } from '../../../node/src/testing/logs.ts';
 import { introduce, startMeshNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 import type { PeerHello } from './handshake.ts';

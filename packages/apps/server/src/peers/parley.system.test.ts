@@ -2,7 +2,7 @@ import { nodeId, replicaId, SeededRandom } from '@skerry/base';
 import { handshakeFeatures } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { defaultPeerLimits } from '../config/limits.ts';
-import { silentLog } from '../testing/logs.ts';
+import { silentLog } from '../../../node/src/testing/logs.ts';
 import { introduce, startMeshNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 import { emptyNodeFeatures } from './features.ts';

@@ -1,4 +1,4 @@
-import type { Warning } from './warning.ts';
+import type { Warning } from '@skerry/node';
 
 const mebibyte = 2 ** 20;
 /** With less, the smallest shares of the heap and the workers do not fit. */

@@ -1,6 +1,6 @@
 import { DescriptorBudget, openFilesLimit } from '@skerry/sockets';
 import type { Logger } from 'pino';
-import type { Warning } from './warning.ts';
+import type { Warning } from '@skerry/node';
 
 /** A refusal is shown in the status for this long, and logged at most this often. */
 const warnedMs = 60_000;

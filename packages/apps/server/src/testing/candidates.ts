@@ -1,4 +1,4 @@
-import type { Candidate } from '../delivery/checks/schemas/schema.ts';
+import type { Candidate } from '../../../node/src/delivery/checks/schemas/schema.ts';
 
 export function candidate(key: string, schema: string | null, value: string): Candidate {
   const schemas = [{ name: 'app', keys: ['**'], format: null, schema, secret: false }];

@@ -1,9 +1,9 @@
 import { defaultTiming, type Answer, type ClientRequest, type Seen } from '@skerry/replica';
 import { HttpApi } from '../http/http-api.ts';
-import { defaultClientLimits, type ClientLimits } from '../config/limits.ts';
+import { defaultClientLimits, type ClientLimits } from '../../../node/src/clients/limits.ts';
 import { Origins } from '../network/origins.ts';
-import { OpenRequests } from '../requests/requests.ts';
-import { silentLog } from './logs.ts';
+import { OpenRequests } from '../../../node/src/requests/requests.ts';
+import { silentLog } from '../../../node/src/testing/logs.ts';
 
 /** Nothing cancels the `httpUnreadMs` timer of an injected request, so it must not fire in a later test file. */
 export const scriptedLimits: ClientLimits = {

@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import { listen, makeServer, type ServerTls } from '@skerry/sockets';
-import { TestKey } from './test-issuers.ts';
+import { TestKey } from '../../../node/src/testing/test-issuers.ts';
 
 /** An identity provider on loopback that only publishes its keys. The test signs the tokens. */
 export class KeyServer {

@@ -7,7 +7,7 @@ import { peerProtocolVersion, type PeerHello } from '../peers/handshake.ts';
 import { Incarnations } from '../peers/incarnations.ts';
 import { listenForPeers, type PeerListener } from '../peers/listener.ts';
 import { PeerMesh, type PeerMeshOptions } from '../peers/mesh.ts';
-import { silentLog } from './logs.ts';
+import { silentLog } from '../../../node/src/testing/logs.ts';
 import { handshakeFeatures } from '@skerry/replica';
 
 /** In-memory storage whose writes are durable immediately. */

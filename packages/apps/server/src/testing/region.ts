@@ -7,9 +7,9 @@ import {
 } from '../../../../../test/support/harness/settings.ts';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { loadConfig, type ServerConfig } from '../config/config.ts';
-import type { Fatal } from '../runtime/fatal.ts';
+import type { Fatal } from '../../../node/src/runtime/fatal.ts';
 import { startServer, type RunningServer, type RecoveryMode, type ServerParts } from '../server.ts';
-import { capturingLog } from './logs.ts';
+import { capturingLog } from '../../../node/src/testing/logs.ts';
 import { until } from './until.ts';
 
 export interface RegionNode extends NodePlace {

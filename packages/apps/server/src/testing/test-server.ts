@@ -1,11 +1,11 @@
 import { replicaId } from '@skerry/base';
 import { MemoryStorage, type ReplicaOptions, type StorageEvents } from '@skerry/replica';
 import { loadConfig } from '../config/config.ts';
-import type { Fatal } from '../runtime/fatal.ts';
+import type { Fatal } from '../../../node/src/runtime/fatal.ts';
 import type { NodeStorage } from '../node/node-server.ts';
 import { startServer, type RunningServer } from '../server.ts';
-import { FakeReplica } from './fake-replica.ts';
-import { silentLog } from './logs.ts';
+import { FakeReplica } from '../../../node/src/testing/fake-replica.ts';
+import { silentLog } from '../../../node/src/testing/logs.ts';
 import { instantStorage } from './mesh-harness.ts';
 
 export interface TestServer extends RunningServer {

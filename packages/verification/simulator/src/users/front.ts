@@ -16,7 +16,7 @@ import {
   AppliedPositionsTracker,
   type ClientLimits,
   type ConnectionHost,
-} from '@skerry/server';
+} from '@skerry/node';
 import type { EventQueue } from '../event-queue.ts';
 import type { Machine } from '../machine.ts';
 import type { Plan } from '../plan.ts';
@@ -102,6 +102,10 @@ export class Front implements ConnectionHost {
   ends(reset: boolean): void {
     for (const socket of this.#connections.values()) socket.die(reset);
     this.#connections.clear();
+  }
+
+  wallMs(): number {
+    return this.#options.machine.clock.wallMs;
   }
 
   nowMs(): number {

@@ -1,4 +1,4 @@
-import type { ClientSocket } from '@skerry/server';
+import type { ClientSocket } from '@skerry/node';
 
 /** The transport from a server-side socket to its client. */
 export interface SocketWay {

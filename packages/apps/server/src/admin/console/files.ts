@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
-import { withPoolThread } from '../../runtime/thread-pool.ts';
+import { withPoolThread } from '@skerry/node';
 
 /** A static file of the console, ready to send. */
 export interface ConsoleFile {

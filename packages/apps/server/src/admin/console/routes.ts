@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { OpenRequests } from '@skerry/node';
 import { HttpError } from '../../http/problem.ts';
-import type { OpenRequests } from '../../requests/requests.ts';
 import { readParameters } from '../../http/parameters.ts';
 import type { Metrics } from '../metrics.ts';
 import { EventLog, observeEveryMs, type Observation } from './events.ts';

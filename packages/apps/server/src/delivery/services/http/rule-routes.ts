@@ -10,8 +10,8 @@ import {
 import { httpFreezeBodySchema, httpProtectionBodySchema, type HttpRulesResponse } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import type { RuleWrite } from '../../checks/record-access/rule-changes.ts';
-import { countdown } from '../../../runtime/countdown.ts';
+import type { RuleWrite } from '@skerry/node/delivery';
+import { countdown } from '@skerry/node';
 import { expectAnswer, requireInTime } from '../../../http/bodies.ts';
 import type { HttpDispatcher } from '../../../http/dispatcher.ts';
 import { readJson } from '../../../http/json.ts';

@@ -14,16 +14,10 @@ import {
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { childOf, exactJson, ParseError, parseJson } from '@skerry/schemas';
+import { needsFinalization, schemaPrefix, pollUntil, type NodeAccess, type Rights } from '@skerry/node';
+import { inForceMsMax, SchemaTable, type Schema, type Schemas } from '@skerry/node/delivery';
 import { auditRoutes } from '../../../http/audit-routes.ts';
 import { requireOperate, rightsOf, setCaller } from '../../../http/callers.ts';
-import { needsFinalization } from '../../../access/guard.ts';
-import type { NodeAccess } from '../../../policies/node-access.ts';
-import { schemaPrefix } from '../../../callers/records.ts';
-import { type Rights } from '../../../callers/rights.ts';
-import { pollUntil } from '../../../runtime/poll.ts';
-import { inForceMsMax, SchemaTable } from '../../checks/schemas/schema-table.ts';
-import type { Schema } from '../../checks/schemas/schema.ts';
-import type { Schemas } from '../../checks/schemas/schemas.ts';
 import type { HttpDispatcher } from '../../../http/dispatcher.ts';
 import { expectAnswer, problemOf } from '../../../http/bodies.ts';
 import { bodyText, readJson } from '../../../http/json.ts';

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { allRights } from '../../../callers/rights.ts';
+import { allRights } from '../../../../../node/src/callers/rights.ts';
 import type { PrefixCensus } from './rollout-census.ts';
 import { censusAgeMsMax, censusWaitMs, namedPrefixesMax, RolloutMetrics } from './rollout-metrics.ts';
 

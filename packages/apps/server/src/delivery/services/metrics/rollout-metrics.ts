@@ -1,5 +1,5 @@
 import { Gauge, Registry } from 'prom-client';
-import type { Rights } from '../../../callers/rights.ts';
+import type { Rights } from '@skerry/node';
 import { helpOf } from '../../../runtime/metric-help.ts';
 import { instanceStates, rolloutStates, type PrefixCensus } from './rollout-census.ts';
 

@@ -3,8 +3,8 @@ import { deliveryPrefix, recordKey, rolloutKeys } from '@skerry/delivery-records
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpRegion } from '../../../testing/http-region.ts';
 import { bootstrapToken, setOf, type TokenClient } from '../../../testing/secure-region.ts';
-import { hashOf } from './erasure.ts';
-import { RecordStore } from './record-store.ts';
+import { hashOf } from '../../../../../node/src/delivery/purge/erasure.ts';
+import { RecordStore } from '../../../../../node/src/delivery/purge/record-store.ts';
 
 interface Change {
   readonly name: string;

@@ -1,9 +1,9 @@
 import { recordsUnder, reportLeaseMsMax, rolloutKeys } from '@skerry/delivery-records';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { OpenRequests } from '../../../requests/requests.ts';
+import { OpenRequests } from '../../../../../node/src/requests/requests.ts';
 import { HttpRegion } from '../../../testing/http-region.ts';
 import { bootstrapToken, setOf, type TokenClient } from '../../../testing/secure-region.ts';
-import { ReportSweep } from './report-sweep.ts';
+import { ReportSweep } from '../../../../../node/src/delivery/purge/report-sweep.ts';
 
 const keys = rolloutKeys('blog/');
 

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { defaultClientLimits } from '../../../../config/limits.ts';
+import { defaultClientLimits } from '../../../../../../node/src/clients/limits.ts';
 import { backtracking, candidate } from '../../../../testing/candidates.ts';
 import { withThrottledWorkers } from '../../../../testing/throttle.ts';
-import type { Candidate } from '../schema.ts';
+import type { Candidate } from '../../../../../../node/src/delivery/checks/schemas/schema.ts';
 import { WorkerValidator } from './worker-validator.ts';
 
 /** The returned function resolves to the message of each candidate's first violation, or to the code of the error. */

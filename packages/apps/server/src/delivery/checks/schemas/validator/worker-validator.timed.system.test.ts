@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from 'vitest';
 import { expectTimeBelow } from '../../../../../../../../test/support/timing.ts';
-import { defaultClientLimits } from '../../../../config/limits.ts';
+import { defaultClientLimits } from '../../../../../../node/src/clients/limits.ts';
 import { backtracking, candidate } from '../../../../testing/candidates.ts';
-import type { Candidate } from '../schema.ts';
+import type { Candidate } from '../../../../../../node/src/delivery/checks/schemas/schema.ts';
 import { WorkerValidator, type ValidationLimits } from './worker-validator.ts';
 
 let validator: WorkerValidator;

@@ -1,11 +1,17 @@
-import { createHash } from 'node:crypto';
 import { timerMsMax, wallMsMaxFor } from '@skerry/base';
-import { formatOfKey, type Violation } from '@skerry/protocol';
-import type { CompileJob, CompileResult, JobValue, TimeLimits, ValidateJob, ValidateResult } from '@skerry/schemas';
-import type { ClientLimits } from '../../../../config/limits.ts';
+import type { Violation } from '@skerry/protocol';
+import type { CompileJob, CompileResult, TimeLimits, ValidateJob, ValidateResult } from '@skerry/schemas';
+import type { ClientLimits } from '@skerry/node';
+import {
+  jobValueOf,
+  schemaTextsOf,
+  type Candidate,
+  type Unavailable,
+  type ValidationOptions,
+  type Validator,
+} from '@skerry/node/delivery';
 import type { WorkerOutcome, WorkerProcess } from '../../../../workers/worker-process.ts';
 import { WorkerQueue, type TaskOptions, type WorkerQueueOptions } from '../../../../workers/worker-queue.ts';
-import type { Candidate, Schema, Unavailable, ValidationOptions, Validator } from '../schema.ts';
 
 export type ValidationLimits = Pick<
   ClientLimits,
@@ -167,8 +173,7 @@ function runIn(
     if (outcome.kind !== 'done') return outcome;
     const { violations, interruption } = outcome.result;
     if (violations.length > 0 || interruption?.kind !== 'missingSchema') return outcome;
-    const schemas = candidates[0]?.schemas ?? [];
-    return send(worker, new Map(schemas.flatMap((each) => (each.schema === null ? [] : [[idOf(each), each.schema]]))));
+    return send(worker, schemaTextsOf(candidates[0]?.schemas ?? []));
   }, task);
 }
 
@@ -178,27 +183,6 @@ function killAfterMs(limitsMs: readonly number[]): number {
     limitsMs.reduce((sum, limitMs) => sum + wallMsMaxFor(limitMs), graceMs),
     timerMsMax,
   );
-}
-
-function jobValueOf({ key, value, schemas, secret }: Candidate): JobValue {
-  const checks = schemas.map((each) => ({
-    name: each.name,
-    format: each.format ?? formatOfKey(key),
-    schemaId: each.schema === null ? null : idOf(each),
-  }));
-  return { key, bytes: value, checks, secret: secret || schemas.some((each) => each.secret) };
-}
-
-const ids = new WeakMap<Schema, string>();
-
-function idOf(schema: Schema): string {
-  const id =
-    ids.get(schema) ??
-    createHash('sha256')
-      .update(schema.schema ?? '', 'utf16le')
-      .digest('base64');
-  ids.set(schema, id);
-  return id;
 }
 
 type Failure = Exclude<WorkerOutcome<never>, { kind: 'done' }>;

@@ -1,0 +1,241 @@
+import {
+  bypassBytesMax,
+  errorEntry,
+  intersection,
+  prefixInterval,
+  programAccesses,
+  type KeyInterval,
+  type ProgramOperation,
+} from '@skerry/protocol';
+import type { ClientRequest, NodeAnswer } from '@skerry/replica';
+import { keysNamedBy, keysWrittenBy } from '../callers/named-keys.ts';
+import { isAdministration } from './decide.ts';
+import { recordReads } from '../delivery/checks/record-access/record-reads.ts';
+import {
+  branchesOf,
+  changesIn,
+  changesSchemas,
+  confirmedChanges,
+  placeOf,
+  type RecordChange,
+} from '../delivery/checks/record-access/schema-changes.ts';
+import { describeRuleWrite, ruleWriteOf, type RuleWrite } from '../delivery/checks/record-access/rule-changes.ts';
+import type { Log } from '../runtime/log.ts';
+
+type Operation = ClientRequest['operation'];
+
+/** A transaction with more audited keys takes several lines. */
+const keysPerLine = 16;
+
+/**
+ * Instances and controllers read the records without values all the time, and a fleet usually shares one token. Such
+ * reads get one line in this interval for each caller, operation and prefix.
+ */
+const repeatIntervalMs = 60_000;
+/** With more distinct reads than this, the interval ends early. */
+const recentReadsMax = 10_000;
+
+/**
+ * The audit log. It records all administrative requests, and requests for keys under the configured prefixes. Its
+ * entries are written at every log level except `silent`.
+ */
+export class Audit {
+  /** The number of writes whose bypass was allowed. */
+  bypassCount = 0;
+  #log: Log;
+  #prefixes: readonly string[];
+  readonly #nowMs: () => number;
+  /** The reads of records without values that were logged since `#recentSinceMs`. */
+  readonly #recentReads = new Set<string>();
+  #recentSinceMs = 0;
+
+  constructor(log: Log, prefixes: readonly string[], nowMs: () => number) {
+    this.#nowMs = nowMs;
+    this.#log = auditLogger(log);
+    this.#prefixes = prefixes;
+  }
+
+  /** Applies reloaded settings, which may include the log level. */
+  configure(log: Log, prefixes: readonly string[]): void {
+    this.#log = auditLogger(log);
+    this.#prefixes = prefixes;
+  }
+
+  /**
+   * Records an access decision. `refused` is the reason for a rejection, or null if the request was allowed. An allowed
+   * administrative request is recorded later, by {@link recordResult}.
+   */
+  recordDecision(who: string, { operation }: Pick<ClientRequest, 'operation'>, refused: string | null): void {
+    if (isAdministration(operation)) {
+      const { kind, ...details } = operation;
+      if (refused !== null) this.write(who, kind, { ...details, refused });
+      return;
+    }
+    const ruleWrite = ruleWriteOf(operation);
+    if (ruleWrite !== null) {
+      if (refused !== null) this.#recordRule(who, ruleWrite, { refused });
+      return;
+    }
+    if ('bypass' in operation) this.#recordBypass(who, operation, { reason: operation.bypass, refused });
+    if (refused !== null && changesSchemas(operation)) this.#recordSchemas(who, allChanges(operation), { refused });
+    // A purge destroys evidence, so it is recorded for every key.
+    if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
+    if ('skipSchema' in operation)
+      return this.recordSkippedSchemas(who, operation, { keys: keysNamedBy(operation), refused });
+    if (this.#prefixes.length === 0) return;
+    // A revocation deletes the lease's keys without naming them. The entries for the writes that attached them name the
+    // lease.
+    const lease = 'lease' in operation ? { lease: operation.lease } : {};
+    if (operation.kind === 'leaseRevoke')
+      return this.write(who, operation.kind, { keys: [operation.key], ...lease, refused });
+    if ((operation.kind === 'range' || operation.kind === 'changes') && operation.end !== undefined) {
+      const { key, end } = operation;
+      if (this.overlaps(operation)) this.write(who, operation.kind, { keys: [key], end, refused });
+      return;
+    }
+    if (operation.kind === 'program') return this.#recordProgram(who, operation, refused);
+    const isRange = 'prefix' in operation && operation.prefix !== false;
+    const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
+    this.#recordKeys(who, operation.kind, { keys, ...lease, refused });
+    this.#recordDeliveryReads(who, operation, refused);
+  }
+
+  /** Records a write of `keys` that is exempt from schemas, or the attempt at one. */
+  recordSkippedSchemas(
+    who: string,
+    { kind }: Operation,
+    details: { readonly keys: readonly string[]; readonly refused: string | null },
+  ): void {
+    this.#recordKeys(who, `${kind} without schemas`, details);
+  }
+
+  #recordBypass(
+    who: string,
+    operation: Operation,
+    { reason, refused }: { readonly reason: string; readonly refused: string | null },
+  ): void {
+    const keys = keysWrittenBy(operation);
+    if (refused === null && keys.length > 0) this.bypassCount++;
+    this.#recordKeys(who, `${operation.kind} with a bypass`, {
+      keys,
+      bypass: reason.slice(0, bypassBytesMax),
+      refused,
+    });
+  }
+
+  #recordRule(who: string, write: RuleWrite, outcome: object): void {
+    const { what, details } = describeRuleWrite(write);
+    this.write(who, what, { ...details, ...outcome });
+  }
+
+  /** Records a read of delivery records as a read of the prefix that they are about. */
+  #recordDeliveryReads(who: string, operation: Operation, refused: string | null): void {
+    for (const { prefix, record, showsValues } of recordReads(operation)) {
+      if (!this.covers(prefix, true)) continue;
+      if (showsValues || !this.#isRepeated(JSON.stringify([who, operation.kind, prefix, refused === null])))
+        this.write(who, operation.kind, { keys: [prefix], record, refused });
+    }
+  }
+
+  #isRepeated(read: string): boolean {
+    const nowMs = this.#nowMs();
+    if (nowMs - this.#recentSinceMs >= repeatIntervalMs || this.#recentReads.size >= recentReadsMax) {
+      this.#recentReads.clear();
+      this.#recentSinceMs = nowMs;
+    }
+    const isRepeated = this.#recentReads.has(read);
+    this.#recentReads.add(read);
+    return isRepeated;
+  }
+
+  #recordKeys(
+    who: string,
+    what: string,
+    details: { readonly keys: readonly string[] } & Record<string, unknown>,
+  ): void {
+    const { keys } = details;
+    for (let at = 0; at < keys.length; at += keysPerLine)
+      this.write(who, what, { ...details, keys: keys.slice(at, at + keysPerLine) });
+  }
+
+  /**
+   * Records the keys that any branch of a program (a multi-step etcd or Consul transaction) may write or read, because
+   * the branch that runs is not known yet.
+   */
+  #recordProgram(who: string, { kind, steps }: ProgramOperation, refused: string | null): void {
+    const audited = programAccesses(steps).filter(({ interval }) => this.overlaps(interval));
+    for (const action of ['write', 'read']) {
+      const intervals = audited.filter((access) => access.action === action).map(({ interval }) => interval);
+      const keys = [...new Set(intervals.filter(({ end }) => end === undefined).map(({ key }) => key))];
+      this.#recordKeys(who, kind, { action, keys, refused });
+      for (const { key, end } of intervals)
+        if (end !== undefined) this.write(who, kind, { action, keys: [key], end, refused });
+    }
+  }
+
+  /**
+   * Records the result of an administrative request, or of one that can change schemas or rules. `answer` is null if the
+   * caller disconnected before the response.
+   */
+  recordResult(who: string, operation: Operation, answer: NodeAnswer | null): void {
+    const { kind, ...details } = operation;
+    if (isAdministration(operation)) return this.write(who, kind, { ...details, ...failureOf(answer) });
+    const ruleWrite = ruleWriteOf(operation);
+    if (ruleWrite !== null) return this.#recordRule(who, ruleWrite, failureOf(answer) ?? outcomeOf(answer));
+    const confirmed = answer && confirmedChanges(operation, answer);
+    if (confirmed !== null) return this.#recordSchemas(who, confirmed, {});
+    this.#recordSchemas(who, allChanges(operation), failureOf(answer) ?? { unknown: 'the write timed out' });
+  }
+
+  #recordSchemas(who: string, changes: readonly RecordChange[], outcome: object): void {
+    for (const { key, value } of changes) {
+      const place = placeOf(key);
+      const what = `${value === null ? 'deleted' : 'set'} the schemas of a prefix`;
+      if (place !== null) this.write(who, what, { prefix: place.prefix, record: place.role, ...outcome });
+    }
+  }
+
+  /**
+   * Writes one audit entry. The detail `refused` is the reason for a rejection, and `unknown` the reason why the
+   * outcome is unknown.
+   */
+  write(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
+    const outcome = refused !== null ? ' refused' : 'unknown' in details ? ', outcome unknown' : '';
+    this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
+  }
+
+  /** Whether the interval includes an audited key. */
+  overlaps(interval: KeyInterval): boolean {
+    return this.#prefixes.some((prefix) => intersection(interval, prefixInterval(prefix)) !== null);
+  }
+
+  /** Whether calls on this key are recorded. A read of a shorter prefix also returns audited keys. */
+  covers(key: string, isRange: boolean): boolean {
+    return this.#prefixes.some((prefix) => key.startsWith(prefix) || (isRange && prefix.startsWith(key)));
+  }
+}
+
+function allChanges(operation: Operation): RecordChange[] {
+  return branchesOf(operation).flatMap(changesIn);
+}
+
+/** The details of an audit entry for a request that has no result. */
+function failureOf(answer: NodeAnswer | null): object | null {
+  if (answer === null) return { unknown: 'the caller stopped waiting' };
+  if (answer.kind !== 'error') return null;
+  // A change that timed out without a leader may already be in the log.
+  const isRefused = errorEntry(answer.code).definite && answer.code !== 'NO_LEADER';
+  return { [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` };
+}
+
+/** A write that timed out while it waited for other regions is applied. */
+function outcomeOf(answer: NodeAnswer | null): object {
+  const outcome = answer?.kind === 'key' ? answer.outcome : undefined;
+  if (outcome === 'applied') return {};
+  return { [outcome === 'notApplied' ? 'refused' : 'unknown']: 'the write timed out' };
+}
+
+function auditLogger(log: Log): Log {
+  // The level `silent` disables the audit log too.
+  return log.child({ audit: true }, log.level === 'silent' ? {} : { level: 'info' });
+}

@@ -1,0 +1,100 @@
+import type { Warning } from '../runtime/warning.ts';
+import type { Issuers } from './jwt/issuers.ts';
+import type { BindingRecord } from './jwt/records.ts';
+import type { RoleRecord, TokenRecord } from './records.ts';
+
+/* Warnings about input that is valid, and so must keep working, but is almost certainly a mistake. */
+
+/** `${VAR}`, `$VAR`, `$(command)`, `{{ template }}`, `%VAR%` and `<placeholder>`. */
+const placeholder = /\$\{.*\}|\$\(.*\)|\{\{.*\}\}|^\$[A-Za-z_]\w*$|^%\w+%$|^<.*>$/;
+
+/** `what` names the rule or setting that has the prefix. */
+export function prefixWarnings(what: string, prefixes: readonly string[]): string[] {
+  return prefixes.flatMap((prefix) => {
+    const literal = `${what} ${JSON.stringify(prefix)} matches only keys that begin with exactly that text`;
+    if (placeholder.test(prefix)) return [`${literal}, because variables are not expanded; write the value itself`];
+    const star = prefix.indexOf('*');
+    return star < 0 ? [] : [`${literal}, because * is not a wildcard; use ${JSON.stringify(prefix.slice(0, star))}`];
+  });
+}
+
+export function settingWarnings({
+  bootstrapToken,
+  auditPrefixes,
+}: {
+  readonly bootstrapToken: string | null;
+  readonly auditPrefixes: readonly string[];
+}): string[] {
+  const warnings = prefixWarnings('the audit prefix', auditPrefixes);
+  if (bootstrapToken !== null && placeholder.test(bootstrapToken))
+    warnings.push(
+      'bootstrapToken looks like an unexpanded variable, so anyone who guesses that text is an administrator; set SKERRY_BOOTSTRAP_TOKEN to a random secret instead',
+    );
+  if (/[\r\n]/.test(bootstrapToken ?? ''))
+    warnings.push('bootstrapToken has several lines, so the CLI and the client reject it; use a token of one line');
+  return warnings;
+}
+
+export function bindingWarnings({ claims }: BindingRecord): string[] {
+  const warnings = claims.flatMap(({ name, value }) => {
+    const why = placeholder.test(value) ? 'variables are not expanded' : value.includes('*') && '* is not a wildcard';
+    return why === false ? [] : `the claim ${name} must be exactly ${JSON.stringify(value)}, because ${why}`;
+  });
+  if (claims.every(({ name }) => name === 'iss' || name === 'aud'))
+    warnings.push('the binding matches every token of its issuer; with a public issuer, anybody can get one');
+  return [...warnings, ...jobWarnings(claims)];
+}
+
+/** Warns if a binding for the CI jobs of GitHub or GitLab admits jobs that its author hardly expects. */
+function jobWarnings(conditions: BindingRecord['claims']): string[] {
+  const subject = conditions.find(({ name }) => name === 'sub')?.value ?? '';
+  const binds = (...names: readonly string[]): boolean =>
+    names.some((name) => subject.includes(`:${name}:`) || conditions.some((condition) => condition.name === name));
+  const isGitHub =
+    binds('repository', 'repository_id', 'repository_owner', 'repository_owner_id') || subject.startsWith('repo:');
+  const isGitLabRef = (binds('project_id', 'project_path') || subject.startsWith('project_path:')) && binds('ref');
+  const warnings: string[] = [];
+  if (isGitHub && !binds('event_name', 'environment'))
+    warnings.push(
+      "the binding can also match pull_request_target jobs, which a stranger can trigger and which have the main branch's ref; bind event_name or environment too",
+    );
+  if (isGitLabRef && !binds('ref_type', 'ref_path'))
+    warnings.push('the claim ref also matches a tag with that name; bind ref_type=branch too');
+  if (isGitLabRef && !binds('pipeline_source', 'environment'))
+    warnings.push('the claim ref also matches a merge request from a branch with that name; bind pipeline_source too');
+  return warnings;
+}
+
+/** One warning for each issuer whose keys the node cannot fetch. */
+export function keyWarnings(issuers: Issuers, nowMs: number): Warning[] {
+  return [...issuers.byName.values()].flatMap(({ name, keys: { failure, usableUntilMs } }) => {
+    if (failure === null) return [];
+    const effect =
+      usableUntilMs > nowMs
+        ? `The last keys are used until ${new Date(usableUntilMs).toISOString().slice(0, 16)}Z.`
+        : 'Its tokens are refused.';
+    return {
+      what: `The signing keys of issuer ${name} cannot be fetched (${failure}). ${effect}`,
+      todo: "Check the provider, and the issuer's URL and CA.",
+    };
+  });
+}
+
+export interface AccessRecords {
+  readonly roles: ReadonlyMap<string, RoleRecord>;
+  readonly tokens: ReadonlyMap<string, TokenRecord>;
+}
+
+/** Warns if a change leaves no valid token that may change access rules. */
+export function lockoutWarnings(before: AccessRecords, after: AccessRecords, nowMs: number): string[] {
+  if (!hasAdministrator(before, nowMs) || hasAdministrator(after, nowMs)) return [];
+  return [
+    'this removed the last administrator token: no valid token allows "operate" any more; to administer the cluster, start a node with SKERRY_BOOTSTRAP_TOKEN and create one',
+  ];
+}
+
+function hasAdministrator({ roles, tokens }: AccessRecords, nowMs: number): boolean {
+  const operates = (role: string): boolean =>
+    roles.get(role)?.rules.some(({ allow }) => allow.includes('operate')) === true;
+  return [...tokens.values()].some((token) => (token.endMs ?? Infinity) > nowMs && token.roles.some(operates));
+}

@@ -1,0 +1,57 @@
+export { Audit } from './access/audit.ts';
+export { needsOperate } from './access/decide.ts';
+export { needsFinalization } from './access/guard.ts';
+export { CallerView, cleanupCallerOf } from './callers/caller-view.ts';
+export { quote } from './callers/jwt/claims.ts';
+export { explain } from './callers/jwt/explain.ts';
+export {
+  keySetSchema,
+  issuerSchema,
+  bindingSchema,
+  type SigningKey,
+  type IssuerRecord,
+} from './callers/jwt/records.ts';
+export { keysNamedBy } from './callers/named-keys.ts';
+export {
+  accessPrefix,
+  schemaPrefix,
+  accessEnabledKey,
+  roleSchema,
+  tokenRequestSchema,
+  savedTokenSchema,
+  roleKey,
+  tokenKey,
+  issuerKey,
+  bindingKey,
+  readRecord,
+  parseJson,
+  newToken,
+  type RoleRecord,
+  type TokenRecord,
+} from './callers/records.ts';
+export { Rights, allRights, type AccessAction } from './callers/rights.ts';
+export { anyone, callerKey, type Caller } from './callers/table.ts';
+export { prefixWarnings, bindingWarnings, keyWarnings, lockoutWarnings } from './callers/warnings.ts';
+export type { ClientSocket } from './clients/client-socket.ts';
+export { ClientConnection, type ConnectionHost } from './clients/connection.ts';
+export { rejectWithGoodbye, ClientGateway } from './clients/gateway.ts';
+export { defaultClientLimits, type ClientLimits } from './clients/limits.ts';
+export { MembersView } from './clients/members.ts';
+export { AppliedPositionsTracker } from './clients/seen.ts';
+export { untilCaughtUp } from './lifecycle/catch-up.ts';
+export { starting, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
+export type { ClientApi } from './lifecycle/readiness.ts';
+export { TurnLoop } from './loop/loop.ts';
+export type { ReplicaLike } from './loop/replica-like.ts';
+export { SkerryNode } from './node.ts';
+export { NodeAccess, type AccessParts } from './policies/node-access.ts';
+export type { RequestOwner } from './requests/open-request.ts';
+export { OpenRequests } from './requests/requests.ts';
+export { SessionPool, type PooledWrite, type SessionPoolOptions } from './requests/session-pool.ts';
+export { countdown } from './runtime/countdown.ts';
+export { exitCodes, fatalOf, type Fatal } from './runtime/fatal.ts';
+export { pollUntil } from './runtime/poll.ts';
+export { readClocks } from './runtime/runtime.ts';
+export { systemRuntime } from './runtime/system-runtime.ts';
+export { withPoolThread } from './runtime/thread-pool.ts';
+export type { Warning } from './runtime/warning.ts';

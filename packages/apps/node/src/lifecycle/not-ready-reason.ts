@@ -1,0 +1,35 @@
+import type { ErrorCode } from '@skerry/protocol';
+
+/** Why a running node does not serve requests, and how to fix it. Reported in `/readyz`, in the log and to clients. */
+export interface NotReadyReason {
+  readonly code: ErrorCode;
+  readonly detail: string;
+}
+
+/** The reason until the data directory has been read. */
+export const starting: NotReadyReason = { code: 'STOPPING', detail: 'the node is starting' };
+
+export function joining(node: string): NotReadyReason {
+  return {
+    code: 'NO_LEADER',
+    detail:
+      `${node} is joining the region and has not caught up yet. ` +
+      'If skerry member ls does not list it, run skerry member add or skerry member replace',
+  };
+}
+
+export function regionRemoved(region: string): NotReadyReason {
+  return {
+    code: 'NO_LEADER',
+    detail:
+      `the region ${region} was removed from its cluster, so it refuses writes. ` +
+      'Use another region, or add it again with skerry region add in a remaining region',
+  };
+}
+
+export function removed(node: string): NotReadyReason {
+  return {
+    code: 'NO_LEADER',
+    detail: `${node} was removed from its region and serves no requests. Stop it, or add it again with skerry member add`,
+  };
+}

@@ -1,0 +1,238 @@
+import { nodeId, regionId } from '@skerry/base';
+import { isRenewal, isWrite } from '@skerry/protocol';
+import type { DirectoryEntry, ReplicaLimits, ReplicaTiming, RequestHandle } from '@skerry/replica';
+import { ClientGateway } from './clients/gateway.ts';
+import type { ClientLimits } from './clients/limits.ts';
+import { RuleFreshness } from './delivery/checks/change-rules/freshness.ts';
+import { RuleStage } from './delivery/checks/change-rules/rule-stage.ts';
+import { SchemaStage } from './delivery/checks/schemas/schema-stage.ts';
+import { RecordPurges } from './delivery/purge/record-purges.ts';
+import { ReportSweep } from './delivery/purge/report-sweep.ts';
+import { untilCaughtUp } from './lifecycle/catch-up.ts';
+import { joining, regionRemoved, removed, starting, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
+import { Readiness } from './lifecycle/readiness.ts';
+import { TurnLoop, type TurnLoopOptions } from './loop/loop.ts';
+import type { ReplicaLike } from './loop/replica-like.ts';
+import { NodeAccess, type AccessParts, type AccessSettings } from './policies/node-access.ts';
+import type { CacheStorage } from './policies/rules-cache.ts';
+import type { RequestTarget } from './requests/request-target.ts';
+import { OpenRequests, timersOf } from './requests/requests.ts';
+
+/** The server's settings of the same names. A reload changes the objects of limits in place. */
+export interface NodeSettings extends AccessSettings {
+  readonly region: string;
+  readonly node: string;
+  readonly partitions: number;
+  readonly timing: ReplicaTiming;
+  readonly limits: ReplicaLimits;
+  readonly clientLimits: ClientLimits;
+}
+
+export interface NodeParts extends AccessParts {
+  readonly storage: CacheStorage;
+}
+
+/** The network to peers and to other regions, and the events that it needs. Its input goes to the {@link TurnLoop}. */
+export type NodeNetwork = Omit<TurnLoopOptions, 'replica' | 'storage' | 'runtime' | 'tickMs' | 'answer'>;
+
+/**
+ * One node: its replica, the request pipeline in front of it, and the connections of its clients. Servers, tests and
+ * the simulator all run this class, and differ only in the arguments that they give it.
+ *
+ * A node starts in three steps: {@link attach} a replica, start the returned loop once the network exists, and
+ * {@link serve}. Until then, it rejects clients.
+ */
+export class SkerryNode {
+  readonly access: NodeAccess;
+  readonly requests: OpenRequests;
+  readonly gateway: ClientGateway;
+  readonly readiness: Readiness;
+  readonly #settings: NodeSettings;
+  readonly #parts: NodeParts;
+  readonly #ruleFreshness: RuleFreshness;
+  readonly #purges: RecordPurges;
+  readonly #reportSweep: ReportSweep;
+  #replica: ReplicaLike | null = null;
+  #loop: TurnLoop | null = null;
+  #directory: readonly DirectoryEntry[] = [];
+  /** Set while this node's region is removed from its cluster. The node is not ready then, but serves reads. */
+  #regionRemoval: NotReadyReason | null = null;
+
+  /** No client is accepted or served before the loop exists, so the fallback is never visible. */
+  readonly clusterNowMs = (): number => this.#loop?.clusterNowMs() ?? 0;
+
+  constructor(settings: NodeSettings, parts: NodeParts) {
+    this.#settings = settings;
+    this.#parts = parts;
+    const { runtime, log } = parts;
+    const { partitions: partitionCount, timing, limits } = settings;
+    const common = { runtime, region: regionId(settings.region), partitionCount, clusterNowMs: this.clusterNowMs };
+    const access = (this.access = new NodeAccess(settings, parts, () => this.#replica));
+    this.#ruleFreshness = this.#newRuleFreshness();
+    const requests = (this.requests = new OpenRequests(this.#requestTarget(), {
+      ...timersOf(runtime),
+      access,
+      schemas: new SchemaStage(access.schemas, common),
+      rules: new RuleStage(access.changeRules, this.#ruleFreshness, common),
+      partitionCount,
+      limits,
+    }));
+    const records = { ...common, requests, timing, log };
+    this.#reportSweep = new ReportSweep({ ...records, replica: () => this.#replica });
+    this.#purges = new RecordPurges({
+      ...records,
+      hasRecords: () => access.clusterVersion() >= 4,
+      isLeader: () =>
+        this.#replica?.status().partitions.some(({ partition, role }) => partition === 0 && role === 'leader') === true,
+    });
+    this.gateway = new ClientGateway({
+      ...common,
+      cluster: settings.cluster,
+      node: nodeId(settings.node),
+      limits: settings.clientLimits,
+      replicaLimits: limits,
+      requests,
+      callerOf: (token) => access.callerOf(token),
+    });
+    this.readiness = new Readiness([this.gateway], log);
+  }
+
+  /** Null until {@link attach}. */
+  get replica(): ReplicaLike | null {
+    return this.#replica;
+  }
+
+  /** Null until {@link attach}. */
+  get loop(): TurnLoop | null {
+    return this.#loop;
+  }
+
+  /** The members of the region. */
+  get directory(): readonly DirectoryEntry[] {
+    return this.#directory;
+  }
+
+  get isRegionRemoved(): boolean {
+    return this.#regionRemoval !== null;
+  }
+
+  /** Why the node is not ready, or null if it is. */
+  get notReadyReason(): NotReadyReason | null {
+    return this.readiness.notReadyReason ?? this.#regionRemoval;
+  }
+
+  /** Returns the loop that drives the replica, which the caller starts and stops. */
+  attach(replica: ReplicaLike, network: NodeNetwork): TurnLoop {
+    const { gateway, requests } = this;
+    const { runtime, storage } = this.#parts;
+    this.#replica = replica;
+    this.#setRegionRemoved(replica.isRegionRemoved);
+    gateway.setSeen(replica.seen());
+    this.#loop = new TurnLoop({
+      ...network,
+      replica,
+      storage,
+      runtime,
+      tickMs: this.#settings.timing.tickMs,
+      answer: (answers, parked) => {
+        gateway.setSeen(replica.seen());
+        requests.park(parked);
+        requests.deliver(this.#purges.withhold(answers, parked));
+        gateway.endTurn();
+      },
+      onDirectory: (entries) => {
+        this.#directory = entries;
+        this.readiness.setRemovalReason(replica.isRemoved ? removed(this.#settings.node) : null);
+        network.onDirectory(entries);
+        gateway.setDirectory(entries, replica.status());
+      },
+      onRegions: (entries) => {
+        network.onRegions(entries);
+        gateway.setRegions(entries);
+      },
+      onLives: (lives) => {
+        network.onLives(lives);
+        gateway.setLife(lives.life);
+        this.#setRegionRemoved(lives.isRemoved);
+      },
+    });
+    return this.#loop;
+  }
+
+  /** Resolves when a node that joins an existing region has all of its data, and so may {@link serve}. */
+  catchUp(): Promise<void> {
+    this.readiness.setNotReady(joining(this.#settings.node));
+    return untilCaughtUp(this.requests, this.#parts.runtime);
+  }
+
+  /** Loads the access rules, and only then starts to serve clients. */
+  async serve(): Promise<void> {
+    await this.access.load(this.requests, this.#parts.storage);
+    this.#ruleFreshness.start({ isRestart: this.access.hasCachedRules });
+    this.#purges.start();
+    this.#reportSweep.start();
+    this.readiness.serve();
+  }
+
+  /** Ends the work that the node does by itself. */
+  stopBackground(): void {
+    this.readiness.stop();
+    this.access.stop();
+    this.#ruleFreshness.stop();
+    this.#purges.stop();
+    this.#reportSweep.stop();
+  }
+
+  #newRuleFreshness(): RuleFreshness {
+    const { timing, limits } = this.#settings;
+    const { runtime } = this.#parts;
+    return new RuleFreshness({
+      table: this.access.changeRules,
+      ask: (request) =>
+        new Promise((resolve) =>
+          this.requests.open({ onAnswer: (_, answer) => resolve(answer), isBackground: true }, request, null),
+        ),
+      hasPeers: () => this.#directory.length > 1,
+      stalenessMs: () => this.#replica?.stalenessMs,
+      // An ordinary election is no interruption.
+      gapMs: 2_000 + timing.tickMs * timing.electionTicksMax,
+      listLimitMax: () => limits.listLimitMax,
+      nowMs: runtime.nowMs,
+      schedule: runtime.setTimer,
+    });
+  }
+
+  #requestTarget(): RequestTarget {
+    return {
+      request: (handle, request) => {
+        if (this.#loop === null) return this.#refuseSoon(handle, this.readiness.notReadyReason ?? starting);
+        if (this.#regionRemoval !== null && (isWrite(request.operation) || isRenewal(request.operation)))
+          return this.#refuseSoon(handle, this.#regionRemoval);
+        this.#purges.onRequest(handle, request);
+        this.#loop.request(handle, request);
+      },
+      cancel: (handle) => {
+        this.#purges.onCancel(handle);
+        this.#loop?.cancel(handle);
+      },
+      watchReady: (handle) => this.#loop?.watchReady(handle),
+      watchProgress: (handle) => this.#loop?.watchProgress(handle),
+      msSinceOtherWriter: (partition) => this.#replica?.msSinceOtherWriter(partition) ?? Infinity,
+    };
+  }
+
+  #refuseSoon(handle: RequestHandle, { detail }: NotReadyReason): void {
+    this.#parts.runtime.nextTurn(() =>
+      this.requests.deliver([{ handle, answer: { kind: 'error', code: 'NO_LEADER', detail } }]),
+    );
+  }
+
+  #setRegionRemoved(isRemoved: boolean): void {
+    if (isRemoved === this.isRegionRemoved) return;
+    const { log } = this.#parts;
+    this.#regionRemoval = isRemoved ? regionRemoved(this.#settings.region) : null;
+    this.gateway.setRegionRemoval(this.#regionRemoval);
+    if (this.#regionRemoval === null) log.info('the region was added to its cluster again, and accepts writes');
+    else log.warn({ code: 'REGION_REMOVED' }, `not ready: ${this.#regionRemoval.detail}`);
+  }
+}

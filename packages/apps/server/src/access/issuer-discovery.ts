@@ -1,0 +1,34 @@
+import { isProtectedUrl } from '@skerry/protocol';
+import { download, type ProxySettings } from '@skerry/sockets';
+import { parseJson, quote, keySetSchema, type IssuerRecord, type SigningKey } from '@skerry/node';
+
+const limits = { timeoutMs: 3_000, bytesMax: 512 * 1_024 };
+
+/** Fetches an issuer's keys from the address in its OpenID Connect discovery document. The error names the address that failed. */
+export async function fetchKeys(
+  { url, ca }: IssuerRecord,
+  signal: AbortSignal,
+  proxy: ProxySettings | null = null,
+): Promise<readonly SigningKey[]> {
+  const read = async (address: string): Promise<Readonly<Record<string, unknown>>> => {
+    const bytes = await download(address, { ...limits, ca, proxy, signal }).catch((error: unknown) => {
+      throw new Error(`${address}: ${(error as Error).message}`);
+    });
+    const json = parseJson(bytes);
+    if (typeof json !== 'object' || json === null) throw new Error(`${address}: the response is not a JSON object`);
+    return json as Record<string, unknown>;
+  };
+  const discovery = `${url.replace(/\/$/, '')}/.well-known/openid-configuration`;
+  const { issuer, jwks_uri: address } = await read(discovery);
+  if (issuer !== url) throw new Error(`${discovery}: the issuer is ${quote(issuer)}; the URL must be exactly that`);
+  // A remote provider must not direct the node to a plaintext port of the node's own machine.
+  if (
+    typeof address !== 'string' ||
+    !isProtectedUrl(address) ||
+    (url.startsWith('https:') && address.startsWith('http:'))
+  )
+    throw new Error(`${discovery}: jwks_uri must be an https:// URL, but it is ${quote(address)}`);
+  const { data, error } = keySetSchema.safeParse(await read(address));
+  if (data === undefined) throw new Error(`${address}: invalid key set: ${error.issues[0]?.message}`);
+  return data.keys;
+}
