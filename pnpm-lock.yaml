@@ -738,9 +738,6 @@ importers:
       '@skerry/delivery-records':
         specifier: workspace:*
         version: link:../../delivery/delivery-records
-      '@skerry/node':
-        specifier: workspace:*
-        version: link:../../apps/node
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../../store/protocol
@@ -753,6 +750,27 @@ importers:
       '@skerry/replica':
         specifier: workspace:*
         version: link:../../store/replica
+      '@skerry/testing':
+        specifier: workspace:*
+        version: link:../testing
+
+  packages/verification/testing:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../../shared/base
+      '@skerry/client':
+        specifier: workspace:*
+        version: link:../../store/client
+      '@skerry/node':
+        specifier: workspace:*
+        version: link:../../apps/node
+      '@skerry/replica':
+        specifier: workspace:*
+        version: link:../../store/replica
+      '@skerry/schemas':
+        specifier: workspace:*
+        version: link:../../delivery/schemas
 
   test:
     devDependencies:

@@ -90,7 +90,7 @@ const directoryHelper = 'test/support/directories.mjs';
 
 /** Test code that creates a temporary directory, or removes a directory tree, without the helper that guards the removal. */
 export function testDirectoryFindings(file: SourceFile): Finding[] {
-  const isTestCode = isTest(file.path) || /^test\/|\/testing\/|\/bench[\w-]*\.mjs$/.test(file.path);
+  const isTestCode = isTest(file.path) || /^test\/|\/src\/(?:.*\/)?testing\/|\/bench[\w-]*\.mjs$/.test(file.path);
   if (!isTestCode || file.path === directoryHelper) return [];
   const code = codeOnly(file.text);
   return [...code.matchAll(/\bmkdtemp(?:Sync)?\(|\b(?:rm|rmdir)(?:Sync)?\([^;]*?\brecursive\b/g)].map(({ index }) => ({

@@ -46,7 +46,7 @@ export function readSource(path: string): SourceFile {
 
 /** Code that ships, as against tests and what helps them. */
 export function isShipped(path: string): boolean {
-  return /^packages\/[^/]+\/[^/]+\/src\//.test(path) && !isTest(path) && !path.includes('/testing/');
+  return /^packages\/[^/]+\/[^/]+\/src\//.test(path) && !isTest(path) && !/\/src\/(?:.*\/)?testing\//.test(path);
 }
 
 export function isTest(path: string): boolean {

@@ -4,4 +4,4 @@ export { main } from './main.ts';
 export { drawPlan } from './options.ts';
 export type { Plan } from './plan.ts';
 export { runPlan, type RunOptions, type RunResult } from './runner.ts';
-export { EventQueue } from './event-queue.ts';
+export { EventQueue } from '@skerry/testing/internal';

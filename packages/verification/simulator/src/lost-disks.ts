@@ -1,5 +1,5 @@
 import type { StorageRecord } from '@skerry/replica';
-import type { Machine } from './machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 import type { World } from './world.ts';
 
 /** The records on each disk of a region. */

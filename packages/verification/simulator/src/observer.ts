@@ -10,7 +10,7 @@ import {
 import { decodeOperation, decodeStamp, dotToText, stampToText } from '@skerry/crdt';
 import { decodeConfigState } from '@skerry/raft';
 import { decodeChanges, resolveChange, type Effects, type PeerMessage } from '@skerry/replica';
-import { homeOf, type Machine } from './machine.ts';
+import { homeOf, type Machine } from '@skerry/testing/internal';
 import type { Plan } from './plan.ts';
 import type { Sometimes } from './sometimes.ts';
 import { headerFacts, type HeaderFacts } from './state-header.ts';

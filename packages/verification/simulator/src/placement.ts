@@ -8,7 +8,7 @@ import {
   type StoredEntry,
   type StoredPartition,
 } from '@skerry/replica';
-import type { Machine } from './machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 import { partitionCountIn } from './splits.ts';
 import type { World } from './world.ts';
 

@@ -1,16 +1,4 @@
-/** The CPU time that a node spends on each kind of work, in milliseconds. */
-export interface CpuCosts {
-  /** One iteration of the event loop, apart from its inputs and effects. */
-  readonly turnMs: number;
-  /** A timer, a frame of a peer, or the completion of a sync. */
-  readonly eventMs: number;
-  /** A frame from a client, or a response to a client. */
-  readonly requestMs: number;
-  /** Accepting a connection, even if its client has given up on it. */
-  readonly connectionMs: number;
-  /** Submitting a batch to the disk. The wait for the disk takes no CPU time. */
-  readonly syncMs: number;
-}
+import type { CpuCosts } from '@skerry/testing/internal';
 
 /** A period of slowness. `load/disturbances.ts` describes each kind. */
 export type Disturbance =

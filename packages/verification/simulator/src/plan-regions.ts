@@ -1,5 +1,5 @@
 import type { ValueType } from '@skerry/replica';
-import type { Range } from './range.ts';
+import type { Range } from '@skerry/testing/internal';
 
 export const linkFaultKinds = [
   'linkLoss',

@@ -1,4 +1,4 @@
-import type { Range } from './range.ts';
+import type { Range } from '@skerry/testing/internal';
 
 export const userFaultKinds = ['stall', 'busy', 'lineCut'] as const;
 export type UserFaultKind = (typeof userFaultKinds)[number];

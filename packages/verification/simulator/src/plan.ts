@@ -1,11 +1,11 @@
 import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/replica';
+import type { Range } from '@skerry/testing/internal';
 import type { AgePlan } from './plan-age.ts';
 import type { LoadPlan } from './plan-load.ts';
 import type { RestartsPlan } from './plan-restarts.ts';
 import type { SlowLinksPlan } from './plan-slow-links.ts';
 import type { RegionsPlan } from './plan-regions.ts';
 import type { UsersPlan } from './plan-users.ts';
-import type { Range } from './range.ts';
 
 export const faultKinds = [
   'crash',

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { RegionLogChecker } from '@skerry/checkers';
-import type { EventQueue } from './event-queue.ts';
+import type { EventQueue } from '@skerry/testing/internal';
 import type { Sometimes } from './sometimes.ts';
 import type { Trace } from './trace.ts';
 

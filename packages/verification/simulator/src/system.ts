@@ -1,19 +1,12 @@
 import { regionId, SeededRandom, type RegionId } from '@skerry/base';
 import { RegionLogChecker } from '@skerry/checkers';
-import { EventQueue } from './event-queue.ts';
-import { Links } from './links.ts';
-import type { Machine } from './machine.ts';
+import { decodeLinkFrame } from '@skerry/replica';
+import { EventQueue, Links, ClientListeners, type Machine } from '@skerry/testing/internal';
 import type { Plan } from './plan.ts';
 import type { Shared } from './shared.ts';
 import { Sometimes } from './sometimes.ts';
 import { Trace } from './trace.ts';
 import { World } from './world.ts';
-
-/** Resolves after all pending promise continuations have run. */
-const promisesRun = (): Promise<void> =>
-  new Promise((resolve) => {
-    setImmediate(resolve);
-  });
 
 /** The whole simulated cluster: all regions, and the links between them. */
 export class System {
@@ -28,7 +21,8 @@ export class System {
   carrier: Pick<Links, 'carry'> | null;
   /** Regions that were evicted at some time. */
   readonly evicted: Set<RegionId> = new Set();
-  #owesPromises = false;
+  /** The client ports of all machines, which real clients dial. */
+  readonly listeners: ClientListeners;
 
   constructor(
     plan: Plan,
@@ -62,31 +56,33 @@ export class System {
           // The first region uses the main random stream, so that its draws do not depend on the other regions.
           random: index === 0 ? random : regionRandom(plan.seed, index),
           onLink: (machine, effects) => this.carrier?.carry(region, machine, effects),
-          onStarted: (machine) => this.links?.started(region, machine),
+          onStarted: (machine) => {
+            this.listeners.started(machine);
+            this.links?.started(region, machine);
+          },
+          onCrashed: (machine, reset) => this.listeners.crashed(machine, reset),
         }),
     );
     this.links =
       names.length === 1 || sites !== undefined
         ? null
-        : new Links({ shared, plan, random: regionRandom(plan.seed, names.length), worlds: this.worlds });
+        : new Links({ shared, shape: plan.link, random: regionRandom(plan.seed, names.length), regions: this.worlds });
     this.carrier = this.links;
+    this.listeners = new ClientListeners(shared, this.machines);
+    if ((plan.accounts ?? 0) > 0)
+      this.links?.observers.push((frame, { from }) => {
+        if (decodeLinkFrame(frame).kind === 'valuesAsk') shared.inParts.add(from);
+      });
   }
 
-  /**
-   * Runs the simulation until `endMs`. Simulated components run synchronously, but real clients use promises. Their
-   * continuations run between two events, so a seed produces the same history however fast the machine is.
-   */
-  async run(endMs: number): Promise<void> {
-    do {
-      if (!this.#owesPromises) continue;
-      this.#owesPromises = false;
-      await promisesRun();
-    } while (this.queue.step(endMs) || this.#owesPromises);
+  /** Runs the simulation until `endMs`. */
+  run(endMs: number): Promise<void> {
+    return this.queue.run(endMs);
   }
 
   /** Call this after running asynchronous code, so that its continuations run before the next event. */
   owePromises(): void {
-    this.#owesPromises = true;
+    this.queue.owePromises();
   }
 
   world(region: RegionId): World {

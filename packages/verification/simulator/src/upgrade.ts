@@ -1,7 +1,7 @@
 import { randomPick, type SeededRandom } from '@skerry/base';
+import type { Machine } from '@skerry/testing/internal';
 import { streamOf } from './framework/streams.ts';
 import { until } from './framework/time.ts';
-import type { Machine } from './machine.ts';
 import type { System } from './system.ts';
 import type { RunViolation } from './violation.ts';
 

@@ -1,33 +1,31 @@
-import { assertPresent, type NodeId, type RegionId, type SeededRandom } from '@skerry/base';
+import { nodeId, type NodeId, type RegionId, type SeededRandom } from '@skerry/base';
 import { isStreamed } from '@skerry/protocol';
-import type {
-  Answer,
-  ClientRequest,
-  ConflictEntry,
-  Effects,
-  LinkEffects,
-  RequestHandle,
-  Seen,
-  StorageRecord,
-} from '@skerry/replica';
-import type { DiskFailure } from './disk.ts';
-import type { EventQueue } from './event-queue.ts';
-import { firstReplicaOf, Machine, nodeName, type MachineEvents } from './machine.ts';
-import { Network } from './network.ts';
+import type { Answer, ClientRequest, ConflictEntry, RequestHandle, Seen, StorageRecord } from '@skerry/replica';
+import {
+  draw,
+  Region,
+  type DiskFailure,
+  type EventQueue,
+  type Machine,
+  type MachineEvents,
+  type RegionEvents,
+} from '@skerry/testing/internal';
 import { Observer } from './observer.ts';
 import type { Plan } from './plan.ts';
-import { draw } from './range.ts';
 import { OwnWrites } from './returns/own-writes.ts';
 import { Writers } from './history/writers.ts';
 import type { Sometimes } from './sometimes.ts';
 import type { Shared } from './shared.ts';
 import type { Trace } from './trace.ts';
+import { machineSettingsOf } from './machine-settings.ts';
 
 /** A request that a node has received and not yet completed. */
 interface OpenRequest {
   readonly machine: Machine;
   readonly life: number;
   readonly caller: Caller;
+  /** The node's handle, once its process has taken the request. */
+  nodeHandle: RequestHandle | undefined;
   over: boolean;
 }
 
@@ -42,17 +40,6 @@ export interface Caller {
   onLost(): void;
 }
 
-/** The listeners that serve real clients, in runs that have them. */
-export interface ClientPort {
-  started(machine: Machine): void;
-  /** `reset` is true if the machine's kernel is still running and closes the connections. */
-  crashed(machine: Machine, reset: boolean): void;
-  /** Returns true if the response was for a real client. */
-  answered(machine: Machine, answer: Effects['answers'][number]): boolean;
-  /** Called when the members, leaders or regions have changed. */
-  learned(machine: Machine, effects: Effects): void;
-}
-
 export interface FirstLife {
   /** The position of the first client event after the restore. */
   readonly position: number;
@@ -61,7 +48,7 @@ export interface FirstLife {
   readonly ledger: readonly ConflictEntry[];
 }
 
-export interface WorldOptions {
+export interface WorldOptions extends RegionEvents {
   /** The plan, with this region's node and client counts. */
   readonly plan: Plan;
   readonly shared: Shared;
@@ -71,26 +58,18 @@ export interface WorldOptions {
   /** The other regions in this region's settings. */
   readonly regions: readonly RegionId[];
   readonly random: SeededRandom;
-  readonly onLink: (machine: Machine, effects: LinkEffects) => void;
-  readonly onStarted: (machine: Machine) => void;
 }
 
-/** One simulated region: its machines, the network between them, and the clients' connections to them. */
-export class World {
+/** One region of a run, with its observers and the requests of simulated clients. */
+export class World extends Region {
   readonly plan: Plan;
-  readonly region: RegionId;
-  readonly index: number;
   readonly queue: EventQueue;
   readonly trace: Trace;
-  readonly machines: Map<NodeId, Machine> = new Map();
-  readonly network: Network;
   readonly observer: Observer;
   readonly sometimes: Sometimes;
   readonly inParts: Shared['inParts'];
   readonly evicted: Shared['evicted'];
   readonly random: SeededRandom;
-  /** The region's members, as they will be once the current membership change has completed. */
-  readonly members: Set<NodeId>;
   /** Whether responses can be lost on their way to the client. */
   losesAnswers = false;
   /** Called to crash a process in the middle of an event-loop turn. */
@@ -100,7 +79,6 @@ export class World {
   onWiped: (machine: Machine) => void = () => {};
   /** Called before a node's frames and entries leave for other regions. */
   onLinkEffects: (machine: Machine) => void = () => {};
-  clientPort: ClientPort | null = null;
   /** The writes that originated in this region. Null unless the plan has `returns`. */
   readonly ownWrites: OwnWrites | null;
   /** The authors of this region's writes. Null if the region records no history. */
@@ -109,21 +87,25 @@ export class World {
   firstLife: FirstLife | null = null;
   /** The number of restores after which the nodes started without `--restored`. */
   untoldRestores = 0;
-  /** True if an operator has permanently stopped the region. */
-  isGone = false;
   /** While this is true, clients start no writes in this region. */
   isClosed = false;
-  readonly #options: WorldOptions;
   readonly #clientNet: SeededRandom;
   readonly #open: Map<RequestHandle, OpenRequest> = new Map();
   #nextHandle = 1;
 
   constructor(options: WorldOptions) {
-    this.#options = options;
     const { plan, shared, region, index, regions, random } = options;
+    const { nodeCount, spareCount, syncMs, turnMsMax, legacyRuleShare } = plan;
+    const names = Array.from({ length: nodeCount + spareCount }, (_, at) => nodeName(index, at + 1));
+    super({
+      ...options,
+      founders: names.slice(0, nodeCount),
+      spares: names.slice(nodeCount),
+      hardware: { syncMs, turnMsMax, cpuCosts: plan.load?.costs, mayFailReads: plan.faults.has('readError') },
+      network: { ...plan, legacyRuleUntilMs: legacyRuleShare && legacyRuleShare * plan.safetyMs },
+      settingsOf: (machine) => machineSettingsOf(plan, machine, regions),
+    });
     this.plan = plan;
-    this.region = region;
-    this.index = index;
     this.random = random;
     this.queue = shared.queue;
     this.trace = shared.trace;
@@ -134,55 +116,16 @@ export class World {
     this.ownWrites = plan.returns === undefined ? null : new OwnWrites();
     this.writers = plan.history === undefined ? null : new Writers(region);
     this.#clientNet = random.fork();
-    const members = Array.from({ length: plan.nodeCount }, (_, i) => nodeName(index, i + 1));
-    this.members = new Set(members);
-    for (let number = 1; number <= plan.nodeCount + plan.spareCount; number++) {
-      const name = nodeName(index, number);
-      const bootstrap = number <= plan.nodeCount ? members : null;
-      this.machines.set(
-        name,
-        new Machine({
-          name,
-          number: firstReplicaOf(index) + number,
-          region,
-          regions,
-          bootstrap,
-          plan,
-          queue: this.queue,
-          random: random.fork(),
-          events: this.#events(),
-        }),
-      );
-    }
-    this.network = new Network({
-      queue: this.queue,
-      random: random.fork(),
-      plan,
-      trace: this.trace,
-      sometimes: this.sometimes,
-      machines: this.machines,
-    });
   }
 
-  machine(name: NodeId): Machine {
-    return assertPresent(this.machines.get(name), 'no such node', { name });
-  }
-
-  start(machine: Machine): void {
+  override start(machine: Machine): void {
     this.trace.line(`start ${machine.label}`);
     if (machine.isSoleSurvivor) this.observer.standsAlone();
     this.observer.starts(machine);
-    machine.start();
-    this.clientPort?.started(machine);
-    this.network.started(machine.name);
-    this.#options.onStarted(machine);
+    super.start(machine);
   }
 
-  /**
-   * Crashes a machine. With `reset`, only the process dies, and its kernel closes its connections. Otherwise the power
-   * fails.
-   */
-  crash(machine: Machine, reset: boolean): void {
+  override crash(machine: Machine, reset: boolean): void {
     if (!machine.isUp) return;
     this.trace.line(`crash ${machine.label}${reset ? '' : ' (power)'}`);
     // The node may have sent applied writes to other regions before they were in any batch, so collect them now.
@@ -190,9 +133,7 @@ export class World {
     // Clients may have read the unsaved state too. If the region is restored before the node restarts, that state is
     // never applied again.
     if (this.plan.returns !== undefined) this.observer.written(machine, machine.takeUnsaved());
-    machine.crash();
-    this.clientPort?.crashed(machine, reset);
-    this.network.crashed(machine.name, reset);
+    super.crash(machine, reset);
     for (const [handle, open] of this.#open) {
       if (open.machine !== machine) continue;
       this.#open.delete(handle);
@@ -229,7 +170,7 @@ export class World {
     this.observer.putBack(disks);
   }
 
-  /** Sends a request. The caller later receives the response, a notice that the connection was lost, or nothing. */
+  /** Sends a request with the node's own privileges. The caller later receives the response, a notice that the connection was lost, or nothing. */
   request(name: NodeId, request: ClientRequest, caller: Caller): RequestHandle {
     const handle = this.#nextHandle++;
     const machine = this.machine(name);
@@ -239,11 +180,16 @@ export class World {
         this.queue.after(this.#clientDelayMs(), () => caller.onLost());
         return;
       }
-      this.#open.set(handle, { machine, life, caller, over: false });
+      const open: OpenRequest = { machine, life, caller, nodeHandle: undefined, over: false };
+      this.#open.set(handle, open);
       this.trace.line(`${machine.name} < #${handle} ${describeRequest(request)}`);
-      machine.input(life, () => {
+      machine.receive(life, () => {
         const keepsAuthor = (): boolean => machine.replica?.partitionsForTests[0]?.regionState.wantsHistory === true;
-        machine.replica?.request(handle, this.writers?.sign(request, keepsAuthor()) ?? request, machine.now);
+        const onAnswer = (_: number, answer: Answer): void => {
+          if (machine.life === life && machine.survivesStep()) this.#answered(machine, handle, answer);
+        };
+        const signed = this.writers?.sign(request, keepsAuthor()) ?? request;
+        open.nodeHandle = machine.node?.requests.open({ onAnswer }, signed, null);
       });
     });
     return handle;
@@ -258,7 +204,7 @@ export class World {
   /** Tells the node that the client of a watch is ready for the next page. */
   ready(handle: RequestHandle): void {
     const open = this.#open.get(handle);
-    open?.machine.input(open.life, () => open.machine.replica?.watchReady(handle, open.machine.now));
+    if (open !== undefined) tellNode(open, 'watchReady');
   }
 
   cancel(handle: RequestHandle): void {
@@ -266,10 +212,10 @@ export class World {
     if (open === undefined) return;
     this.#open.delete(handle);
     open.over = true;
-    open.machine.input(open.life, () => open.machine.replica?.cancel(handle));
+    tellNode(open, 'cancel');
   }
 
-  #answered(machine: Machine, { handle, answer }: Effects['answers'][number]): void {
+  #answered(machine: Machine, handle: RequestHandle, answer: Answer): void {
     const open = this.#open.get(handle);
     this.trace.line(`${machine.name} > #${handle} ${describeAnswer(answer)}`);
     if (open === undefined || open.over) return;
@@ -293,16 +239,13 @@ export class World {
     return 0.05 + draw(this.#clientNet, { min: 0, max: 1.5 });
   }
 
-  #events(): MachineEvents {
+  protected override machineEvents(): MachineEvents {
+    const events = super.machineEvents();
     return {
       onMessages: (machine, to, messages) => {
         for (const message of messages) this.observer.sent(machine, message);
-        this.network.send(machine, to, messages);
+        events.onMessages(machine, to, messages);
       },
-      onAnswer: (machine, answer) => {
-        if (this.clientPort?.answered(machine, answer) !== true) this.#answered(machine, answer);
-      },
-      onLearned: (machine, effects) => this.clientPort?.learned(machine, effects),
       onBatch: (machine, writes) => {
         this.observer.written(machine, writes);
         this.ownWrites?.collect(machine);
@@ -313,10 +256,21 @@ export class World {
       onDiskFailure: (machine, failure) => this.onDiskFailure(machine, failure),
       onLink: (machine, effects) => {
         this.onLinkEffects(machine);
-        this.#options.onLink(machine, effects);
+        events.onLink(machine, effects);
       },
     };
   }
+}
+
+/** Returns the name of node `number` in the region with the 0-based `index`. */
+export function nodeName(index: number, number: number): NodeId {
+  return nodeId(index === 0 ? `n${number}` : `r${index + 1}-n${number}`);
+}
+
+function tellNode(open: OpenRequest, action: 'watchReady' | 'cancel'): void {
+  open.machine.receive(open.life, () => {
+    if (open.nodeHandle !== undefined) open.machine.node?.requests[action](open.nodeHandle);
+  });
 }
 
 function describeRequest({ operation, id, timeoutMs, after }: ClientRequest): string {

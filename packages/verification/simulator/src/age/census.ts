@@ -1,19 +1,17 @@
 import { SeededRandom } from '@skerry/base';
 import { MemoryStorage } from '@skerry/replica';
-import { EventQueue } from '../event-queue.ts';
-import { Machine } from '../machine.ts';
+import { EventQueue, Machine, NodeProcess, UserProcess } from '@skerry/testing/internal';
 import type { System } from '../system.ts';
-import { UserProcess } from '../users/user-process.ts';
 import { replicasIn } from './replicas.ts';
 import { addSize, tableSizes, type Sizes } from './table-sizes.ts';
 
 export const headerBytes = 'the largest state header in bytes';
 
-const simulatedTypes = [Machine, EventQueue, UserProcess, MemoryStorage, SeededRandom];
+const simulatedTypes = [Machine, NodeProcess, EventQueue, UserProcess, MemoryStorage, SeededRandom];
 
 /** Measures the stored records and in-memory tables of all nodes, and the tables of `residents`, such as clients. */
 export function takeCensus(system: System, residents: readonly object[]): Sizes {
-  const nodes = system.machines.flatMap(({ replica }) => replica ?? []);
+  const nodes = system.machines.flatMap(({ node }) => node ?? []);
   const sizes = tableSizes([...nodes, ...residents], isExcluded);
   for (const { storage } of system.machines)
     for (const { key } of storage.scan({ from: '', to: '~' })) addSize(sizes, `stored records ${kindOf(key)}`, 1);

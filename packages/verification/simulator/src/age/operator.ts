@@ -1,9 +1,9 @@
 import { randomChance, randomPick, type SeededRandom } from '@skerry/base';
+import type { Machine } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
 import { Faults } from '../faults/node-faults.ts';
 import { LinkFaults } from '../faults/link-faults.ts';
 import { unsettled } from '../liveness.ts';
-import type { Machine } from '../machine.ts';
 import type { IdleStep } from '../plan-age.ts';
 import { askForSplits } from '../splits.ts';
 import type { System } from '../system.ts';

@@ -1,6 +1,6 @@
 import { hashText } from '@skerry/base';
 import type { Replica } from '@skerry/replica';
-import type { Machine } from '../machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 import type { World } from '../world.ts';
 
 export type Partition = Replica['partitionsForTests'][number];

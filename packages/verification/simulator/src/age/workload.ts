@@ -50,10 +50,10 @@ export class Workload {
     return [...this.#violations, ...this.users.violations, ...this.#fleet.violations];
   }
 
-  /** The long-lived objects of the product on the clients' side, and the nodes' connections to them. */
+  /** The long-lived objects of the product on the clients' side. */
   get objects(): object[] {
-    const { connected, listeners } = this.users;
-    return [...connected.map(({ db }) => db), ...this.residents.flatMap(({ objects }) => objects), ...listeners.fronts];
+    const { connected } = this.users;
+    return [...connected.map(({ db }) => db), ...this.residents.flatMap(({ objects }) => objects)];
   }
 
   /** Describes the calls that have not returned, or returns null. */

@@ -1,9 +1,9 @@
 import { randomChance, randomInt, randomPick } from '@skerry/base';
+import { startWallMs } from '@skerry/testing/internal';
 import { atLeast } from '../framework/needs.ts';
 import type { Drawing, Option, Run, Workload } from '../framework/option.ts';
 import type { Plan } from '../plan.ts';
 import type { RunViolation } from '../violation.ts';
-import { startWallMs } from '../wall-clock.ts';
 import type { Load } from './caller.ts';
 import { Client } from './client.ts';
 import { findTwins } from './twins.ts';

@@ -63,7 +63,6 @@ export class Watcher {
     if (isLost || (!this.#isFinishing && randomChance(random, 0.3))) this.#cursor = '';
     this.#restores = world.untoldRestores;
     const machine = world.machine(randomPick(random, [...world.members]));
-    const { life } = machine;
     const again = (): void => {
       if (connection !== this.#connection) return;
       this.#connection++;
@@ -71,7 +70,7 @@ export class Watcher {
         if (connection + 1 === this.#connection) this.#connect();
       });
     };
-    const ready = (): void => machine.input(life, () => machine.replica?.watchReady(handle, machine.now));
+    const ready = (): void => world.ready(handle);
     const operation = { kind: 'watch', key: this.key ?? '', prefix: this.key === null, cursor: this.#cursor } as const;
     const handle = world.request(
       machine.name,

@@ -7,12 +7,12 @@ import {
   type SeededRandom,
   type NodeId,
 } from '@skerry/base';
+import type { Range } from '@skerry/testing/internal';
 import type { Plan } from '../plan.ts';
 import { Probes } from '../faults/probes.ts';
 import { atLeast } from '../framework/needs.ts';
 import type { Drawing, Option, Run } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
-import type { Range } from '../range.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 

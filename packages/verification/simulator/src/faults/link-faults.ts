@@ -1,6 +1,6 @@
 import { randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
+import type { Links } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
-import type { Links } from '../links.ts';
 import type { LinkFaultKind } from '../plan-regions.ts';
 import { scheduleFaults } from './schedule.ts';
 import type { System } from '../system.ts';

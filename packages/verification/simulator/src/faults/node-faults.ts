@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { Machine } from '../machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 import { MemberFaults } from './member-faults.ts';
 import { scheduleFaults } from './schedule.ts';
 import type { FaultKind } from '../plan.ts';

@@ -1,6 +1,6 @@
 import { clientId, hashText, randomHex, utf8Encode, type NodeId, type SeededRandom } from '@skerry/base';
 import type { Operation } from '@skerry/replica';
-import { startWallMs } from '../wall-clock.ts';
+import { startWallMs } from '@skerry/testing/internal';
 import type { World } from '../world.ts';
 
 /** No key ever has this value, so a write that expects it goes through the log and changes nothing. */

@@ -1,9 +1,8 @@
 import type { SeededRandom } from '@skerry/base';
 import { SkerryError, type Client, type ConnectOptions } from '@skerry/client';
 import { DeliveryError } from '@skerry/delivery';
+import { ClientListeners, type UserProcess } from '@skerry/testing/internal';
 import type { System } from '../system.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
-import type { UserProcess } from '../users/user-process.ts';
 import type { RunViolation } from '../violation.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
@@ -29,7 +28,7 @@ export class Fleet {
   isStopped = false;
   readonly #doors: ClientListeners;
 
-  constructor(system: System, listeners: ClientListeners = new ClientListeners(system)) {
+  constructor(system: System, listeners: ClientListeners = system.listeners) {
     this.system = system;
     this.#doors = listeners;
   }

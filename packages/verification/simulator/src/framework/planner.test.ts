@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { EventQueue } from '../event-queue.ts';
+import { EventQueue } from '@skerry/testing/internal';
 import { scheduleFaults } from '../faults/schedule.ts';
 import { drawPlan, options } from '../options.ts';
 import { faultKinds } from '../plan.ts';

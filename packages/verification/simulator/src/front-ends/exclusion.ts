@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { refusalOfGuardedWrite } from '@skerry/replica';
-import type { Machine } from '../machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';

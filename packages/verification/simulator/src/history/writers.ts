@@ -1,6 +1,6 @@
 import { utf8Decode, type RegionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/replica';
-import type { Machine } from '../machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 
 /** The writes that one region's nodes received, which the history must attribute to them. */
 export class Writers {

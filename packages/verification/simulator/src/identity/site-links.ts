@@ -1,8 +1,6 @@
 import { randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
 import { anyAddress, isAdmitted, type LinkEffects, type LinkVerdict, type RegionDirectoryEntry } from '@skerry/replica';
-import { LinkLogs } from '../link-logs.ts';
-import type { Machine } from '../machine.ts';
-import { draw } from '../range.ts';
+import { LinkLogs, draw, type Machine } from '@skerry/testing/internal';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
@@ -54,7 +52,7 @@ export class SiteLinks {
   constructor(system: System, random: SeededRandom) {
     this.#system = system;
     this.#random = random;
-    this.#logs = new LinkLogs({ shared: system.shared, plan: system.plan, random, isCut: () => false });
+    this.#logs = new LinkLogs({ shared: system.shared, shape: system.plan.link, random, isCut: () => false });
     system.carrier = this;
     this.#look();
   }

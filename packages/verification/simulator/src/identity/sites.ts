@@ -1,9 +1,9 @@
 import { clientId, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
 import type { Answer, ClientRequest, ControlOperation, RefusedRegion, Replica } from '@skerry/replica';
+import { startWallMs } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
 import { difference } from '../liveness.ts';
 import type { System } from '../system.ts';
-import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';
 import { SiteLinks, type Place } from './site-links.ts';
 

@@ -54,13 +54,12 @@ export class InstancesRun {
 
   async run(): Promise<void> {
     const { system, ledger, fleet } = this.#stage;
-    if (system.links !== null)
-      system.links.onFrame = (to, frame) => {
-        const { kind } = decodeLinkFrame(frame);
-        if (kind !== 'keys' && kind !== 'values') return;
-        ledger.noteAntiEntropy(to);
-        system.sometimes.saw('state exchanged');
-      };
+    system.links?.observers.push((frame, { to }) => {
+      const { kind } = decodeLinkFrame(frame);
+      if (kind !== 'keys' && kind !== 'values') return;
+      ledger.noteAntiEntropy(to);
+      system.sometimes.saw('state exchanged');
+    });
     for (const world of system.worlds) for (const machine of world.machines.values()) world.start(machine);
     void this.#play()
       .catch((error: Error) => fleet.violate('crash', error.stack ?? error.message))

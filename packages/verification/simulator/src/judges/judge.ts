@@ -17,11 +17,11 @@ import {
 } from '@skerry/checkers';
 import { parseRecordKey } from '@skerry/delivery-records';
 import type { Answer, ConflictEntry, ListEntry } from '@skerry/replica';
+import type { Machine } from '@skerry/testing/internal';
 import { isClientKey, textOf } from '../clients/caller.ts';
 import type { Arrival, Entry, Journal } from '../clients/journal.ts';
 import { judgeCommitted, judgeDiscarded, judgeLosers, judgeRefused } from './judge-conflicts.ts';
 import { checkMerges, isTyped, type Conflict, type Held } from './judge-merges.ts';
-import type { Machine } from '../machine.ts';
 import type { Committed } from '../observer.ts';
 import { storedCopies, storedLedger } from '../placement.ts';
 import { judgeByModel } from '../returns/judge-by-rule.ts';

@@ -1,5 +1,4 @@
-import type { Connection, ConnectionWatcher } from '../users/client-listeners.ts';
-import type { UserProcess } from '../users/user-process.ts';
+import type { Connection, ConnectionWatcher, UserProcess } from '@skerry/testing/internal';
 import type { World } from '../world.ts';
 
 /** A connection is alive if bytes have arrived this recently. Every default timeout for silence is longer. */

@@ -1,8 +1,8 @@
 import { assertPresent, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
+import type { Machine } from '@skerry/testing/internal';
 import { membersOf } from '../age/replicas.ts';
 import { sleep, until } from '../framework/time.ts';
-import type { Machine } from '../machine.ts';
 import type { Disturbance } from '../plan-load.ts';
 import { Probes } from '../faults/probes.ts';
 import type { System } from '../system.ts';

@@ -1,8 +1,8 @@
 import { clientId, hashText, randomChance, randomHex, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { noKey } from '@skerry/protocol';
 import type { Operation } from '@skerry/replica';
+import { startWallMs } from '@skerry/testing/internal';
 import { partitionCountIn } from '../splits.ts';
-import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';
 import { leaderOf } from './leader.ts';
 

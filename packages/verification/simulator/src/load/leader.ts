@@ -1,4 +1,4 @@
-import type { Machine } from '../machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 import type { World } from '../world.ts';
 
 /** Returns the running node that leads the partition in the highest term, or null if there is none. */

@@ -1,10 +1,10 @@
 import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { TargetResult } from '@skerry/delivery';
 import { reportLeaseMs } from '@skerry/delivery-records';
+import type { Links } from '@skerry/testing/internal';
 import { Fleet } from '../fleet/fleet.ts';
 import { openRollout, stateOf } from '../fleet/region-state.ts';
 import { below, valuesText, type Values } from '../fleet/values.ts';
-import type { Links } from '../links.ts';
 import type { FleetDisturbance, RepositoriesPlan } from '../plan-regions.ts';
 import { startUnderFaults } from '../start-under-faults.ts';
 import type { System } from '../system.ts';

@@ -12,10 +12,10 @@ import {
   type RolloutOutcome,
   type Stage,
 } from '@skerry/delivery';
+import { startWallMs } from '@skerry/testing/internal';
 import { tapped, validateNothing, type Fleet } from '../fleet/fleet.ts';
 import { commit, filesOf, storedValues, valuesText, type Values } from '../fleet/values.ts';
 import type { RestartChange } from '../plan-restarts.ts';
-import { startWallMs } from '../wall-clock.ts';
 import type { Quality } from './application.ts';
 import type { RestartChecker } from './checker.ts';
 import { prefix } from './server.ts';

@@ -1,8 +1,8 @@
 import { randomChance, randomInt, type ReplicaId, type SeededRandom } from '@skerry/base';
 import { storedConflicts, storedPartitions, type StorageReader, type StorageRecord } from '@skerry/replica';
+import type { Machine } from '@skerry/testing/internal';
 import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
-import type { Machine } from '../machine.ts';
 import { MemberFaults } from '../faults/member-faults.ts';
 import { headerFacts, type HeaderFacts } from '../state-header.ts';
 import type { System } from '../system.ts';

@@ -1,8 +1,8 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { ControlOperation } from '@skerry/replica';
+import type { Links } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
 import type { Counts } from '../clients/caller.ts';
-import type { Links } from '../links.ts';
 import type { ReturnsPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';

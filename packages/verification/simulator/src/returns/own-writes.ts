@@ -1,7 +1,7 @@
 import { replicaId, type ReplicaId } from '@skerry/base';
 import { dotToText, stampToText, type Operation } from '@skerry/crdt';
 import { decodeRegionEntry } from '@skerry/replica';
-import type { Machine } from '../machine.ts';
+import type { Machine } from '@skerry/testing/internal';
 
 type State = NonNullable<Machine['replica']>['partitionsForTests'][number]['state'];
 

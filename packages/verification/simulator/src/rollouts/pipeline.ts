@@ -16,11 +16,11 @@ import {
   type Stage,
 } from '@skerry/delivery';
 import { deliveryPrefix, parseRecordKey } from '@skerry/delivery-records';
+import { startWallMs } from '@skerry/testing/internal';
 import { tapped, validateNothing } from '../fleet/fleet.ts';
 import { withChanges } from '../fleet/layers.ts';
 import { filesOf, storedValues, textOf, valuesText, type Values } from '../fleet/values.ts';
 import type { RolloutsPlan } from '../plan-regions.ts';
-import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';
 import { countChanges, drawChanges, drawFuseMs } from './candidates.ts';
 import { Command } from './command.ts';

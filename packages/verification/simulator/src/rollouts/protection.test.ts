@@ -3,10 +3,10 @@ import { followPrefix } from '@skerry/config';
 import { promoteRollout, readChanges, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
 import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
 import { expect, it } from 'vitest';
+import { startWallMs } from '@skerry/testing/internal';
 import { tapped } from '../fleet/fleet.ts';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
-import { startWallMs } from '../wall-clock.ts';
 
 /* What an apply and its controller do about rules (I31). The server enforces them, and the simulator leaves it out. */
 

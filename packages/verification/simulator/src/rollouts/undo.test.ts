@@ -2,9 +2,9 @@ import { utf8Encode } from '@skerry/base';
 import { followPrefix } from '@skerry/config';
 import { apply, plan, promoteRollout, startRollout, undoRollout, type Plan } from '@skerry/delivery';
 import { expect, it } from 'vitest';
+import { startWallMs } from '@skerry/testing/internal';
 import { tapped, validateNothing } from '../fleet/fleet.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
-import { startWallMs } from '../wall-clock.ts';
 
 const prefix = 'app/';
 const settings = {

@@ -1,6 +1,5 @@
 import { randomInt, type RegionId, type SeededRandom } from '@skerry/base';
-import { Line } from '../line.ts';
-import type { Break, Links } from '../links.ts';
+import { Line, type Break, type Links } from '@skerry/testing/internal';
 import type { SlowLinksPlan } from '../plan-slow-links.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';

@@ -1,9 +1,9 @@
 import { assertPresent, randomInt, randomPick, type NodeId, type SeededRandom } from '@skerry/base';
+import type { Links } from '@skerry/testing/internal';
 import { membersOf } from '../age/replicas.ts';
 import { ask } from '../clients/retrying-read.ts';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep } from '../framework/time.ts';
-import type { Links } from '../links.ts';
 import { unsettled } from '../liveness.ts';
 import type { BreakEvent, SlowLinksPlan } from '../plan-slow-links.ts';
 import type { System } from '../system.ts';

@@ -9,8 +9,8 @@ import {
   type Target,
   type TargetResult,
 } from '@skerry/delivery';
+import { startWallMs } from '@skerry/testing/internal';
 import { tapped, validateNothing } from '../fleet/fleet.ts';
-import { startWallMs } from '../wall-clock.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
 
 export const prefix = 'app/';

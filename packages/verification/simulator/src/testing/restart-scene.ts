@@ -9,8 +9,8 @@ import {
   type RolloutKeys,
 } from '@skerry/delivery-records';
 import { expect } from 'vitest';
+import { startWallMs } from '@skerry/testing/internal';
 import { tapped, validateNothing } from '../fleet/fleet.ts';
-import { startWallMs } from '../wall-clock.ts';
 import { prefix, RestartingFleet, type Server, type ServerOptions } from './restarting-fleet.ts';
 
 export const keys: RolloutKeys = rolloutKeys(prefix);

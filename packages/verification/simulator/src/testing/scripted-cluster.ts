@@ -1,10 +1,10 @@
 import { assertPresent, SeededRandom } from '@skerry/base';
 import type { Client, ConnectOptions } from '@skerry/client';
+import { ClientListeners } from '@skerry/testing/internal';
 import { basePlan } from '../framework/base-plan.ts';
 import { asNewCluster } from '../framework/needs.ts';
 import type { Plan } from '../plan.ts';
 import { System } from '../system.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
 
@@ -45,7 +45,7 @@ export class ScriptedCluster {
       link: { delayMs, hasLog: false, faults: new Set(), faultEveryMs: 1_000, frameFaultChance: 0 },
     };
     this.system = new System(plan, this.#random.fork(), { sink: null, position: () => 0 });
-    this.#doors = new ClientListeners(this.system);
+    this.#doors = this.system.listeners;
     for (const world of this.system.worlds) for (const machine of world.machines.values()) world.start(machine);
   }
 

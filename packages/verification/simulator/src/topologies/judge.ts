@@ -1,8 +1,8 @@
 import { assertPresent } from '@skerry/base';
 import { isTombstone } from '@skerry/crdt';
 import type { RegionStatus } from '@skerry/replica';
+import type { Links } from '@skerry/testing/internal';
 import { membersOf, replicasIn, type Partition } from '../age/replicas.ts';
-import type { Links } from '../links.ts';
 import { difference, unsettledIn } from '../liveness.ts';
 import { holdersIn } from '../placement.ts';
 import { partitionCountIn } from '../splits.ts';

@@ -1,8 +1,8 @@
 import { assertPresent, randomInt, randomPick, randomShuffle, type RegionId, type SeededRandom } from '@skerry/base';
+import type { Links } from '@skerry/testing/internal';
 import { membersOf } from '../age/replicas.ts';
 import type { FaultControl, Run, Workload } from '../framework/option.ts';
 import { sleep } from '../framework/time.ts';
-import type { Links } from '../links.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected, lookEveryMs, type Caller } from '../voters/callers.ts';

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '@skerry/base';
+import type { Machine } from '@skerry/testing/internal';
 import type { Partition } from '../age/replicas.ts';
-import type { Machine } from '../machine.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 

@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
-import type { Links } from '../links.ts';
+import type { Links } from '@skerry/testing/internal';
 import type { TopologiesPlan, TopologyShape } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';

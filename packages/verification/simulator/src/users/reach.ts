@@ -1,5 +1,5 @@
+import type { Roads } from '@skerry/testing/internal';
 import type { System } from '../system.ts';
-import type { Roads } from './client-listeners.ts';
 
 const lookEveryMs = 25;
 /** A client must not fail over from a region that was unreachable for less than this time. */

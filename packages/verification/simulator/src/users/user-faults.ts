@@ -1,9 +1,8 @@
 import { randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import type { Roads, UserProcess } from '@skerry/testing/internal';
 import { scheduleFaults } from '../faults/schedule.ts';
 import type { UserFaultKind, UsersPlan } from '../plan-users.ts';
 import type { System } from '../system.ts';
-import type { Roads } from './client-listeners.ts';
-import type { UserProcess } from './user-process.ts';
 
 interface Place {
   readonly process: UserProcess;

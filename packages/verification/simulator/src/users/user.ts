@@ -1,9 +1,9 @@
 import type { SeededRandom } from '@skerry/base';
 import { SkerryError, type Client, type Response } from '@skerry/client';
 import type { KeyValueInput } from '@skerry/checkers';
+import type { UserProcess } from '@skerry/testing/internal';
 import type { Counts } from '../clients/caller.ts';
 import type { Entry, Journal } from '../clients/journal.ts';
-import type { UserProcess } from './user-process.ts';
 
 /** The state that all users of a run share. */
 export interface UserLoad {

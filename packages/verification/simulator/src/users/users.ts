@@ -1,5 +1,6 @@
 import { assert, assertPresent, randomChance, randomInt, type SeededRandom } from '@skerry/base';
 import { connectWith } from '@skerry/client';
+import { ClientListeners, Road, UserProcess, type Roads } from '@skerry/testing/internal';
 import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
 import { streamOf } from '../framework/streams.ts';
@@ -7,13 +8,10 @@ import { until } from '../framework/time.ts';
 import type { UsersPlan } from '../plan-users.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
-import { ClientListeners, type Roads } from './client-listeners.ts';
 import { Evidence } from './evidence.ts';
 import { Reach } from './reach.ts';
-import { Road } from './road.ts';
 import { carryOut } from './tasks.ts';
 import { UserFaults } from './user-faults.ts';
-import { UserProcess } from './user-process.ts';
 import { User } from './user.ts';
 
 const shortcutEveryMs = 1_000;
@@ -42,7 +40,7 @@ export class Users {
     this.#journal = journal;
     this.#counts = counts;
     this.#random = streamOf(system.plan.seed, 'users');
-    this.listeners = new ClientListeners(system);
+    this.listeners = system.listeners;
     this.#reach = new Reach(system);
     this.#evidence = new Evidence(this.#reach, () => system.queue.simulatedMs);
     this.#faults = new UserFaults(system, plan, this.#random.fork());

@@ -1,10 +1,8 @@
 import type { SeededRandom } from '@skerry/base';
 import { connectWith, SkerryError, type Client } from '@skerry/client';
+import { ClientListeners, Road, UserProcess } from '@skerry/testing/internal';
 import { until } from '../framework/time.ts';
 import type { System } from '../system.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
-import { Road } from '../users/road.ts';
-import { UserProcess } from '../users/user-process.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 
@@ -29,7 +27,7 @@ export class Callers {
 
   constructor(system: System) {
     this.#system = system;
-    this.doors = new ClientListeners(system);
+    this.doors = system.listeners;
   }
 
   async connect(world: World, random: SeededRandom): Promise<Caller> {

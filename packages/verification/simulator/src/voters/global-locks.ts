@@ -1,8 +1,8 @@
 import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
 import { SkerryError, type Client } from '@skerry/client';
 import { election, type Election, type Hold } from '@skerry/recipes';
+import type { ClientListeners } from '@skerry/testing/internal';
 import type { System } from '../system.ts';
-import type { ClientListeners } from '../users/client-listeners.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { ignoreRejected, type Callers } from './callers.ts';

@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
 import type { ControlOperation } from '@skerry/replica';
+import type { Links } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
-import type { Links } from '../links.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { RegionChanges } from '../plan-regions.ts';
 import type { System } from '../system.ts';

@@ -1,11 +1,14 @@
 import { assertPresent, type RegionId, type SeededRandom } from '@skerry/base';
 import { connectWith, type Client, type ConnectOptions, type Host, type Runtime } from '@skerry/client';
-import type { Machine } from '../machine.ts';
-import type { Range } from '../range.ts';
+import {
+  Road,
+  UserProcess,
+  type Machine,
+  type Range,
+  type ClientListeners,
+  type Roads,
+} from '@skerry/testing/internal';
 import type { System } from '../system.ts';
-import type { ClientListeners, Roads } from '../users/client-listeners.ts';
-import { Road } from '../users/road.ts';
-import { UserProcess } from '../users/user-process.ts';
 import type { World } from '../world.ts';
 
 interface RoamingOptions {

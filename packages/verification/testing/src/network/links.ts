@@ -2,11 +2,10 @@ import { assertPresent, randomChance, randomPick, type RegionId, type SeededRand
 import { decodeLinkFrame, type LinkEffects } from '@skerry/replica';
 import type { Line } from './line.ts';
 import { LinkLogs } from './link-logs.ts';
-import type { Machine } from './machine.ts';
-import type { Plan } from './plan.ts';
-import { draw } from './range.ts';
-import type { Shared } from './shared.ts';
-import type { World } from './world.ts';
+import type { Machine } from '../machines/machine.ts';
+import { draw, type Range } from '../time/range.ts';
+import type { Environment } from '../environment.ts';
+import type { Region } from './region.ts';
 
 /** Both ends are notified of a `noticed` break. A `silent` break drops frames while the link appears to work. */
 export type Break = 'noticed' | 'silent';
@@ -28,15 +27,23 @@ interface Direction {
   readonly lastArrivalMs: Map<string, number>;
   /** The time at which the link will have transmitted everything sent so far. */
   freeAtMs: number;
-  /** If set, it replaces the plan's delay and bandwidth. */
+  /** If set, it replaces the shape's delay and bandwidth. */
   line: Line | null;
 }
 
+export interface LinkShape {
+  readonly delayMs: Range;
+  /** The bandwidth of each direction. If absent, it is unlimited. */
+  readonly bytesPerMs?: number;
+  /** The chance that one frame is lost, repeated or late while that fault is on. */
+  readonly frameFaultChance: number;
+}
+
 export interface LinksOptions {
-  readonly shared: Shared;
-  readonly plan: Plan;
+  readonly shared: Environment;
+  readonly shape: LinkShape;
   readonly random: SeededRandom;
-  readonly worlds: readonly World[];
+  readonly regions: readonly Region[];
 }
 
 const keptMax = 60;
@@ -51,8 +58,9 @@ const unsentBytesMax = 16 * 1_024 * 1_024;
 export class Links {
   readonly faults = { loss: false, duplicates: false, reordering: false };
   readonly logs: LinkLogs;
-  /** Called with each frame that leaves for the region `to`. */
-  onFrame: (to: RegionId, frame: Uint8Array) => void = () => {};
+  /** Called with each frame that leaves a region. */
+  readonly observers: ((frame: Uint8Array, direction: { readonly from: RegionId; readonly to: RegionId }) => void)[] =
+    [];
   /** The regions that get no frames with log entries or digests, and so cannot catch up through frames. */
   readonly starved: Set<RegionId> = new Set();
   readonly #options: LinksOptions;
@@ -64,8 +72,8 @@ export class Links {
 
   constructor(options: LinksOptions) {
     this.#options = options;
-    for (const { region: from } of options.worlds) {
-      for (const { region: to } of options.worlds) {
+    for (const { region: from } of options.regions) {
+      for (const { region: to } of options.regions) {
         if (from !== to)
           this.#directions.set(`${from}|${to}`, {
             from,
@@ -108,7 +116,7 @@ export class Links {
 
   /** Connects a newly started process to all regions that it can reach. */
   started(region: RegionId, machine: Machine): void {
-    for (const { region: other } of this.#options.worlds) {
+    for (const { region: other } of this.#options.regions) {
       if (other !== region) this.#targets.delete(`${machine.name}|${other}`);
       if (other !== region) this.#tell(machine, { region: other, up: true });
     }
@@ -196,19 +204,18 @@ export class Links {
   }
 
   #send(direction: Direction, machine: Machine, frame: Uint8Array): void {
-    const { random, plan } = this.#options;
+    const { random, shape } = this.#options;
     if (isBlocked(direction) || (this.starved.has(direction.to) && hasData(frame))) return;
     // Copy the frame, as the production link does, because it may be a view of a buffer that the node reuses.
     const own = frame.slice();
-    this.onFrame(direction.to, own);
+    for (const observe of this.observers) observe(own, direction);
     if (direction.first.length < keptMax) direction.first.push(own);
     else {
       direction.last.push(own);
       if (direction.last.length > 2 * keptMax) direction.last.splice(0, keptMax);
     }
-    const happens = (on: boolean): boolean => on && randomChance(random, plan.link.frameFaultChance);
-    const { sometimes, inParts } = this.#options.shared;
-    if ((plan.accounts ?? 0) > 0 && decodeLinkFrame(own).kind === 'valuesAsk') inParts.add(direction.from);
+    const happens = (on: boolean): boolean => on && randomChance(random, shape.frameFaultChance);
+    const { sometimes } = this.#options.shared;
     if (happens(this.faults.loss)) return sometimes.saw('frame of a link lost');
     this.#carry(direction, machine, own);
     if (!happens(this.faults.duplicates)) return;
@@ -219,7 +226,7 @@ export class Links {
   #carry(direction: Direction, machine: Machine, frame: Uint8Array): void {
     const {
       random,
-      plan,
+      shape,
       shared: { queue, sometimes },
     } = this.#options;
     const { line } = direction;
@@ -227,16 +234,16 @@ export class Links {
       if (line.queuedBytes > unsentBytesMax) return sometimes.saw('link full');
       return line.send(frame.length, () => this.#deliver(direction, machine, frame));
     }
-    const { bytesPerMs = Number.POSITIVE_INFINITY } = plan.link;
+    const { bytesPerMs = Number.POSITIVE_INFINITY } = shape;
     direction.freeAtMs = Math.max(direction.freeAtMs, queue.nowMs);
     if ((direction.freeAtMs - queue.nowMs) * bytesPerMs > unsentBytesMax) return sometimes.saw('link full');
     direction.freeAtMs += frame.length / bytesPerMs;
-    let atMs = direction.freeAtMs + draw(random, plan.link.delayMs);
-    if (this.faults.reordering && randomChance(random, plan.link.frameFaultChance)) {
+    let atMs = direction.freeAtMs + draw(random, shape.delayMs);
+    if (this.faults.reordering && randomChance(random, shape.frameFaultChance)) {
       sometimes.saw('frame of a link late');
       atMs += random.uint32() % 800;
     } else {
-      atMs = Math.max(atMs, (direction.lastArrivalMs.get(machine.name) ?? 0) + 0.001);
+      atMs = Math.max(atMs, direction.lastArrivalMs.get(machine.name) ?? 0);
       direction.lastArrivalMs.set(machine.name, atMs);
     }
     queue.at(atMs, () => this.#deliver(direction, machine, frame));
@@ -252,7 +259,7 @@ export class Links {
     const receiver = this.#target(direction, sender);
     if (receiver === null) return;
     trace.bytes(() => `${direction.from} >> ${receiver.name} ${describe(frame)}`, frame);
-    receiver.input(receiver.life, () => receiver.replica?.receiveFrame(direction.from, frame, receiver.now));
+    receiver.receive(receiver.life, () => receiver.loop.linkEvents.receive(direction.from, frame));
   }
 
   /**
@@ -263,7 +270,7 @@ export class Links {
     const { random } = this.#options;
     const name = `${sender?.name ?? ''}|${to}`;
     const known = sender === null ? undefined : this.#targets.get(name);
-    const { machines, members } = this.#world(to);
+    const { machines, members } = this.#region(to);
     const takes = (machine: Machine): boolean => machine.isUp && !machine.isStranded && members.has(machine.name);
     if (known !== undefined && takes(known) && !randomChance(random, 0.01)) return known;
     const able = [...machines.values()].filter(takes);
@@ -283,30 +290,29 @@ export class Links {
       [from, to],
       [to, from],
     ] as const) {
-      for (const machine of this.#world(region).machines.values()) this.#tell(machine, { region: other, up });
+      for (const machine of this.#region(region).machines.values()) this.#tell(machine, { region: other, up });
     }
   }
 
   #tell(machine: Machine, { region, up }: { region: RegionId; up: boolean }): void {
     const {
       random,
-      plan,
+      shape,
       shared: { queue },
     } = this.#options;
     const { life } = machine;
     queue.after(
-      up ? 2 * draw(random, plan.link.delayMs) + (random.uint32() % 100) : 200 + (random.uint32() % 2_500),
+      up ? 2 * draw(random, shape.delayMs) + (random.uint32() % 100) : 200 + (random.uint32() % 2_500),
       () => {
         if (machine.life !== life || !machine.isUp) return;
-        const own = this.#options.worlds.find(({ machines }) => machines.has(machine.name)) as World;
-        const isOpen = this.#seemsOpen(own.region, region);
+        const isOpen = this.#seemsOpen(machine.region, region);
         const name = `${machine.label}|${region}`;
         if (isOpen !== up || this.#up.has(name) === up) return;
         if (up) this.#up.add(name);
         else this.#up.delete(name);
-        machine.input(life, () => {
-          if (up) machine.replica?.regionUp(region, machine.now);
-          else machine.replica?.regionDown(region, machine.now);
+        machine.receive(life, () => {
+          if (up) machine.loop.linkEvents.regionUp(region);
+          else machine.loop.linkEvents.regionDown(region);
         });
       },
     );
@@ -317,7 +323,7 @@ export class Links {
     const message = decodeLinkFrame(frame);
     if (message.kind !== 'entries') return;
     const last = message.first + message.entries.length - 1;
-    const isKnown = [...this.#world(to).machines.values()].some(({ replica }) =>
+    const isKnown = [...this.#region(to).machines.values()].some(({ replica }) =>
       replica
         ?.seen()
         .partitions.some(({ positions }) =>
@@ -327,9 +333,9 @@ export class Links {
     if (isKnown) this.#options.shared.sometimes.saw('replayed entries dropped');
   }
 
-  #world(region: RegionId): World {
+  #region(region: RegionId): Region {
     return assertPresent(
-      this.#options.worlds.find((world) => world.region === region),
+      this.#options.regions.find((one) => one.region === region),
       'a region',
       { region },
     );

@@ -1,6 +1,6 @@
 import { SeededRandom } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { EventQueue } from '../event-queue.ts';
+import { EventQueue } from '../time/event-queue.ts';
 import { Road } from './road.ts';
 
 /** Builds a link with a bandwidth of 1 Mbit/s and a delay of 40 ms. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { EventQueue } from './event-queue.ts';
+import { EventQueue } from '../time/event-queue.ts';
 import { Line } from './line.ts';
 
 /** Sends frames of 1,000 and 100 bytes over a line of 10 bytes per millisecond. */

@@ -1,6 +1,6 @@
 import { SeededRandom } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { EventQueue } from '../event-queue.ts';
+import { EventQueue } from '../time/event-queue.ts';
 import { UserProcess } from './user-process.ts';
 
 function processOf(): { queue: EventQueue; process: UserProcess; seen: string[]; note: (what: string) => () => void } {

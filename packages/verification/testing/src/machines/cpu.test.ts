@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { Cpu } from './cpu.ts';
-import { EventQueue } from './event-queue.ts';
+import { EventQueue } from '../time/event-queue.ts';
 
 const costs = { turnMs: 1, eventMs: 0, requestMs: 2, connectionMs: 9, syncMs: 5 };
 
 function setUp(): { cpu: Cpu; input: () => void; runUntil: (endMs: number) => number[] } {
   const queue = new EventQueue();
   const handledAtMs: number[] = [];
-  const cpu = new Cpu({ queue, costs, runTurn: (inputs) => inputs.forEach((run) => run()) });
+  const cpu = new Cpu({ queue, costs });
   const runUntil = (endMs: number): number[] => {
     while (queue.step(endMs));
     return handledAtMs;

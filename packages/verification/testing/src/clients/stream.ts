@@ -1,4 +1,4 @@
-import type { EventQueue } from '../event-queue.ts';
+import type { EventQueue } from '../time/event-queue.ts';
 import type { Road } from './road.ts';
 
 interface Passage {

@@ -1,4 +1,4 @@
-import type { EventQueue } from './event-queue.ts';
+import type { EventQueue } from '../time/event-queue.ts';
 
 export interface LineShape {
   /** The bandwidth; 125 is 1 Mbit/s. */

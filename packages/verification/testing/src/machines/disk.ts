@@ -1,9 +1,10 @@
 import { randomChance, randomInt, type SeededRandom } from '@skerry/base';
-import type { Effects, MemoryStorage, Now, Replica } from '@skerry/replica';
-import type { EventQueue } from './event-queue.ts';
-import { draw, type Range } from './range.ts';
+import type { TurnLoop } from '@skerry/node';
+import type { MemoryStorage, StorageWrite } from '@skerry/replica';
+import type { EventQueue } from '../time/event-queue.ts';
+import { draw, type Range } from '../time/range.ts';
 
-type Writes = NonNullable<Effects['batch']>['writes'];
+type Writes = readonly StorageWrite[];
 
 /**
  * The disk failures that stop a process. The production server exits immediately when a sync, write or read fails.
@@ -20,10 +21,10 @@ export type SyncFailure = 'torn' | 'writeError' | 'syncError';
 /** The parts of a machine that its disk uses. */
 interface Owner {
   readonly storage: MemoryStorage;
-  readonly replica: Replica | null;
+  readonly isUp: boolean;
   readonly life: number;
-  readonly now: Now;
-  readonly input: (life: number, run: () => void) => void;
+  readonly loop: TurnLoop;
+  readonly receive: (life: number, run: () => void) => void;
 }
 
 interface DiskOptions {
@@ -42,7 +43,7 @@ interface DiskOptions {
  */
 export class Disk {
   readonly #options: DiskOptions;
-  #queued: { readonly id: number; readonly writes: Writes }[] = [];
+  #queued: { readonly writes: Writes; readonly onSynced: () => void }[] = [];
   #syncing = false;
   hangs = false;
   isFull = false;
@@ -64,9 +65,9 @@ export class Disk {
     return this.#queued.length === 0;
   }
 
-  submit(id: number, writes: Writes): void {
+  submit(writes: Writes, onSynced: () => void): void {
     this.#options.machine.storage.enqueue(writes);
-    this.#queued.push({ id, writes });
+    this.#queued.push({ writes, onSynced });
     this.#sync();
   }
 
@@ -97,7 +98,7 @@ export class Disk {
     const { machine } = this.#options;
     if (full === this.isFull) return;
     this.isFull = full;
-    machine.input(machine.life, () => machine.replica?.setStorageFull(full, machine.now));
+    machine.receive(machine.life, () => machine.loop.setStorageFull(full));
     this.#sync();
   }
 
@@ -113,17 +114,20 @@ export class Disk {
   }
 
   #synced(life: number, count: number): void {
-    const { machine, queue, random } = this.#options;
-    if (life !== machine.life || machine.replica === null) return;
+    const { machine, queue, random, syncMs } = this.#options;
+    if (life !== machine.life || !machine.isUp) return;
     this.#syncing = false;
     if (this.hangs || this.isFull) return;
     const durable = this.#queued.splice(0, count);
     for (const { writes } of durable) this.#flush(writes);
     // Notify the process slightly later, so that it can crash after the sync but before it learns of it.
-    this.#lastNoticeMs = Math.max(this.#lastNoticeMs, queue.nowMs + (random.uint32() % 4 === 0 ? 0.3 : 0.02));
+    this.#lastNoticeMs = Math.max(
+      this.#lastNoticeMs,
+      queue.nowMs + Math.min(syncMs.max, random.uint32() % 4 === 0 ? 0.3 : 0.02),
+    );
     queue.at(this.#lastNoticeMs, () => {
-      machine.input(life, () => {
-        for (const { id } of durable) machine.replica?.onDurable(id, machine.now);
+      machine.receive(life, () => {
+        for (const { onSynced } of durable) onSynced();
       });
     });
     this.#sync();
@@ -131,7 +135,7 @@ export class Disk {
 
   #fail(life: number): void {
     const { machine, onFailure } = this.#options;
-    if (life !== machine.life || machine.replica === null) return;
+    if (life !== machine.life || !machine.isUp) return;
     this.#syncing = false;
     // The disk was healed during the sync.
     if (this.failsNext === null) return this.#sync();

@@ -1,15 +1,13 @@
 import { assertPresent } from '@skerry/base';
 import type { Socket, SocketListener } from '@skerry/client';
-import type { Effects } from '@skerry/replica';
-import type { Machine } from '../machine.ts';
-import { holds } from '../placement.ts';
-import type { System } from '../system.ts';
-import type { ClientPort } from '../world.ts';
-import { Front } from './front.ts';
+import { rejectWithGoodbye, type ClientGateway, type ConnectingClient } from '@skerry/node';
+import type { Machine } from '../machines/machine.ts';
 import type { Road } from './road.ts';
 import { ServedSocket } from './served-socket.ts';
 import { Stream } from './stream.ts';
 import type { UserProcess } from './user-process.ts';
+import type { Environment } from '../environment.ts';
+import { urlsOf } from '../machines/settings.ts';
 
 /** The two directions of the network path between a client and a region. */
 export interface Roads {
@@ -45,10 +43,10 @@ const pongBytes = 6;
 const synRetryMs = 1_000;
 
 /** The client ports of all simulated machines, which real clients dial by address. */
-export class ClientListeners implements ClientPort {
+export class ClientListeners {
   watcher: ConnectionWatcher | null = null;
-  readonly #system: System;
-  readonly #fronts: Map<Machine, Front> = new Map();
+  readonly #shared: Environment;
+  readonly #sockets: Map<Machine, Set<ServedSocket>> = new Map();
   /** The machines that have lost power. Connections to them get no reset, so they time out. */
   readonly #dark: Set<Machine> = new Set();
   readonly #machines: ReadonlyMap<string, Machine>;
@@ -56,10 +54,9 @@ export class ClientListeners implements ClientPort {
   readonly #open: Map<UserProcess, Map<Machine, number>> = new Map();
   readonly #roads: Set<Road> = new Set();
 
-  constructor(system: System) {
-    this.#system = system;
-    this.#machines = new Map(system.machines.map((machine) => [machine.name, machine]));
-    for (const world of system.worlds) world.clientPort = this;
+  constructor(shared: Environment, machines: readonly Machine[]) {
+    this.#shared = shared;
+    this.#machines = new Map(machines.map((machine) => [hostOf(urlsOf(machine.name).clientUrl), machine]));
   }
 
   /** True if nothing is in flight between any client and any node. */
@@ -67,33 +64,16 @@ export class ClientListeners implements ClientPort {
     return [...this.#roads].every(({ isIdle }) => isIdle);
   }
 
-  /** The client ports of the running nodes. */
-  get fronts(): Front[] {
-    return [...this.#fronts.values()];
-  }
-
   started(machine: Machine): void {
-    const { queue, worlds } = this.#system;
-    const { region, plan } = assertPresent(
-      worlds.find(({ machines }) => machines.has(machine.name)),
-      'its region',
-    );
     this.#dark.delete(machine);
-    this.#fronts.set(machine, new Front({ machine, region, plan, queue }));
+    this.#sockets.set(machine, new Set());
   }
 
+  /** Drops the connections of a process that has exited. With `reset`, its kernel notifies the clients. */
   crashed(machine: Machine, reset: boolean): void {
     if (!reset) this.#dark.add(machine);
-    this.#fronts.get(machine)?.ends(reset);
-    this.#fronts.delete(machine);
-  }
-
-  answered(machine: Machine, answer: Effects['answers'][number]): boolean {
-    return this.#fronts.get(machine)?.answered(answer) ?? false;
-  }
-
-  learned(machine: Machine, effects: Effects): void {
-    this.#fronts.get(machine)?.learned(effects);
+    for (const socket of this.#sockets.get(machine) ?? []) socket.die(reset);
+    this.#sockets.delete(machine);
   }
 
   /**
@@ -101,12 +81,16 @@ export class ClientListeners implements ClientPort {
    * has two.
    */
   #lookForShortcuts(machine: Machine, open: ReadonlyMap<Machine, number>): void {
-    const { queue, sometimes, worlds } = this.#system;
+    const { queue, sometimes } = this.#shared;
     const since = queue.nowMs - besidesMs;
-    const isAtHome = (other: Machine): boolean =>
-      worlds.some(({ machines }) => machines.has(machine.name) && machines.has(other.name));
-    const lasting = [...open].filter(([other, sinceMs]) => sinceMs < since && isAtHome(other));
+    const lasting = [...open].filter(([other, sinceMs]) => sinceMs < since && other.region === machine.region);
     if (lasting.length > 1) sometimes.saw('client connected directly to a leader');
+  }
+
+  #track(machine: Machine, socket: ServedSocket): void {
+    const sockets = this.#sockets.get(machine);
+    sockets?.add(socket);
+    socket.on('close', () => sockets?.delete(socket));
   }
 
   /** Opens a connection from the process of a client. */
@@ -116,10 +100,16 @@ export class ClientListeners implements ClientPort {
       process,
       listener,
       roads,
-    }: { process: UserProcess; listener: SocketListener; roads: (machine: Machine) => Roads },
+      accessToken,
+    }: {
+      process: UserProcess;
+      listener: SocketListener;
+      roads: (machine: Machine) => Roads;
+      accessToken?: string | undefined;
+    },
   ): Socket {
-    const machine = assertPresent(this.#machines.get(new URL(url).hostname), 'a node', { url });
-    const { queue } = this.#system;
+    const machine = assertPresent(this.#machines.get(hostOf(url)), 'a node', { url });
+    const { queue } = this.#shared;
     const way = roads(machine);
     this.#roads.add(way.to).add(way.from);
     const to = new Stream(queue, way.to);
@@ -159,11 +149,11 @@ export class ClientListeners implements ClientPort {
     const arrive = (): void => {
       if (this.#dark.has(machine)) return queue.after(synRetryMs, retry);
       if (!machine.isUp) return refuse('nobody listens there');
-      // Like the production server, refuse clients until the node has joined its region.
-      if (!holds(machine, 0)) return refuse('the node joins the region');
-      const accept = (): void => {
+      const accept = (gateway: ClientGateway, client: ConnectingClient): void => {
         if (isAbandoned) return;
-        connection.isAccepted = true;
+        const refusal = gateway.refusalOf(client);
+        if (refusal?.kind === 'upgrade') return refuse(refusal.code);
+        connection.isAccepted = refusal === null;
         served = new ServedSocket({
           bufferedBytes: () => from.bufferedBytes,
           send: (piece, fin, onTaken) => {
@@ -172,20 +162,22 @@ export class ClientListeners implements ClientPort {
               pieces.push(piece);
               if (fin) listener.onFrame(joined(pieces.splice(0)));
             };
-            tell(piece.length + headBytes, come, () => machine.input(life, onTaken));
+            tell(piece.length + headBytes, come, () => machine.receive(life, onTaken));
           },
           ping: () =>
-            tell(headBytes, () => to.send(headBytes, () => machine.input(machine.life, () => served?.ponged()))),
+            tell(headBytes, () => to.send(headBytes, () => machine.receive(machine.life, () => served?.ponged()))),
           close: (detail) => {
             this.watcher?.onClose(connection, 'node');
             tell(headBytes, () => end(detail));
           },
         });
-        this.#fronts.get(machine)?.accept(served, () => to.heardBytes);
-        open.set(machine, queue.nowMs);
         tell(handshakeBytes, listener.onOpen);
+        if (refusal !== null) return rejectWithGoodbye(served, refusal);
+        this.#track(machine, served);
+        gateway.accept(served, () => to.heardBytes, client);
+        open.set(machine, queue.nowMs);
       };
-      machine.input(machine.life, accept, 'connection');
+      authenticate(machine, accessToken ?? null, accept);
     };
     to.send(handshakeBytes, arrive);
     return {
@@ -194,7 +186,7 @@ export class ClientListeners implements ClientPort {
         this.#lookForShortcuts(machine, open);
         to.send(bytes.length + headBytes, () => {
           if (served?.isOpen !== true) return refuse('the connection was reset');
-          machine.input(machine.life, () => served?.receive(bytes), 'request');
+          machine.receive(machine.life, () => served?.receive(bytes), 'request');
         });
       },
       bufferedBytes: () => to.unheardBytes,
@@ -207,10 +199,32 @@ export class ClientListeners implements ClientPort {
           isAbandoned = machine.cpu !== null;
           served?.left();
         };
-        to.send(headBytes, () => machine.input(machine.life, leave));
+        to.send(headBytes, () => machine.receive(machine.life, leave));
       },
     };
   }
+}
+
+function hostOf(url: string): string {
+  return new URL(url).hostname;
+}
+
+/** Takes the steps of a server from a new TCP connection to the decision about it. */
+function authenticate(
+  machine: Machine,
+  token: string | null,
+  accept: (gateway: ClientGateway, client: ConnectingClient) => void,
+): void {
+  const { life, node } = machine;
+  const { gateway } = assertPresent(node, 'the machine is down');
+  const verify = (): void => {
+    const caller = gateway.callerOf(token);
+    const decide = (): void => accept(gateway, { caller, knowsRemoval: true });
+    const verification = caller.authenticate?.();
+    if (verification == null) decide();
+    else void verification.then(() => machine.receive(life, decide));
+  };
+  machine.receive(life, () => gateway.paceSetup(verify), 'connection');
 }
 
 function joined(pieces: readonly Uint8Array[]): Uint8Array {

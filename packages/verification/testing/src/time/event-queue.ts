@@ -1,3 +1,9 @@
+/** Taken at import, so that the fake timers of a test framework do not stop the cluster. */
+const { setImmediate } = globalThis;
+const nextTick = process.nextTick.bind(process);
+/** Waiting for promises alone never lets the process handle I/O, so every so many waits take a whole turn of its event loop. */
+const waitsPerTurn = 1_024;
+
 interface Event {
   readonly atMs: number;
   /** Breaks ties: what was scheduled first runs first. */
@@ -14,6 +20,15 @@ export class EventQueue {
   #nowMs = 0;
   #skippedMs = 0;
   #nextOrder = 0;
+  #owesPromises = false;
+  #waitCount = 0;
+  /** Called whenever an event is scheduled. */
+  onScheduled: (() => void) | null = null;
+
+  /** When the next event is due, or infinity if there is none. */
+  get nextMs(): number {
+    return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
+  }
 
   get nowMs(): number {
     return this.#nowMs;
@@ -40,6 +55,28 @@ export class EventQueue {
 
   at(atMs: number, run: () => void): void {
     this.#push({ atMs: Math.max(atMs, this.#nowMs), order: this.#nextOrder++, run });
+    this.onScheduled?.();
+  }
+
+  /**
+   * Runs all events up to `endMs`. Nodes and clients use promises, whose continuations run between two events, so a seed
+   * produces the same history however fast the machine is.
+   */
+  async run(endMs: number): Promise<void> {
+    // A tick waits for all continuations only if it is requested from within one.
+    await Promise.resolve();
+    do {
+      if (!this.#owesPromises) continue;
+      this.#owesPromises = false;
+      await new Promise((resolve) =>
+        ++this.#waitCount % waitsPerTurn === 0 ? setImmediate(resolve) : nextTick(resolve),
+      );
+    } while (this.step(endMs) || this.#owesPromises);
+  }
+
+  /** Call this after running asynchronous code, so that its continuations run before the next event. */
+  owePromises(): void {
+    this.#owesPromises = true;
   }
 
   /** Runs the next event. If none is due by `endMs`, it advances the clock to `endMs` and returns false. */

@@ -1,8 +1,21 @@
-import type { EventQueue } from './event-queue.ts';
-import type { CpuCosts } from './plan-load.ts';
+import type { EventQueue } from '../time/event-queue.ts';
 
-/** The kind of an input, which determines its cost. */
-export type InputKind = 'event' | 'request' | 'connection';
+/** The CPU time that a node spends on each kind of work, in milliseconds. */
+export interface CpuCosts {
+  /** One iteration of the event loop, apart from its inputs and effects. */
+  readonly turnMs: number;
+  /** A frame of a peer, or the completion of a sync. */
+  readonly eventMs: number;
+  /** A frame from a client, or a response to a client. */
+  readonly requestMs: number;
+  /** Accepting a connection, even if its client has given up on it. */
+  readonly connectionMs: number;
+  /** Submitting a batch to the disk. The wait for the disk takes no CPU time. */
+  readonly syncMs: number;
+}
+
+/** The kind of an input, which determines its cost. A timer costs only its turn. */
+export type InputKind = 'timer' | 'event' | 'request' | 'connection';
 
 /** The period in which a Linux control group grants its CPU quota. */
 const quotaPeriodMs = 100;
@@ -10,8 +23,6 @@ const quotaPeriodMs = 100;
 interface CpuOptions {
   readonly queue: EventQueue;
   readonly costs: CpuCosts;
-  /** Runs one iteration of the event loop with these inputs. */
-  readonly runTurn: (inputs: readonly (() => void)[]) => void;
 }
 
 /**
@@ -26,7 +37,8 @@ export class Cpu {
   #inputsMs = 0;
   /** The connections that wait to be accepted, oldest first. */
   #connections: (() => void)[] = [];
-  #isTurnWanted = false;
+  /** The callbacks that run after the inputs of a turn. */
+  #immediates: (() => void)[] = [];
   #isBusy = false;
   #isPaused = false;
   /** The step that became due during a pause. */
@@ -50,13 +62,18 @@ export class Cpu {
     if (kind === 'connection') this.#connections.push(run);
     else {
       this.#inputs.push(run);
-      this.#inputsMs += kind === 'request' ? requestMs : eventMs;
+      if (kind !== 'timer') this.#inputsMs += kind === 'request' ? requestMs : eventMs;
     }
-    this.requestTurn();
+    this.#wake();
   }
 
-  requestTurn(): void {
-    this.#isTurnWanted = true;
+  /** Runs a callback after the inputs of the current turn, or of the next one if those have run. */
+  afterInputs(run: () => void): void {
+    this.#immediates.push(run);
+    this.#wake();
+  }
+
+  #wake(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
     this.#spend(0, () => this.#beginTurn());
@@ -85,30 +102,37 @@ export class Cpu {
     this.#inputs = [];
     this.#connections = [];
     this.#inputsMs = this.#effectsMs = 0;
-    this.#isTurnWanted = this.#isBusy = this.#isPaused = false;
+    this.#immediates = [];
+    this.#isBusy = this.#isPaused = false;
     this.#interrupted = null;
   }
 
   #beginTurn(): void {
-    const { costs, runTurn } = this.#options;
+    const { costs } = this.#options;
     const accepted = this.#connections.splice(0, 1);
     const inputs = [...this.#inputs.splice(0), ...accepted];
     const costMs = costs.turnMs + this.#inputsMs + accepted.length * costs.connectionMs;
     this.#inputsMs = 0;
-    this.#isTurnWanted = this.#connections.length > 0;
     const exitCount = this.#exitCount;
     this.#spend(costMs, () => {
-      runTurn(inputs);
-      if (exitCount !== this.#exitCount) return;
-      const effectsMs = this.#effectsMs;
-      this.#effectsMs = 0;
-      if (effectsMs > 0) this.#spend(effectsMs, () => this.#endTurn());
-      else this.#endTurn();
+      for (const run of inputs) run();
+      // The continuations of the inputs' promises run in between.
+      if (exitCount === this.#exitCount) this.#spend(0, () => this.#runImmediates());
     });
   }
 
+  #runImmediates(): void {
+    const exitCount = this.#exitCount;
+    for (const run of this.#immediates.splice(0)) run();
+    if (exitCount !== this.#exitCount) return;
+    const effectsMs = this.#effectsMs;
+    this.#effectsMs = 0;
+    if (effectsMs > 0) this.#spend(effectsMs, () => this.#endTurn());
+    else this.#endTurn();
+  }
+
   #endTurn(): void {
-    if (this.#isTurnWanted) this.#beginTurn();
+    if (this.#inputs.length + this.#connections.length + this.#immediates.length > 0) this.#beginTurn();
     else this.#isBusy = false;
   }
 

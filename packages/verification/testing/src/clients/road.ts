@@ -1,6 +1,6 @@
 import type { SeededRandom } from '@skerry/base';
-import type { EventQueue } from '../event-queue.ts';
-import { draw, type Range } from '../range.ts';
+import type { EventQueue } from '../time/event-queue.ts';
+import { draw, type Range } from '../time/range.ts';
 
 export interface RoadShape {
   /** The one-way delay. */
@@ -44,7 +44,7 @@ export class Road {
   /** The number of unsent bytes that do not fit in the kernel's send buffer. */
   get bufferedBytes(): number {
     const left = (this.#freeAtMs - this.#queue.nowMs) * this.#shape.bytesPerMs;
-    return Math.max(0, Math.floor(left - kernelBytes));
+    return left > kernelBytes ? Math.floor(left - kernelBytes) : 0;
   }
 
   /**
@@ -55,7 +55,7 @@ export class Road {
     const { delayMs, bytesPerMs } = this.#shape;
     this.#freeAtMs = Math.max(this.#freeAtMs, this.#queue.nowMs) + bytes / bytesPerMs;
     if (onTaken !== undefined) this.#queue.at(this.#freeAtMs - kernelBytes / bytesPerMs, onTaken);
-    this.#lastArrivalMs = Math.max(this.#lastArrivalMs + 0.001, this.#freeAtMs + draw(this.#random, delayMs));
+    this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#freeAtMs + draw(this.#random, delayMs));
     this.#queue.at(this.#lastArrivalMs, () => this.#arrive(arrive));
     return { fromMs: this.#lastArrivalMs - bytes / bytesPerMs, toMs: this.#lastArrivalMs };
   }

@@ -6,12 +6,9 @@ import {
   causalMergeFeature,
   type PeerMessage,
 } from '@skerry/replica';
-import type { EventQueue } from './event-queue.ts';
-import type { Machine } from './machine.ts';
-import type { Plan } from './plan.ts';
-import { draw, type Range } from './range.ts';
-import type { Sometimes } from './sometimes.ts';
-import type { Trace } from './trace.ts';
+import type { Machine } from '../machines/machine.ts';
+import { draw, type Range } from '../time/range.ts';
+import type { Environment } from '../environment.ts';
 
 /** One direction between two nodes. */
 interface Direction {
@@ -37,12 +34,18 @@ export interface MessageFaults {
   reordering: boolean;
 }
 
-interface NetworkOptions {
-  readonly queue: EventQueue;
+export interface NetworkShape {
+  /** How long a frame takes. */
+  readonly delayMs: Range;
+  /** The chance that one message is lost, repeated or late while that fault is on. */
+  readonly messageFaultChance: number;
+  /** Until this time, nodes do not announce causal-context merge. If absent, they always do. */
+  readonly legacyRuleUntilMs?: number | undefined;
+}
+
+interface NetworkOptions extends Environment {
   readonly random: SeededRandom;
-  readonly plan: Plan;
-  readonly trace: Trace;
-  readonly sometimes: Sometimes;
+  readonly shape: NetworkShape;
   readonly machines: ReadonlyMap<NodeId, Machine>;
 }
 
@@ -68,11 +71,11 @@ export class Network {
 
   constructor(options: NetworkOptions) {
     this.#options = options;
-    this.delayMs = options.plan.delayMs;
-    const { legacyRuleShare, safetyMs } = options.plan;
-    if (legacyRuleShare !== undefined) {
+    this.delayMs = options.shape.delayMs;
+    const { legacyRuleUntilMs } = options.shape;
+    if (legacyRuleUntilMs !== undefined) {
       this.#features = new Set(handshakeFeatures.filter((feature) => feature !== causalMergeFeature));
-      options.queue.at(legacyRuleShare * safetyMs, () => this.#upgrade());
+      options.queue.at(legacyRuleUntilMs, () => this.#upgrade());
     }
     const names = [...options.machines.keys()];
     for (const [i, a] of names.entries()) {
@@ -99,9 +102,9 @@ export class Network {
     if (pair === undefined || pair.connection === null || this.#believed.get(`${from.name}|${to}`) !== pair.connection)
       return;
     const direction = this.#direction(from.name, to);
-    const { random, plan } = this.#options;
+    const { random, shape } = this.#options;
     const { sometimes } = this.#options;
-    const kept = this.faults.lossy ? messages.filter(() => !randomChance(random, plan.messageFaultChance)) : messages;
+    const kept = this.faults.lossy ? messages.filter(() => !randomChance(random, shape.messageFaultChance)) : messages;
     if (kept.length < messages.length) sometimes.saw('message lost');
     if (kept.length === 0) return;
     const frame = encodePeerFrame(kept);
@@ -110,7 +113,7 @@ export class Network {
       return;
     }
     this.#carry(pair, direction, frame);
-    if (!this.faults.duplicates || !randomChance(random, plan.messageFaultChance)) return;
+    if (!this.faults.duplicates || !randomChance(random, shape.messageFaultChance)) return;
     sometimes.saw('message repeated');
     this.#carry(pair, direction, frame);
   }
@@ -137,7 +140,7 @@ export class Network {
       this.#tellDown(other, node, {
         connection,
         reset,
-        afterMs: reset ? 0.5 + draw(random, this.#options.plan.delayMs) : 500 + (random.uint32() % 2_000),
+        afterMs: reset ? 0.5 + draw(random, this.#options.shape.delayMs) : 500 + (random.uint32() % 2_000),
       });
     }
   }
@@ -177,15 +180,15 @@ export class Network {
   }
 
   #carry(pair: Pair, direction: Direction, frame: Uint8Array): void {
-    const { queue, random, plan, machines, trace } = this.#options;
+    const { queue, random, shape, machines, trace } = this.#options;
     const { connection } = pair;
-    const isLate = this.faults.reordering && randomChance(random, plan.messageFaultChance);
+    const isLate = this.faults.reordering && randomChance(random, shape.messageFaultChance);
     let atMs = queue.nowMs + draw(random, this.delayMs);
     if (isLate) {
       this.#options.sometimes.saw('message late');
       atMs += random.uint32() % 300;
     } else {
-      atMs = Math.max(atMs, direction.lastArrivalMs + 0.001);
+      atMs = Math.max(atMs, direction.lastArrivalMs);
       direction.lastArrivalMs = atMs;
     }
     const receiver = assertPresent(machines.get(direction.to), 'a node');
@@ -200,9 +203,7 @@ export class Network {
         () => `${direction.from} > ${direction.to} ${decodePeerFrame(frame).map(describe).join(', ')}`,
         frame,
       );
-      receiver.input(life, () => {
-        for (const message of decodePeerFrame(frame)) receiver.replica?.receive(direction.from, message, receiver.now);
-      });
+      receiver.receive(life, () => receiver.loop.receive(direction.from, decodePeerFrame(frame)));
     });
   }
 
@@ -236,7 +237,7 @@ export class Network {
     this.#options.queue.after(afterMs, () => {
       if (machine.life !== life || this.#believed.get(`${node}|${peer}`) !== connection) return;
       this.#believed.delete(`${node}|${peer}`);
-      machine.input(life, () => machine.replica?.peerDown(peer, reset, machine.now));
+      machine.receive(life, () => machine.loop.peerDown(peer, reset));
       this.#dial(this.#pair(node, peer));
     });
   }
@@ -255,9 +256,9 @@ export class Network {
   #upgrade(): void {
     this.#features = new Set(handshakeFeatures);
     for (const [node, machine] of this.#options.machines) {
-      machine.input(machine.life, () => {
+      machine.receive(machine.life, () => {
         for (const peer of this.#options.machines.keys())
-          if (this.#believed.has(`${node}|${peer}`)) machine.replica?.peerUp(peer, machine.now, this.#features);
+          if (this.#believed.has(`${node}|${peer}`)) machine.loop.peerUp(peer, this.#features);
       });
     }
   }
@@ -286,9 +287,9 @@ export class Network {
         if (machine.life !== life || pair.connection !== connection) return;
         const isKnown = this.#believed.has(`${node}|${peer}`);
         this.#believed.set(`${node}|${peer}`, connection);
-        machine.input(life, () => {
-          if (isKnown) machine.replica?.peerDown(peer, true, machine.now);
-          machine.replica?.peerUp(peer, machine.now, this.#features);
+        machine.receive(life, () => {
+          if (isKnown) machine.loop.peerDown(peer, true);
+          machine.loop.peerUp(peer, this.#features);
         });
       });
     }

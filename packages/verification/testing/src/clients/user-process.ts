@@ -1,6 +1,6 @@
 import type { Host, Socket, SocketListener } from '@skerry/client';
 import type { SeededRandom } from '@skerry/base';
-import type { EventQueue } from '../event-queue.ts';
+import type { EventQueue } from '../time/event-queue.ts';
 
 /** Phases of a turn of Node's event loop, in their order. */
 const phases = ['timers', 'sockets', 'immediates'] as const;

@@ -1,9 +1,8 @@
 import type { PartitionId, RegionId, SeededRandom } from '@skerry/base';
 import type { LinkEffects, LogBatch } from '@skerry/replica';
-import type { Machine } from './machine.ts';
-import type { Plan } from './plan.ts';
-import { draw } from './range.ts';
-import type { Shared } from './shared.ts';
+import type { Machine } from '../machines/machine.ts';
+import { draw, type Range } from '../time/range.ts';
+import type { Environment } from '../environment.ts';
 
 interface Subscription {
   readonly region: RegionId;
@@ -19,8 +18,8 @@ interface Subscription {
 }
 
 export interface LinkLogsOptions {
-  readonly shared: Shared;
-  readonly plan: Plan;
+  readonly shared: Environment;
+  readonly shape: { readonly delayMs: Range };
   readonly random: SeededRandom;
   readonly isCut: (from: RegionId, to: RegionId) => boolean;
 }
@@ -46,18 +45,18 @@ export class LinkLogs {
     const {
       shared: { queue, sometimes },
       random,
-      plan,
+      shape,
     } = this.#options;
     const own = { ...batch, bytes: batch.bytes.slice() };
     const { life } = machine;
-    queue.after(draw(random, plan.link.delayMs), () => {
+    queue.after(draw(random, shape.delayMs), () => {
       const name = nameOf(batch.partition, batch.origin);
       const log = this.#logs.get(name) ?? [];
       this.#logs.set(name, log);
       if (this.#lies) sometimes.saw('log of the link lied');
       else log.push(own);
-      queue.after(draw(random, plan.link.delayMs), () => {
-        machine.input(life, () => machine.replica?.published(batch.partition, batch.origin, batch.last, machine.now));
+      queue.after(draw(random, shape.delayMs), () => {
+        machine.receive(life, () => machine.loop.linkEvents.published(batch.partition, batch.origin, batch.last));
       });
       for (const subscription of this.#subscriptions.values()) if (subscription.log === name) this.#pump(subscription);
     });
@@ -122,9 +121,9 @@ export class LinkLogs {
     const {
       shared: { queue, trace },
       random,
-      plan,
+      shape,
     } = this.#options;
-    queue.after(draw(random, plan.link.delayMs), () => {
+    queue.after(draw(random, shape.delayMs), () => {
       subscription.pumping = false;
       const { machine, life, log, region, from } = subscription;
       if (subscription.over || machine.life !== life || !machine.isUp || this.#stalls) return;
@@ -141,7 +140,7 @@ export class LinkLogs {
         () => `log >> ${machine.name} p${batch.partition} ${batch.origin} ${batch.first}-${batch.last}`,
         batch.bytes,
       );
-      machine.input(life, () => machine.replica?.receiveEntries(batch, machine.now));
+      machine.receive(life, () => machine.loop.linkEvents.entries(batch));
     });
   }
 }

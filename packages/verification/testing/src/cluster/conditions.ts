@@ -1,0 +1,64 @@
+import type { Replica } from '@skerry/replica';
+import type { Machine } from '../machines/machine.ts';
+import type { Region } from '../network/region.ts';
+
+/* The states that a cluster waits for. Each function describes an obstacle, or returns null if there is none. */
+
+type PartitionState = Replica['partitionsForTests'][number]['state'];
+
+/** Two replicas of a partition have the same text if they have applied the same writes of all regions. */
+export function fingerprintOf(state: PartitionState): string {
+  const positions = [...state.regions.positions()].filter(([, applied]) => applied > 0).sort(([a], [b]) => a - b);
+  const { high, low } = state.values.digests.root;
+  return `${positions.map(([origin, applied]) => `${origin}:${applied}`).join(' ')} with digest ${high}:${low}`;
+}
+
+/** The running nodes serve clients, and know their leaders if they are a majority. */
+export function obstacleToServing(region: Region): string | null {
+  const running = runningIn(region);
+  for (const { name, node, replica } of running) {
+    const reason = node?.readiness.notReadyReason;
+    if (reason != null) return `${name} is not ready: ${reason.detail}`;
+    const hasLeaders = replica
+      .status()
+      .partitions.every(({ leader }) => leader !== null && region.machine(leader).isUp);
+    if (!hasLeaders && hasQuorum(region)) return `${name} knows no leader`;
+  }
+  return null;
+}
+
+/** The regions of a new cluster know each other, and have agreed on their voters and on the cluster version. */
+export function obstacleToFounding(regions: readonly Region[], release: number): string | null {
+  for (const { name, replica } of regions.flatMap(runningIn)) {
+    if (replica.clusterVersion < release) return `${name} has not reached the cluster version`;
+    if (!replica.votingRegions().mayVote) return `${name} does not know the voting regions`;
+    const unknown = replica
+      .regions()
+      .find(({ state, nodes, synchronized }) =>
+        state === 'self' ? synchronized === false : state !== 'up' || nodes.length === 0,
+      );
+    if (unknown !== undefined) return `${name} is not in step with ${unknown.region}`;
+  }
+  return regions.map(obstacleToServing).find((obstacle) => obstacle !== null) ?? obstacleToConvergence(regions);
+}
+
+export function obstacleToConvergence(regions: readonly Region[]): string | null {
+  const byData = new Map<string, string>();
+  for (const region of regions) {
+    for (const { name, replica } of runningIn(region)) {
+      const { partitions } = replica.status();
+      if (partitions.some(({ pending, applied, lastIndex }) => pending > 0 || applied < lastIndex))
+        return `${name} has writes that are not committed`;
+      byData.set(replica.partitionsForTests.map(({ state }) => fingerprintOf(state)).join(), name);
+    }
+  }
+  return byData.size > 1 ? `${[...byData.values()].join(' and ')} hold different data` : null;
+}
+
+export function hasQuorum(region: Region): boolean {
+  return 2 * runningIn(region).length > region.machines.size;
+}
+
+function runningIn({ machines }: Region): (Machine & { readonly replica: Replica })[] {
+  return [...machines.values()].filter((machine): machine is Machine & { replica: Replica } => machine.isUp);
+}

@@ -1,0 +1,60 @@
+import { inspect } from 'node:util';
+import { isName } from '@skerry/base';
+import type { Release } from '@skerry/replica';
+import type { MachineSettings } from '../machines/settings.ts';
+import type { ClusterOptions } from './api.ts';
+
+/** The further options that Skerry's own tests have. */
+export interface VirtualClusterOptions
+  extends ClusterOptions, Pick<MachineSettings, 'timing' | 'limits' | 'clientLimits' | 'bootstrapToken'> {
+  /** The cluster's name. The default is `test`. */
+  readonly name?: string;
+  /** The cluster version until an upgrade is finalized. The default is the current release. */
+  readonly release?: Release;
+  /** What the wall clocks read once the cluster has started. The default is the real time. */
+  readonly wallMs?: number;
+  readonly seed?: number;
+}
+
+export const defaultRegions: Readonly<Record<string, number>> = { local: 1 };
+
+const countsMax = { regions: 16, nodes: 9, partitions: 64 };
+const optionNames: readonly string[] = ['regions', 'partitions', 'history'] satisfies (keyof ClusterOptions)[];
+
+export function nodeNamesOf(region: string, count: number): string[] {
+  return Array.from({ length: count }, (_, at) => `${region}-${at + 1}`);
+}
+
+/** Throws if the options of an application, which may have no type checker, describe no cluster. */
+export function checkOptions(options: ClusterOptions): void {
+  if (!isRecord(options)) throw new TypeError('startCluster takes an object, such as { regions: { eu: 3, us: 1 } }');
+  const unknown = Object.keys(options).find((name) => !optionNames.includes(name));
+  if (unknown !== undefined)
+    throw new TypeError(`startCluster has no option "${unknown}"; its options are ${optionNames.join(', ')}`);
+  const { regions = defaultRegions, partitions = 1, history = true } = options;
+  if (!isRecord(regions))
+    throw new TypeError('regions must give the number of nodes by name, such as { eu: 3, us: 1 }');
+  if (typeof history !== 'boolean') throw new TypeError(`history must be true or false, not ${inspect(history)}`);
+  checkCount('partitions', partitions, countsMax.partitions);
+  checkCount('the number of regions', Object.keys(regions).length, countsMax.regions);
+  for (const [region, count] of Object.entries(regions)) {
+    checkCount(`the number of nodes in "${region}"`, count, countsMax.nodes);
+    const nodes = nodeNamesOf(region, count);
+    if (![region, ...nodes].every(isName))
+      throw new TypeError(
+        `"${region}" cannot name a region; use a short name of lowercase letters, digits and hyphens`,
+      );
+    const clash = nodes.find((node) => Object.hasOwn(regions, node));
+    if (clash !== undefined)
+      throw new TypeError(`"${clash}" names both a region and a node of "${region}"; rename one region`);
+  }
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function checkCount(what: string, count: number, max: number): void {
+  if (!Number.isInteger(count) || count < 1 || count > max)
+    throw new RangeError(`${what} must be an integer from 1 to ${max}, not ${inspect(count)}`);
+}

@@ -1,0 +1,12 @@
+import type { Cluster, ClusterOptions } from './api.ts';
+import { checkOptions } from './options.ts';
+import { VirtualCluster } from './virtual-cluster.ts';
+
+/**
+ * Starts a cluster of real nodes inside this process, and resolves when all regions are ready. It runs in real time, and
+ * needs no disk, port or child process. It is for tests and not for production, because it stores nothing.
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  checkOptions(options);
+  return new VirtualCluster(options).start({ isRealTime: true });
+}

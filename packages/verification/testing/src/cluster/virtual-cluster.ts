@@ -1,0 +1,259 @@
+import { inspect } from 'node:util';
+import { assertPresent, nodeId, regionId, SeededRandom, type RegionId } from '@skerry/base';
+import { connectWith, type Client } from '@skerry/client';
+import { currentRelease } from '@skerry/replica';
+import { ClientListeners } from '../clients/client-listeners.ts';
+import type { Environment } from '../environment.ts';
+import type { Machine } from '../machines/machine.ts';
+import { urlsOf } from '../machines/settings.ts';
+import { Links } from '../network/links.ts';
+import { Region } from '../network/region.ts';
+import { Driver } from '../time/driver.ts';
+import { EventQueue } from '../time/event-queue.ts';
+import type { Cluster, ClusterConnectOptions } from './api.ts';
+import { ClientHost } from './client-host.ts';
+import { hasQuorum, obstacleToConvergence, obstacleToFounding, obstacleToServing } from './conditions.ts';
+import { defaultRegions, nodeNamesOf, type VirtualClusterOptions } from './options.ts';
+
+interface Credentials {
+  readonly accessToken?: string | undefined;
+}
+
+const noTime = { min: 0, max: 0 };
+const startMsMax = 30_000;
+const convergeMsDefault = 10_000;
+
+/**
+ * Real nodes on disks and networks that take no time, so a call completes without any time passing. Timers fire only
+ * while a method of this class waits, unless the cluster follows real time.
+ */
+export class VirtualCluster implements Cluster {
+  readonly regions: readonly Region[];
+  readonly links: Links;
+  readonly #options: VirtualClusterOptions;
+  readonly #shared: Environment = { queue: new EventQueue(), trace: { bytes: () => {} }, sometimes: { saw: () => {} } };
+  readonly #driver = new Driver(this.#shared.queue);
+  readonly #random: SeededRandom;
+  readonly #listeners: ClientListeners;
+  readonly #hosts: ClientHost[] = [];
+  readonly #clients = new Map<Client, ClientHost>();
+  #closed: Promise<void> | null = null;
+
+  constructor(options: VirtualClusterOptions) {
+    this.#options = options;
+    this.#random = new SeededRandom(options.seed ?? 1);
+    const counts = Object.entries(options.regions ?? defaultRegions);
+    this.regions = counts.map(([name, count], index) => this.#newRegion(regionId(name), count, index));
+    const shape = { delayMs: noTime, frameFaultChance: 0 };
+    this.links = new Links({ shared: this.#shared, shape, random: this.#random.fork(), regions: this.regions });
+    this.#listeners = new ClientListeners(this.#shared, this.#machines);
+  }
+
+  /** The monotonic clock of the clients. */
+  get nowMs(): number {
+    return this.#driver.nowMs;
+  }
+
+  /** The wall clock of the first node. */
+  get wallMs(): number {
+    return assertPresent(this.#machines[0], 'a node').clock.wallMs;
+  }
+
+  /** Starts all nodes, and runs their elections and first exchanges in virtual time. */
+  async start({ isRealTime }: { readonly isRealTime: boolean }): Promise<this> {
+    const { release = currentRelease, wallMs } = this.#options;
+    // The clocks begin in the past, so that no timestamp of the start lies in the future afterwards.
+    this.moveClock((wallMs ?? Date.now()) - startMsMax - this.wallMs);
+    for (const region of this.regions) for (const machine of region.machines.values()) region.start(machine);
+    await this.#require('the cluster did not start', () => obstacleToFounding(this.regions, release), startMsMax);
+    // Whole milliseconds keep the arithmetic of tests exact.
+    await this.advance(Math.ceil(this.nowMs) - this.nowMs);
+    this.moveClock((wallMs ?? Date.now()) - this.wallMs);
+    if (isRealTime) this.#driver.followRealTime();
+    return this;
+  }
+
+  async connect(
+    region?: string,
+    { accessToken, ...options }: ClusterConnectOptions & Credentials = {},
+  ): Promise<Client> {
+    const home = region ?? assertPresent(this.regions[0], 'a region').region;
+    const host = this.host(home, { accessToken });
+    const client = await this.finish(connectWith(host, { ...options, endpoints: this.endpoints(home) }), Infinity);
+    this.#clients.set(client, host);
+    return client;
+  }
+
+  /** The host of a client in this region, for `connectWith`. */
+  host(region: string, { accessToken }: Credentials = {}): ClientHost {
+    const home = this.#region(region).region;
+    const host = new ClientHost({
+      queue: this.#shared.queue,
+      driver: this.#driver,
+      random: this.#random.fork(),
+      listeners: this.#listeners,
+      accessToken,
+      isCutFrom: (other) => other !== home && !this.links.works(home, other),
+    });
+    this.#hosts.push(host);
+    return host;
+  }
+
+  endpoints(region: string): string[] {
+    return [...this.#region(region).machines.keys()].map((node) => urlsOf(node).clientUrl);
+  }
+
+  nodes(region: string): string[] {
+    return [...this.#region(region).machines.keys()];
+  }
+
+  cut(region: string, other?: string): void {
+    this.#setLinks('cut', this.#region(region).region, other);
+  }
+
+  heal(region?: string, other?: string): void {
+    this.#setLinks('heal', region, other);
+  }
+
+  /** Cuts one client off from all regions, and returns the function that heals the cut. */
+  disconnect(client: Client): () => void {
+    const host = assertPresent(this.#clients.get(client), 'the client does not belong to this cluster');
+    host.setDisconnected(true);
+    return () => host.setDisconnected(false);
+  }
+
+  stop(nodeOrRegion: string): void {
+    const { region, machines } = this.#target(nodeOrRegion);
+    for (const machine of machines) region.crash(machine, true);
+  }
+
+  async restart(nodeOrRegion: string): Promise<void> {
+    const { region, machines } = this.#target(nodeOrRegion);
+    if (region.isGone)
+      throw new Error(`the region "${region.region}" was destroyed; use stop() for a region that returns`);
+    this.stop(nodeOrRegion);
+    for (const machine of machines) region.start(machine);
+    await this.#require(`${nodeOrRegion} did not restart`, () => obstacleToServing(region), startMsMax);
+  }
+
+  destroy(region: string): void {
+    this.#region(region).isGone = true;
+    this.stop(region);
+  }
+
+  moveClock(byMs: number, region?: string): void {
+    this.#driver.throwIfStopped();
+    if (!Number.isFinite(byMs))
+      throw new TypeError(`moveClock takes a number of milliseconds first, not ${inspect(byMs)}`);
+    const machines = region === undefined ? this.#machines : [...this.#region(region).machines.values()];
+    if (machines.some(({ clock }) => !(clock.wallMs + byMs >= 0 && clock.wallMs + byMs < Date.UTC(3_000))))
+      throw new RangeError(`cannot move a clock by ${byMs} ms, because it must stay between the years 1970 and 3000`);
+    for (const { clock } of machines) clock.jump(byMs);
+  }
+
+  async converged({ timeoutMs = convergeMsDefault }: { readonly timeoutMs?: number } = {}): Promise<void> {
+    if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
+      throw new RangeError(`timeoutMs must be a number of at least 0, not ${inspect(timeoutMs)}`);
+    await this.#require('the cluster did not converge', () => obstacleToConvergence(this.regions), timeoutMs);
+  }
+
+  /** Lets this much time pass. */
+  async advance(ms: number): Promise<void> {
+    await this.#driver.until(() => false, ms);
+  }
+
+  /** Lets time pass until the promise settles. */
+  async finish<T>(promise: PromiseLike<T>, msMax = 120_000): Promise<T> {
+    let isSettled = false;
+    void Promise.allSettled([promise]).then(() => (isSettled = true));
+    if (!(await this.#driver.until(() => isSettled, msMax)))
+      throw new Error(`the call is still open after ${msMax} ms`);
+    return promise;
+  }
+
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    await Promise.all([...this.#clients.keys()].map((client) => client.close()));
+    await this.advance(0);
+    for (const machine of this.#machines) machine.crash();
+    this.#driver.stop(new Error('the cluster is closed'));
+  }
+
+  get #machines(): Machine[] {
+    return this.regions.flatMap(({ machines }) => [...machines.values()]);
+  }
+
+  #newRegion(region: RegionId, nodeCount: number, index: number): Region {
+    const { name = 'test', partitions = 1, history = true, release = currentRelease } = this.#options;
+    return new Region({
+      shared: this.#shared,
+      region,
+      index,
+      founders: nodeNamesOf(region, nodeCount).map(nodeId),
+      hardware: { syncMs: noTime, turnMsMax: 0 },
+      network: { delayMs: noTime, messageFaultChance: 0 },
+      random: this.#random.fork(),
+      settingsOf: () => ({
+        ...this.#options,
+        cluster: name,
+        regions: this.regions.map((other) => other.region).filter((other) => other !== region),
+        partitionCount: partitions,
+        history,
+        initialRelease: release,
+        linkHasLog: false,
+      }),
+      onLink: (machine, effects) => this.links.carry(region, machine, effects),
+      onStarted: (machine) => {
+        this.#listeners.started(machine);
+        this.links.started(region, machine);
+      },
+      onCrashed: (machine, reset) => this.#listeners.crashed(machine, reset),
+    });
+  }
+
+  #setLinks(action: 'cut' | 'heal', region?: string, other?: string): void {
+    this.#driver.throwIfStopped();
+    const ends = [region, other].flatMap((name) => (name === undefined ? [] : this.#region(name).region));
+    if (ends.length === 2 && region === other)
+      throw new Error(`${action} takes two different regions, not "${region}" twice`);
+    for (const pair of this.links.pairs) if (ends.every((end) => pair.includes(end))) this.links[action](...pair);
+    for (const host of this.#hosts) host.updateCuts();
+  }
+
+  #region(name: string): Region {
+    this.#driver.throwIfStopped();
+    const found = this.regions.find(({ region }) => region === name);
+    if (found !== undefined) return found;
+    const names = this.regions.map(({ region }) => region).join(', ');
+    throw new Error(`the cluster has no region ${JSON.stringify(name)}; its regions are ${names}`);
+  }
+
+  #target(name: string): { readonly region: Region; readonly machines: readonly Machine[] } {
+    const machines = this.#machines.filter((machine) => machine.name === name || machine.region === name);
+    if (machines[0] !== undefined) return { region: this.#region(machines[0].region), machines };
+    const names = this.regions.map(({ region }) => `${region} (${this.nodes(region).join(', ')})`).join(', ');
+    throw new Error(`the cluster has no node or region ${JSON.stringify(name)}; it has ${names}`);
+  }
+
+  async #require(failure: string, obstacle: () => string | null, msMax: number): Promise<void> {
+    if (await this.#driver.until(() => obstacle() === null, msMax)) return;
+    const cuts = this.links.pairs.filter(([one, other]) => one < other && !this.links.works(one, other));
+    const causes = [
+      ...cuts.map(([one, other]) => `${one} is cut off from ${other}, which heal() ends`),
+      ...this.regions.filter((one) => !one.isGone && !hasQuorum(one)).map(({ region }) => `${region} has no quorum`),
+    ];
+    throw new Error(`${failure} within ${msMax} ms: ${[obstacle(), ...causes].join('; ')}`);
+  }
+}
+
+/** Starts a cluster in virtual time. It holds no real timer, so a test need not close it. */
+export function startVirtualCluster(options: VirtualClusterOptions = {}): Promise<VirtualCluster> {
+  return new VirtualCluster(options).start({ isRealTime: false });
+}

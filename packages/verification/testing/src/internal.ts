@@ -1,0 +1,18 @@
+export { ClientListeners, type Roads, type Connection, type ConnectionWatcher } from './clients/client-listeners.ts';
+export { Road } from './clients/road.ts';
+export { UserProcess } from './clients/user-process.ts';
+export type { VirtualClusterOptions } from './cluster/options.ts';
+export { proxyOf } from './cluster/proxy.ts';
+export { VirtualCluster, startVirtualCluster } from './cluster/virtual-cluster.ts';
+export type { CpuCosts } from './machines/cpu.ts';
+export type { DiskFailure } from './machines/disk.ts';
+export { Machine, type MachineEvents } from './machines/machine.ts';
+export { NodeProcess } from './machines/node-process.ts';
+export type { MachineSettings } from './machines/settings.ts';
+export { Line } from './network/line.ts';
+export { LinkLogs } from './network/link-logs.ts';
+export { Links, type Break } from './network/links.ts';
+export { homeOf, Region, type RegionEvents } from './network/region.ts';
+export { EventQueue } from './time/event-queue.ts';
+export { draw, type Range } from './time/range.ts';
+export { startWallMs } from './time/wall-clock.ts';
