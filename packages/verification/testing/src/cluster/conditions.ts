@@ -31,7 +31,7 @@ export function obstacleToServing(region: Region): string | null {
 export function obstacleToFounding(regions: readonly Region[], release: number): string | null {
   for (const { name, replica } of regions.flatMap(runningIn)) {
     if (replica.clusterVersion < release) return `${name} has not reached the cluster version`;
-    if (!replica.votingRegions().mayVote) return `${name} does not know the voting regions`;
+    if (regions.length > 1 && !replica.votingRegions().mayVote) return `${name} does not know the voting regions`;
     const unknown = replica
       .regions()
       .find(({ state, nodes, synchronized }) =>

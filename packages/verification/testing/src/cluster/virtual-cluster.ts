@@ -44,7 +44,7 @@ export class VirtualCluster implements Cluster {
     this.#random = new SeededRandom(options.seed ?? 1);
     const counts = Object.entries(options.regions ?? defaultRegions);
     this.regions = counts.map(([name, count], index) => this.#newRegion(regionId(name), count, index));
-    const shape = { delayMs: noTime, frameFaultChance: 0 };
+    const shape = { delayMs: noTime, frameFaultChance: 0, isNoticedImmediately: true };
     this.links = new Links({ shared: this.#shared, shape, random: this.#random.fork(), regions: this.regions });
     this.#listeners = new ClientListeners(this.#shared, this.#machines);
   }

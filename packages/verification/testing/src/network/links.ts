@@ -37,6 +37,8 @@ export interface LinkShape {
   readonly bytesPerMs?: number;
   /** The chance that one frame is lost, repeated or late while that fault is on. */
   readonly frameFaultChance: number;
+  /** If true, nodes notice a cut and its end immediately, and not after a timeout and a new dial. */
+  readonly isNoticedImmediately?: boolean;
 }
 
 export interface LinksOptions {
@@ -301,21 +303,19 @@ export class Links {
       shared: { queue },
     } = this.#options;
     const { life } = machine;
-    queue.after(
-      up ? 2 * draw(random, shape.delayMs) + (random.uint32() % 100) : 200 + (random.uint32() % 2_500),
-      () => {
-        if (machine.life !== life || !machine.isUp) return;
-        const isOpen = this.#seemsOpen(machine.region, region);
-        const name = `${machine.label}|${region}`;
-        if (isOpen !== up || this.#up.has(name) === up) return;
-        if (up) this.#up.add(name);
-        else this.#up.delete(name);
-        machine.receive(life, () => {
-          if (up) machine.loop.linkEvents.regionUp(region);
-          else machine.loop.linkEvents.regionDown(region);
-        });
-      },
-    );
+    const noticeMs = up ? 2 * draw(random, shape.delayMs) + (random.uint32() % 100) : 200 + (random.uint32() % 2_500);
+    queue.after(shape.isNoticedImmediately === true ? 0 : noticeMs, () => {
+      if (machine.life !== life || !machine.isUp) return;
+      const isOpen = this.#seemsOpen(machine.region, region);
+      const name = `${machine.label}|${region}`;
+      if (isOpen !== up || this.#up.has(name) === up) return;
+      if (up) this.#up.add(name);
+      else this.#up.delete(name);
+      machine.receive(life, () => {
+        if (up) machine.loop.linkEvents.regionUp(region);
+        else machine.loop.linkEvents.regionDown(region);
+      });
+    });
   }
 
   /** Updates the coverage counter if a replayed frame has entries that the receiver already has and must drop. */
