@@ -1,3 +1,4 @@
+import { fingerprintOf } from '@skerry/testing/internal';
 import type { Counts } from './clients/caller.ts';
 import { leaseTtlMsMax } from './clients/leases.ts';
 import { sleep } from './framework/time.ts';
@@ -131,12 +132,7 @@ export function difference(worlds: readonly World[], count: number): string | nu
       for (const name of holdersIn(world, partition)) {
         const state = machines.get(name)?.replica?.partitionsForTests[partition]?.state;
         if (state === undefined) return `${name} is down`;
-        const positions = [...state.regions.positions()].filter(([, applied]) => applied > 0).sort(([a], [b]) => a - b);
-        const { high, low } = state.values.digests.root;
-        found.set(
-          `${positions.map(([origin, applied]) => `${origin}:${applied}`).join(' ')} with digest ${high}:${low}`,
-          name,
-        );
+        found.set(fingerprintOf(state), name);
       }
     }
     if (found.size > 1)

@@ -58,7 +58,7 @@ class Runner {
 
   constructor(plan: Plan, runOptions: RunOptions) {
     this.#options = runOptions;
-    this.#system = new System(plan, streamOf(plan.seed, 'region 0'), {
+    this.#system = new System(plan, {
       sink: runOptions.sink ?? null,
       position: () => this.#journal.position,
     });

@@ -1,4 +1,4 @@
-import { regionId, SeededRandom, type RegionId } from '@skerry/base';
+import { regionId, type RegionId } from '@skerry/base';
 import { RegionLogChecker } from '@skerry/checkers';
 import { decodeLinkFrame } from '@skerry/replica';
 import { EventQueue, Links, ClientListeners, type Machine } from '@skerry/testing/internal';
@@ -7,6 +7,7 @@ import type { Shared } from './shared.ts';
 import { Sometimes } from './sometimes.ts';
 import { Trace } from './trace.ts';
 import { World } from './world.ts';
+import { streamOf } from './framework/streams.ts';
 
 /** The whole simulated cluster: all regions, and the links between them. */
 export class System {
@@ -24,11 +25,7 @@ export class System {
   /** The client ports of all machines, which real clients dial. */
   readonly listeners: ClientListeners;
 
-  constructor(
-    plan: Plan,
-    random: SeededRandom,
-    { sink, position }: { sink: ((line: string) => void) | null; position: () => number },
-  ) {
+  constructor(plan: Plan, { sink, position }: { sink: ((line: string) => void) | null; position: () => number }) {
     this.plan = plan;
     this.trace = new Trace(() => this.queue.nowMs, sink);
     const shared: Shared = (this.shared = {
@@ -53,8 +50,7 @@ export class System {
           region,
           index,
           regions: sites?.[index]?.names.map(regionId) ?? names.filter((_, other) => isConfigured(plan, index, other)),
-          // The first region uses the main random stream, so that its draws do not depend on the other regions.
-          random: index === 0 ? random : regionRandom(plan.seed, index),
+          random: streamOf(plan.seed, `region ${index}`),
           onLink: (machine, effects) => this.carrier?.carry(region, machine, effects),
           onStarted: (machine) => {
             this.listeners.started(machine);
@@ -66,7 +62,7 @@ export class System {
     this.links =
       names.length === 1 || sites !== undefined
         ? null
-        : new Links({ shared, shape: plan.link, random: regionRandom(plan.seed, names.length), regions: this.worlds });
+        : new Links({ shared, shape: plan.link, random: streamOf(plan.seed, 'links'), regions: this.worlds });
     this.carrier = this.links;
     this.listeners = new ClientListeners(shared, this.machines);
     if ((plan.accounts ?? 0) > 0)
@@ -93,11 +89,6 @@ export class System {
   get machines(): Machine[] {
     return this.worlds.flatMap(({ machines }) => [...machines.values()]);
   }
-}
-
-/** Returns a separate random stream, for a region other than the first or for a component that spans regions. */
-export function regionRandom(seed: number, index: number): SeededRandom {
-  return new SeededRandom(seed + index * 0x1_0000_0001 * 8);
 }
 
 /** True if the settings of region `index` name region `other`. */

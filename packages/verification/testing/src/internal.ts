@@ -1,6 +1,7 @@
 export { ClientListeners, type Roads, type Connection, type ConnectionWatcher } from './clients/client-listeners.ts';
 export { Road } from './clients/road.ts';
 export { UserProcess } from './clients/user-process.ts';
+export { fingerprintOf } from './cluster/conditions.ts';
 export type { VirtualClusterOptions } from './cluster/options.ts';
 export { proxyOf } from './cluster/proxy.ts';
 export { VirtualCluster, startVirtualCluster } from './cluster/virtual-cluster.ts';

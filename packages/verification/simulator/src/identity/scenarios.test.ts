@@ -25,10 +25,13 @@ function stage(layout: readonly string[], { hasBroker = false, release = 7, node
     return { region: region.replace(':', ''), names, nodeCount: at === 0 ? nodeCount : 1 };
   });
   const plan = withSites(basePlan(1), { sites: specs, release, events: [] });
-  const system = new System({ ...plan, link: { ...plan.link, hasLog: hasBroker } }, random.fork(), {
-    sink: null,
-    position: () => 0,
-  });
+  const system = new System(
+    { ...plan, link: { ...plan.link, hasLog: hasBroker } },
+    {
+      sink: null,
+      position: () => 0,
+    },
+  );
   const sites = new Sites(system, random.fork());
   const keysAt = (site: World, ...keys: string[]): string[] => keys.filter((key) => sites.has(site, key));
   return {

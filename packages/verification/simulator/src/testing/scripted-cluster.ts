@@ -44,7 +44,7 @@ export class ScriptedCluster {
       limits,
       link: { delayMs, hasLog: false, faults: new Set(), faultEveryMs: 1_000, frameFaultChance: 0 },
     };
-    this.system = new System(plan, this.#random.fork(), { sink: null, position: () => 0 });
+    this.system = new System(plan, { sink: null, position: () => 0 });
     this.#doors = this.system.listeners;
     for (const world of this.system.worlds) for (const machine of world.machines.values()) world.start(machine);
   }
