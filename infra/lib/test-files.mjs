@@ -7,6 +7,9 @@ import { findTestFiles } from './test-selection.mjs';
 /** The core is the packages without I/O. The `scenes` of `replica` simulate whole clusters, and are not unit tests. */
 const coreUnits = /^packages\/\w+\/(?:base|api|delivery-records|protocol|raft|crdt|replica)\/src\/(?!scenes\/)/;
 
+/** The reference for the codec of `protocol`. */
+const recordedFrames = 'test/integration/versions/frames.test.ts';
+
 export const readmeExamples = 'test/integration/readme.system.test.ts';
 
 /**
@@ -28,7 +31,7 @@ export function filesOfKind(kind) {
 /** The files of `npm test`. */
 export function coreFiles() {
   const units = filesOfKind('virtual').filter((file) => coreUnits.test(file));
-  return [...new Set([readmeExamples, ...readInvariants().tests.map(({ file }) => file), ...units])];
+  return [...new Set([readmeExamples, recordedFrames, ...readInvariants().tests.map(({ file }) => file), ...units])];
 }
 
 /**

@@ -7,6 +7,7 @@ import { missing, type Kept } from '../../scenarios/lib/kept.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { Region } from '../../support/harness/region.ts';
 import { readJson, settings, unpack } from './folders.ts';
+import { recordFrames } from './record-frames.ts';
 import { recordRelease } from './releases.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
 
@@ -24,17 +25,18 @@ afterEach(async () => {
  * 1. List the release in `test/support/harness/builds.ts`.
  * 2. Run this file with `SKERRY_RECORD_FIXTURE=VERSION`, which records them with that release's own programs.
  * 3. Add them to the tables of the system tests in this directory.
+ * 4. Run this file with `SKERRY_RECORD_FIXTURE=frames-VERSION`, which records the client protocol for `frames.test.ts`.
  *
  * For a new format between releases, give a name such as `format-9-NAME` instead, which records linked regions of this version.
  * Never record an existing fixture again to make a test pass.
  */
 const wanted = process.env['SKERRY_RECORD_FIXTURE'];
-if (wanted !== undefined)
-  test(
-    `the fixture ${wanted} is recorded`,
-    () => (wanted.startsWith('format-') ? recordLinkedRegions(wanted, null) : recordRelease(wanted as Release)),
-    600_000,
-  );
+if (wanted !== undefined) test(`the fixture ${wanted} is recorded`, () => record(wanted), 600_000);
+
+function record(name: string): Promise<void> {
+  if (name.startsWith('frames-')) return recordFrames(name.slice('frames-'.length) as Release);
+  return name.startsWith('format-') ? recordLinkedRegions(name, null) : recordRelease(name as Release);
+}
 
 /** Compatibility: data directories of every format, also of those that were never released. */
 describe('data directories of earlier formats', { timeout: 120_000 }, () => {

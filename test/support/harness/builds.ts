@@ -108,10 +108,14 @@ async function compile(release: Release, cwd: string): Promise<void> {
 const compiledReleases = `export const resolve = (specifier, context, next) =>
   next(specifier, context.parentURL?.includes('/.cache/releases/') ? { ...context, conditions: ['node', 'import'] } : context);`;
 
-/** Resolves to the `connect` function of a release's client library. */
-export async function loadConnect(release: Release): Promise<typeof connect> {
+/** Imports a compiled module of a release's package. */
+export async function importOf(release: Release, name: string, module: string): Promise<object> {
   await checkoutOf(release);
   register(`data:text/javascript,${encodeURIComponent(compiledReleases)}`);
-  const library = pathToFileURL(packagePath(directoryOf(release), 'client', 'dist/index.js'));
-  return ((await import(library.href)) as { connect: typeof connect }).connect;
+  return (await import(pathToFileURL(packagePath(directoryOf(release), name, `dist/${module}.js`)).href)) as object;
+}
+
+/** Resolves to the `connect` function of a release's client library. */
+export async function loadConnect(release: Release): Promise<typeof connect> {
+  return ((await importOf(release, 'client', 'index')) as { connect: typeof connect }).connect;
 }

@@ -3,8 +3,7 @@ import { Unpackr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { decodeClientFrame, decodeServerFrame, encodeFrame } from './codec.ts';
 import { ProtocolError } from './protocol-error.ts';
-import type { ClientMessage, RequestMessage } from './messages.ts';
-import { clientMessageSchema, serverMessageSchema } from './testing/message-schemas.ts';
+import type { ClientMessage, RequestMessage, ServerMessage } from './messages.ts';
 import { clientMessages, serverMessages, wires } from './testing/arbitraries.ts';
 import { packWire, unpackWire, wireDepthMax, type Wire } from './wire.ts';
 
@@ -72,59 +71,29 @@ describe('a frame', () => {
   });
 });
 
-describe("the codec's validation", () => {
-  it('accepts no message that the zod schemas reject', () => {
-    fc.assert(
-      fc.property(clientMessages, fc.array(fc.nat(), { maxLength: 5 }), wires, (message, path, junk) => {
-        const wire = mutate(unpackWire(encodeFrame([message])), [0, ...path], junk);
-        const decoded = outcome(() => decodeClientFrame(packWire(wire)));
-        if (typeof decoded === 'string') return;
-        for (const each of decoded) if (each.kind !== 'refused') expect(clientMessageSchema.parse(each)).toEqual(each);
-      }),
-      { numRuns: 500 },
-    );
-    fc.assert(
-      fc.property(serverMessages, fc.array(fc.nat(), { maxLength: 6 }), wires, (message, path, junk) => {
-        const wire = mutate(unpackWire(encodeFrame([message])), [0, ...path], junk);
-        const decoded = outcome(() => decodeServerFrame(packWire(wire)));
-        if (typeof decoded !== 'string')
-          for (const each of decoded) expect(serverMessageSchema.parse(each)).toEqual(each);
-      }),
-      { numRuns: 500 },
-    );
-  });
-
-  it('rejects no message that the zod schemas accept', () => {
-    fc.assert(
-      fc.property(clientMessages, fc.nat(), fc.oneof(wires, fc.constant('\ud800')), (message, choice, junk) => {
-        const changed = changeLeaf(message, choice, junk);
-        const parsed = clientMessageSchema.safeParse(changed);
-        if (!parsed.success) return;
-        expect(decodeClientFrame(encodeFrame([parsed.data]))).toEqual([parsed.data]);
-      }),
-      { numRuns: 500 },
-    );
-  });
-});
-
-/** A copy of `value` with one leaf, picked by `choice`, replaced. */
-function changeLeaf(value: ClientMessage, choice: number, junk: unknown): unknown {
-  const copy = structuredClone(value) as unknown as Record<string, unknown>;
-  let at = copy;
-  let rest = choice;
-  for (;;) {
-    const keys = Object.keys(at);
-    if (keys.length === 0) return copy;
-    const key = keys[rest % keys.length] as string;
-    rest = Math.floor(rest / keys.length);
-    const next = at[key];
-    if (typeof next !== 'object' || next === null || next instanceof Uint8Array || Object.keys(next).length === 0) {
-      at[key] = junk;
-      return copy;
-    }
-    at = next as Record<string, unknown>;
-  }
+/** Removes the nils at the end of each array, because a writer may either send or omit an absent added field. */
+function trimmed(wire: Wire): Wire {
+  return Array.isArray(wire) ? wire.slice(0, wire.findLastIndex((element) => element !== null) + 1).map(trimmed) : wire;
 }
+
+// `test/integration/versions/frames.test.ts` checks which values each field accepts.
+it.each([
+  ['client', clientMessages, decodeClientFrame],
+  ['server', serverMessages, decodeServerFrame],
+] as const)('an altered message of a %s is either refused or decoded without loss', (_, generated, decode) => {
+  const messages: fc.Arbitrary<ClientMessage | ServerMessage> = generated;
+  fc.assert(
+    fc.property(messages, fc.array(fc.nat(), { maxLength: 6 }), wires, (message, path, junk) => {
+      const wire = mutate(unpackWire(encodeFrame([message])), [0, ...path], junk);
+      const result = outcome(() => decode(packWire(wire))[0]);
+      if (typeof result !== 'object' || result.kind === 'refused') return;
+      // A client skips the details of an error that it does not know.
+      if (result.kind === 'answer' && 'details' in result.answer) return;
+      expect(trimmed(unpackWire(encodeFrame([result])))).toEqual(trimmed(wire));
+    }),
+    { numRuns: 500 },
+  );
+});
 
 describe('an invalid request in a valid frame', () => {
   const refused = (change: (wire: Wire[]) => void): unknown => {

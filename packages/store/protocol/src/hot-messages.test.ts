@@ -5,11 +5,21 @@ import { encodeFrame } from './codec.ts';
 import { hotAnswer, hotRequest, isHot, readHot } from './hot-messages.ts';
 import { answerLayout, operationLayout, writeIdLayout } from './layouts.ts';
 import type { AnswerMessage, RequestMessage } from './messages.ts';
-import { clientMessages, serverMessages, wires } from './testing/arbitraries.ts';
+import { messagesOf, thisBuild, wires } from './testing/arbitraries.ts';
+import type { UnionLayout } from './testing/shapes.ts';
 import { packWire, unpackWire, WireReader, writeWire, type Wire } from './wire.ts';
 
+function only({ name, alternatives }: UnionLayout, ...kinds: string[]): UnionLayout {
+  return { name, alternatives: alternatives.filter(({ kind }) => kinds.includes(kind)) };
+}
+
+const hotBuild = {
+  ...thisBuild,
+  operationLayout: only(operationLayout, 'get', 'set'),
+  answerLayout: only(answerLayout, 'key'),
+};
 const hotMessages = fc
-  .sample(fc.oneof(clientMessages, serverMessages), { numRuns: 6_000, seed: 1 })
+  .sample(fc.oneof(messagesOf(hotBuild, 'client'), messagesOf(hotBuild, 'server')), { numRuns: 1_500, seed: 1 })
   .filter((message) => isHot(message));
 
 /** The message as the layouts write it. */

@@ -73,7 +73,6 @@ const summary = {
   syntaxOnly: z.boolean(),
 };
 
-export const validationSchema: z.ZodType<Validation> = z.strictObject(validation);
 export const httpViolationSchema: z.ZodType<HttpViolation> = z.strictObject({ key: z.string(), ...violation });
 
 export const httpSchemaBodySchema: z.ZodType<HttpSchemaBody> = z.strictObject({

@@ -185,7 +185,7 @@ export const httpReceiptResponseSchema: z.ZodType<HttpReceiptResponse> = z.stric
   region: z.string(),
 });
 /** Later releases can add fields. */
-export const errorDetailsSchema: z.ZodType<ErrorDetails> = z.looseObject({
+const errorDetailsSchema: z.ZodType<ErrorDetails> = z.looseObject({
   action: z.string().exactOptional(),
   type: z.string().exactOptional(),
   bytesMax: z.number().exactOptional(),

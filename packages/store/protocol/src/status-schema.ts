@@ -24,8 +24,7 @@ const partition = z.strictObject({
 });
 
 /** The response to `GET /v1/status`, for the OpenAPI document. */
-export const statusAnswerSchema: z.ZodType<Extract<Answer, { kind: 'status' }>> & z.core.$ZodTypeDiscriminable =
-  z.strictObject({
-    kind: z.literal('status'),
-    status: z.strictObject({ node, partitions: z.array(partition), storageFull: z.boolean(), peers: z.array(node) }),
-  });
+export const statusAnswerSchema: z.ZodType<Extract<Answer, { kind: 'status' }>> = z.strictObject({
+  kind: z.literal('status'),
+  status: z.strictObject({ node, partitions: z.array(partition), storageFull: z.boolean(), peers: z.array(node) }),
+});

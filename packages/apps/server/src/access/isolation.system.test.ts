@@ -11,8 +11,7 @@ import {
 } from '@skerry/protocol';
 import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { z } from 'zod';
-import { operationSchema } from '../../../../store/protocol/src/testing/message-schemas.ts';
+import { operationLayout } from '../../../../store/protocol/src/layouts.ts';
 import { ConsulClient } from '../testing/consul-client.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf, type TokenClient } from '../testing/secure-region.ts';
 
@@ -314,11 +313,9 @@ async function bodyOf(response: Response): Promise<string> {
 
 describe('over WebSocket', () => {
   test('the isolation table covers every operation', () => {
-    type Schema = z.ZodObject<{ kind: z.ZodLiteral<string> }> | { readonly options: readonly Schema[] };
-    const kindsOf = (schema: Schema): string[] =>
-      'options' in schema ? schema.options.flatMap(kindsOf) : [schema.shape.kind.value];
+    const kinds = Object.values(operationLayout.alternatives).map(({ kind }) => kind);
     const withRows = Object.entries(operations).filter(([, rows]) => rows.length > 0);
-    expect(new Set(withRows.map(([kind]) => kind))).toEqual(new Set(kindsOf(operationSchema as unknown as Schema)));
+    expect(new Set(withRows.map(([kind]) => kind))).toEqual(new Set(kinds));
   });
 
   const rows = Object.entries(operations).flatMap(([kind, its]) => its.map((row, at) => [kind, at, ...row] as const));

@@ -1,0 +1,49 @@
+import { inspect } from 'node:util';
+import { describe, expect, test } from 'vitest';
+import { thisBuild } from '../../../packages/store/protocol/src/testing/arbitraries.ts';
+import { unpackWire, type Wire } from '../../../packages/store/protocol/src/wire.ts';
+import { previousRelease, releases } from '../../support/harness/builds.ts';
+import { alterations, decode, outcomeOf, readFrames, replaceAt, valueAt, type RecordedFrame } from './frames.ts';
+
+/* Compares the client protocol's codec with the recorded behavior of each release. `formats.system.test.ts` records the fixtures. */
+
+/** Repeats the alterations whose recorded outcome passes `isChecked`, and describes those that have another outcome today. */
+function changedOutcomes(frames: readonly RecordedFrame[], isChecked: (outcome: string) => boolean): string[] {
+  const changes: string[] = [];
+  let checked = 0;
+  for (const { sender, frame, fields } of frames) {
+    const [wire] = unpackWire(frame) as [Wire];
+    for (const { field, path, outcomes } of fields) {
+      const values = alterations(valueAt(wire, path));
+      for (const [at, recorded] of outcomes.entries()) {
+        if (!isChecked(recorded)) continue;
+        checked++;
+        const outcome = outcomeOf(thisBuild, sender, replaceAt(wire, path, values[at] as Wire));
+        if (outcome !== recorded) changes.push(`${field} = ${inspect(values[at])}: was ${recorded}, is ${outcome}`);
+      }
+    }
+  }
+  expect(checked).toBeGreaterThan(0);
+  return changes;
+}
+
+describe.each(releases)('the frames of %s', (release) => {
+  const frames = readFrames(release);
+
+  test('decode to the same messages', () => {
+    for (const { sender, frame, message } of frames) expect(decode(thisBuild, sender, frame)).toStrictEqual([message]);
+  });
+
+  test('are encoded to the same bytes', () => {
+    for (const { frame, message } of frames)
+      expect({ message, frame: new Uint8Array(thisBuild.encodeFrame([message])) }).toEqual({ message, frame });
+  });
+
+  test('are accepted with every altered field that the release accepted', () => {
+    expect(changedOutcomes(frames, (outcome) => outcome === 'ok')).toEqual([]);
+  });
+});
+
+test(`every altered field that ${previousRelease} refused is refused with the same code`, () => {
+  expect(changedOutcomes(readFrames(previousRelease), (outcome) => outcome !== 'ok')).toEqual([]);
+});
