@@ -1,3 +1,4 @@
+import { age } from './age/option.ts';
 import { bank, keys } from './clients/options.ts';
 import { evictions } from './disturbances/evictions.ts';
 import { lasting } from './disturbances/lasting.ts';
@@ -7,30 +8,22 @@ import { splits } from './disturbances/splits.ts';
 import { upgrade } from './disturbances/upgrade.ts';
 import type { Option } from './framework/option.ts';
 import { planFrom } from './framework/planner.ts';
-import { history } from './history/option.ts';
-import type { Plan } from './plan.ts';
-import { returns, survivors } from './returns/option.ts';
-import { users } from './users/option.ts';
-import { age } from './age/option.ts';
-import { identity } from './identity/option.ts';
-import { topologies } from './topologies/option.ts';
-import { slowLinks } from './slow-links/option.ts';
-import { load } from './load/option.ts';
-import { voters } from './voters/option.ts';
 import { frontEnds } from './front-ends/option.ts';
+import { guards } from './guards/option.ts';
+import { history } from './history/option.ts';
+import { identity } from './identity/option.ts';
+import { instances } from './instances/option.ts';
+import { load } from './load/option.ts';
+import type { Plan } from './plan.ts';
+import { repositories } from './repositories/option.ts';
+import { restarts } from './restarts/option.ts';
+import { returns, survivors } from './returns/option.ts';
+import { rollouts } from './rollouts/option.ts';
 import { sessions } from './sessions/option.ts';
-import { withInstances } from './instances/plan.ts';
-import { withRollouts } from './rollouts/plan.ts';
-import { withRepositories } from './repositories/plan.ts';
-import { withRestarts } from './restarts/plan.ts';
-
-/** A mode that is not converted yet. It has a plan, and fails when it runs. */
-function legacy(name: string, shape: (plan: Plan) => Plan): Option {
-  const create = (): never => {
-    throw new Error(`--${name} is not converted to an option yet`);
-  };
-  return { name, help: '', kind: 'scenario', chance: 0, shape: (plan) => shape(plan), create };
-}
+import { slowLinks } from './slow-links/option.ts';
+import { topologies } from './topologies/option.ts';
+import { users } from './users/option.ts';
+import { voters } from './voters/option.ts';
 
 /** Every option of `npm run sim`. Those that demand the most of the cluster come first. */
 export const options: readonly Option[] = [
@@ -43,10 +36,11 @@ export const options: readonly Option[] = [
   frontEnds,
   sessions,
   // Delivery of configuration.
-  legacy('instances', withInstances),
-  legacy('rollouts', withRollouts),
-  legacy('repositories', withRepositories),
-  legacy('restarts', withRestarts),
+  instances,
+  rollouts,
+  repositories,
+  restarts,
+  guards,
   // The key-value store.
   survivors,
   returns,

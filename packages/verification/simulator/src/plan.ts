@@ -2,7 +2,6 @@ import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/repli
 import type { Range } from '@skerry/testing/internal';
 import type { AgePlan } from './plan-age.ts';
 import type { LoadPlan } from './plan-load.ts';
-import type { RestartsPlan } from './plan-restarts.ts';
 import type { SlowLinksPlan } from './plan-slow-links.ts';
 import type { RegionsPlan } from './plan-regions.ts';
 import type { UsersPlan } from './plan-users.ts';
@@ -132,8 +131,6 @@ export interface Plan extends RegionsPlan {
   readonly load?: LoadPlan;
   /** Present in the `--slow-links` mode, which has its own workload and checkers. */
   readonly slowLinks?: SlowLinksPlan;
-  /** Present in the `--restarts` mode, which has its own workload and checker. */
-  readonly restarts?: RestartsPlan;
   /** The plan for real clients, or null without `--users`. */
   readonly users: UsersPlan | null;
 }

@@ -1,11 +1,15 @@
 import type { SeededRandom } from '@skerry/base';
 import { SkerryError, type Client, type ConnectOptions } from '@skerry/client';
-import { DeliveryError } from '@skerry/delivery';
-import { ClientListeners, type UserProcess } from '@skerry/testing/internal';
+import { DeliveryError, type RolloutOptions } from '@skerry/delivery';
+import { startWallMs, type ClientListeners, type Machine, type UserProcess } from '@skerry/testing/internal';
+import type { FaultControl } from '../framework/option.ts';
+import { sleep, until } from '../framework/time.ts';
 import type { System } from '../system.ts';
+import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
+import { membersOf } from './region-state.ts';
 
 /** A real client in a process of its own. */
 export interface Caller {
@@ -16,17 +20,17 @@ export interface Caller {
 /** Longer than any run, so that stalling a process for this long simulates a crash. */
 export const foreverMs = 1e9;
 
-const runMsMax = 600_000;
 const violationsMax = 20;
-const lookEveryMs = 100;
 
 /** The processes and tasks of one workload, and the violations that they have found. */
 export class Fleet {
   readonly system: System;
   readonly violations: RunViolation[] = [];
-  /** True once the faults have ended. No new task starts after that. */
+  /** True once the work under faults has ended. No new task starts after that. */
   isStopped = false;
   readonly #doors: ClientListeners;
+  readonly #processes: RoamingProcess[] = [];
+  #isClosed = false;
 
   constructor(system: System, listeners: ClientListeners = system.listeners) {
     this.system = system;
@@ -43,7 +47,9 @@ export class Fleet {
 
   newProcess(home: World, random: SeededRandom): RoamingProcess {
     const options = { doors: this.#doors, home, random: random.fork(), delayMs: { min: 2, max: 8 }, clockRate: 1 };
-    return new RoamingProcess(this.system, options);
+    const process = new RoamingProcess(this.system, options);
+    this.#processes.push(process);
+    return process;
   }
 
   async connect(world: World, random: SeededRandom, options: Partial<ConnectOptions> = {}): Promise<Caller> {
@@ -52,26 +58,39 @@ export class Fleet {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.system.queue.after(ms, () => {
-        resolve();
-        this.system.owePromises();
-      });
-    });
+    return sleep(this.system, ms);
   }
 
   /** Resolves when the condition holds, or after `limitMs`. */
   async until(condition: () => boolean, limitMs = 5_000): Promise<void> {
-    for (let waitedMs = 0; waitedMs < limitMs && !condition(); waitedMs += lookEveryMs) await this.sleep(lookEveryMs);
+    await until(this.system, condition, limitMs);
   }
 
-  /** Runs the simulation until the task has ended. */
-  async complete(what: string, task: () => Promise<void>): Promise<void> {
-    const { system } = this;
-    const state = { isOver: false };
-    this.spawn(task().finally(() => (state.isOver = true)));
-    while (!state.isOver && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + lookEveryMs);
-    if (!state.isOver) this.violate('liveness', `${what} do not end`);
+  /** Calls `look` periodically, until {@link close}. */
+  repeat(everyMs: number, look: () => void): void {
+    this.system.queue.after(everyMs, () => {
+      if (this.#isClosed) return;
+      look();
+      this.repeat(everyMs, look);
+    });
+  }
+
+  /** Runs a workload's preparation without random faults, once all regions know each other and accept delivery records. */
+  async prepare(faults: FaultControl, task: () => Promise<void>): Promise<void> {
+    const { worlds, machines, plan } = this.system;
+    const isReady = (machine: Machine): boolean =>
+      isFinalized(machine) && machine.replica?.regions().length === worlds.length;
+    if (plan.finalizeShare !== undefined) await this.until(() => machines.some(isFinalized), plan.safetyMs);
+    const resume = faults.suspend();
+    await this.until(() => worlds.flatMap(membersOf).every(isReady), Infinity);
+    await task();
+    resume();
+  }
+
+  /** Ends all processes, so that they do not disturb the last checks of other workloads. */
+  close(): void {
+    this.#isClosed = true;
+    for (const process of this.#processes) process.pause(foreverMs);
   }
 
   /** Runs a task concurrently. A refusal or a failed call ends it without a violation. */
@@ -102,7 +121,7 @@ export function tapped(db: Client, methods: Readonly<Partial<Record<keyof Client
   });
 }
 
-/** Replaces `validate`. Schemas are checked by the server, which the simulator leaves out. */
-export function validateNothing(values: readonly unknown[]): Promise<unknown> {
-  return Promise.resolve(values.map(() => ({ schemas: [], secret: false, violations: [] })));
+/** The options of an operator's command in a region. */
+export function commandOptions(world: World): RolloutOptions {
+  return { author: world.region, wallClock: () => startWallMs + Math.round(world.queue.nowMs), confirmMs: 600 };
 }

@@ -1,16 +1,6 @@
 import { assertPresent, randomChance, randomInt, type SeededRandom } from '@skerry/base';
 import type { Client, ConnectOptions, Lease, LeaseOptions, SetOptions, WatchOptions } from '@skerry/client';
-import {
-  bindConfig,
-  ConfigError,
-  followPrefix,
-  type FollowPrefixOptions,
-  type InstanceStatus,
-  type PrefixFollower,
-  type PrefixVersion,
-  type RolloutOptions,
-  type StandardSchema,
-} from '@skerry/config';
+import { bindConfig, ConfigError, followPrefix, type FollowPrefixOptions, type InstanceStatus, type PrefixFollower, type PrefixVersion, type RolloutOptions, type StandardSchema } from '@skerry/config';
 import { isInstanceReport, parseRecordKey, type InstanceReport } from '@skerry/delivery-records';
 import type { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';

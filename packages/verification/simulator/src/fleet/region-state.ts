@@ -1,5 +1,6 @@
 import { rolloutKeys, type CurrentRollout } from '@skerry/delivery-records';
-import { newestEntries } from '../placement.ts';
+import type { Machine } from '@skerry/testing/internal';
+import { holds, newestEntries } from '../placement.ts';
 import type { World } from '../world.ts';
 import { textOf } from './values.ts';
 
@@ -16,4 +17,19 @@ export function openRollout(state: RegionState, prefix: string): string | null {
   const keys = rolloutKeys(prefix);
   const { id = '' } = JSON.parse(state.get(keys.current) ?? '{}') as Partial<CurrentRollout>;
   return state.has(keys.start(id)) && !state.has(keys.abort(id)) && !state.has(keys.promotion(id)) ? id : null;
+}
+
+/** The machines of a region, without its spares. */
+export function membersOf(world: World): Machine[] {
+  return [...world.members].map((name) => world.machine(name));
+}
+
+/** True if all members run, and each knows a leader of every partition that it has. */
+export function isWhole(world: World): boolean {
+  const isServing = (machine: Machine): boolean =>
+    !machine.paused &&
+    machine.replica
+      ?.status()
+      .partitions.every(({ partition, leader }) => leader !== null || !holds(machine, partition)) === true;
+  return world.network.silencedPartition === null && membersOf(world).every(isServing);
 }

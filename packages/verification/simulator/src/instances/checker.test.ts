@@ -143,6 +143,14 @@ it('the loss of a region does not allow an instance to revert a write that survi
   expect(history.run('a=1 b=1', 'a=2 b=1')).toEqual(['went back', 'ok']);
 });
 
+it('an instance that reports a reset may give up the writes of an evicted region once, but no others', () => {
+  const history = new History(['a=1 b=1', 'a=2']);
+  history.write('b=3', 'r2');
+  expect(history.run('a=2 b=3', 'a=2 b=1')).toEqual(['ok', 'went back']);
+  history.checker.noteReset(['r2']);
+  expect(history.run('a=1 b=1', 'a=2 b=1', 'a=2 b=3', 'a=2 b=1')).toEqual(['went back', 'ok', 'ok', 'went back']);
+});
+
 it('the write ledger detects a stored value that differs from the last acknowledged write', () => {
   const ledger = new Ledger();
   ledger.add('r1', new Map([['a', '1']])).isAcknowledged = true;

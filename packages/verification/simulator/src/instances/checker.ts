@@ -43,6 +43,8 @@ export class VersionChecker {
   #floors: Positions = new Map();
   #hasRunValues = false;
   #hasReportedReset = false;
+  /** The evicted regions whose writes the instance has announced to give up, and has not given up yet. */
+  #evicted: readonly string[] = [];
 
   /** `layers` are the directories that the instance merges, each with its slash. `['']` is the whole prefix. */
   constructor(ledger: Ledger, layers: readonly string[]) {
@@ -50,8 +52,9 @@ export class VersionChecker {
     this.#layers = layers;
   }
 
-  /** Records that the instance has reported the problem `reset`. */
-  noteReset(): void {
+  /** Records that the instance has reported the problem `reset`, after the eviction of these regions. */
+  noteReset(evicted: Iterable<string> = []): void {
+    this.#evicted = [...evicted];
     this.#hasReportedReset ||= this.#ledger.loss !== null;
   }
 
@@ -64,8 +67,14 @@ export class VersionChecker {
     if (this.hasGivenUp) return this.#advance(this.#explain(run, surviving, this.#floors));
     const beforeLoss: History = ({ number }) => loss?.isTotal !== true || number <= loss.lastWrite;
     const held = this.#explain(run, beforeLoss, this.#floors);
+    if ('kind' in held && this.#evicted.length > 0) {
+      // An evicted region can rejoin, so its writes are not lost, and the instance may run them again.
+      this.#floors = this.#floorsIn(({ region }) => !this.#evicted.includes(region));
+      this.#evicted = [];
+      return this.check(run);
+    }
     if (loss === null || !('kind' in held)) return this.#advance(held);
-    const taken = this.#explain(run, surviving, this.#survivingFloors());
+    const taken = this.#explain(run, surviving, this.#floorsIn(surviving));
     if ('kind' in taken) return taken.kind === 'leftover' && held.kind === 'torn' && !loss.isTotal ? held : taken;
     // No reset report is needed if every lost write was overwritten, or deleted a key that is missing anyway.
     const asIfNothingLost = this.#explain(run, () => true, this.#floors);
@@ -82,11 +91,11 @@ export class VersionChecker {
   }
 
   /**
-   * Lowers each key's floor to its last surviving write. After a loss, an instance may go back that far and no further.
+   * Lowers each key's floor to its last write in `history`. After a loss, an instance may go back that far and no further.
    */
-  #survivingFloors(): Positions {
+  #floorsIn(history: History): Positions {
     const lower = (key: string, floor: number): number =>
-      this.#ledger.writesOf(key).findLast(({ number, isLost }) => !isLost && number <= floor)?.number ?? 0;
+      this.#ledger.writesOf(key).findLast((write) => history(write) && write.number <= floor)?.number ?? 0;
     return new Map([...this.#floors].map(([key, floor]) => [key, lower(key, floor)]));
   }
 

@@ -1,11 +1,12 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { ask } from '../clients/retrying-read.ts';
+import { cutOffRegion } from '../fleet/outages.ts';
 import { commit, storedValues } from '../fleet/values.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
-import type { DisasterKind } from '../plan-regions.ts';
 import type { World } from '../world.ts';
 import type { Host } from './host.ts';
 import type { Write } from './ledger.ts';
+import type { DisasterKind } from './plan.ts';
 import { prefix, type Stage } from './stage.ts';
 import type { Writers } from './writers.ts';
 
@@ -66,7 +67,7 @@ export class Disaster {
     const victim = randomPick(this.#random, others);
     const backup = kind === 'regionRewound' ? backupOf(victim) : null;
     const replicated = stage.ledger.lastWrite;
-    this.#setLinks(victim, 'cut');
+    const heal = cutOffRegion(stage.system, victim);
     if (kind !== 'regionRefilled') await this.#writeDoomed();
     const lost = kind === 'regionRefilled' ? [] : stage.ledger.lose(replicated, victim.region);
     this.#lose(`${kind} ${victim.region}`, lost);
@@ -75,7 +76,7 @@ export class Disaster {
     await this.#restart(new Map([[victim, backup]]));
     // Keep the links cut for a while, so that instances find the region serving before it has recovered any data.
     await stage.sleep(randomInt(this.#random, 0, 2_500));
-    this.#setLinks(victim, 'heal');
+    heal();
   }
 
   async #writeDoomed(): Promise<void> {
@@ -117,6 +118,7 @@ export class Disaster {
     const stage = this.#stage;
     for (const machine of victim.machines.values()) victim.crash(machine, true);
     victim.members.clear();
+    victim.isGone = true;
     stage.living = stage.living.filter((world) => world !== victim);
     await stage.closeClients();
     await stage.sleep(randomInt(this.#random, 0, 2_000));
@@ -130,12 +132,6 @@ export class Disaster {
     });
     await stage.until(() => isDone);
     stage.system.trace.line(`fault ${victim.region} is evicted`);
-  }
-
-  #setLinks({ region }: World, action: 'cut' | 'heal'): void {
-    const { links, trace } = this.#stage.system;
-    trace.line(`fault ${action} the links of ${region}`);
-    for (const pair of links?.pairs ?? []) if (pair.includes(region)) links?.[action](...pair);
   }
 }
 

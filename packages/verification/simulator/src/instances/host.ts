@@ -1,12 +1,5 @@
 import type { SeededRandom } from '@skerry/base';
-import {
-  Instance,
-  quickFailover,
-  type InstanceDisk,
-  type InstanceHooks,
-  type InstanceShape,
-  type Version,
-} from '../fleet/instance.ts';
+import { Instance, quickFailover, type InstanceDisk, type InstanceHooks, type InstanceShape, type Version } from '../fleet/instance.ts';
 import { directoriesOf, merge } from '../fleet/layers.ts';
 import { valuesText, type Values } from '../fleet/values.ts';
 import type { World } from '../world.ts';
@@ -123,8 +116,10 @@ export class Host implements InstanceHooks {
       system.sometimes.saw('instance reported a lagging node');
     }
     if (kind !== 'reset') return;
-    this.#checker.noteReset();
-    if (plan.disaster === null) this.#violate('false reset', `no region has lost anything, but it reports: ${message}`);
+    this.#checker.noteReset(system.evicted);
+    if (system.evicted.size > 0) system.sometimes.saw('instance gave up the values of an evicted region');
+    else if (plan.disaster === null)
+      this.#violate('false reset', `no region has lost anything, but it reports: ${message}`);
   }
 
   activate({ values, rollout }: Version): void {

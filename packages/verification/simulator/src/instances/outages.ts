@@ -1,59 +1,58 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import { Faults } from '../faults/node-faults.ts';
-import { LinkFaults } from '../faults/link-faults.ts';
+import { partitionCountIn } from '../splits.ts';
 import type { World } from '../world.ts';
 import type { Host } from './host.ts';
 import type { Stage } from './stage.ts';
 import type { Writers } from './writers.ts';
 
-/** Faults of nodes, partitions and links, from construction until {@link heal}. */
-export class ClusterFaults {
+/** Lets regions and single partitions fall behind, from construction until {@link heal}. */
+export class Lags {
   readonly #stage: Stage;
   readonly #random: SeededRandom;
-  readonly #faults: readonly { heal(): void }[];
+  /** The functions that end the current faults. */
+  readonly #remedies = new Set<() => void>();
   #isHealed = false;
 
   constructor(stage: Stage, random: SeededRandom) {
-    const { system, living } = stage;
-    const { links, queue, plan } = system;
+    const { system, plan } = stage;
     this.#stage = stage;
     this.#random = random;
-    const nodes = new Map(living.map((world) => [world, new Faults(world, random.fork())]));
-    const crash = (world: World): void => nodes.get(world)?.crashAll();
-    const between = links === null ? [] : [new LinkFaults(system, links, { random: random.fork(), crash })];
-    this.#faults = [...between, ...nodes.values()];
-    if (randomChance(random, 0.5)) queue.after(randomInt(random, 1, plan.safetyMs / 2), () => this.#silencePartition());
+    if (plan.cutsNodes && randomChance(random, 0.5))
+      system.queue.after(randomInt(random, 1, Math.floor(plan.durationMs / 2)), () => this.#silencePartition());
   }
 
   heal(): void {
     this.#isHealed = true;
-    for (const faults of this.#faults) faults.heal();
-    for (const { network } of this.#stage.living) network.silencedPartition = null;
+    for (const remedy of this.#remedies) remedy();
+    this.#remedies.clear();
   }
 
   /** Lets the other regions fall behind `world` for a while. */
   delayLinksFrom({ region }: World, forMs: number): void {
-    const { links, queue, trace } = this.#stage.system;
-    if (links === null || this.#isHealed) return;
+    const { links, trace } = this.#stage.system;
+    if (links === null || this.#isHealed || !this.#stage.plan.cutsLinks) return;
     trace.line(`fault links from ${region} are cut for ${forMs} ms`);
     for (const [from, to] of links.pairs.filter(([one]) => one === region)) {
       links.cut(from, to);
-      queue.after(forMs, () => this.#isHealed || links.heal(from, to));
+      this.#endAfter(forMs, () => links.heal(from, to));
     }
   }
 
   #silencePartition(): void {
-    const { queue, trace, sometimes, plan } = this.#stage.system;
+    const { trace, sometimes } = this.#stage.system;
     const world = this.#stage.living.find(({ members }) => members.size > 1);
     if (world === undefined || this.#isHealed) return;
-    const [partition, forMs] = [
-      randomInt(this.#random, 0, plan.partitionCount - 1),
-      randomInt(this.#random, 300, 2_000),
-    ];
+    const partition = randomInt(this.#random, 0, partitionCountIn(world) - 1);
+    const forMs = randomInt(this.#random, 300, 2_000);
     trace.line(`fault partition ${partition} of ${world.region} has no quorum for ${forMs} ms`);
     sometimes.saw('partition without a quorum');
     world.network.silencedPartition = partition;
-    queue.after(forMs, () => this.#isHealed || (world.network.silencedPartition = null));
+    this.#endAfter(forMs, () => (world.network.silencedPartition = null));
+  }
+
+  #endAfter(forMs: number, remedy: () => void): void {
+    this.#remedies.add(remedy);
+    this.#stage.system.queue.after(forMs, () => this.#remedies.delete(remedy) && remedy());
   }
 }
 
@@ -61,7 +60,7 @@ interface InstanceFaultsOptions {
   readonly stage: Stage;
   readonly random: SeededRandom;
   readonly writers: Writers;
-  readonly delayLinksFrom: ClusterFaults['delayLinksFrom'];
+  readonly delayLinksFrom: Lags['delayLinksFrom'];
 }
 
 /** Starts an instance at a random moment, and then crashes it and cuts it off until the run stops. It is up and connected afterwards. */

@@ -1,40 +1,43 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { decodeLinkFrame } from '@skerry/replica';
 import { storedValues, valuesText, type Values } from '../fleet/values.ts';
-import type { InstancesPlan } from '../plan-regions.ts';
-import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
+import type { FaultControl, Run, Workload } from '../framework/option.ts';
+import { partitionCountIn } from '../splits.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { Disaster } from './disaster.ts';
 import { Host } from './host.ts';
-import { ClusterFaults, disturb } from './outages.ts';
+import { disturb, Lags } from './outages.ts';
+import type { InstancesPlan } from './plan.ts';
 import { prefix, Stage } from './stage.ts';
 import { keyIn, Writers } from './writers.ts';
 
-const runMsMax = 180_000;
 const convergeMsMax = 40_000;
 /** How long a change may take to reach a connected instance while a partition that it does not touch has no quorum. */
 const deliveryMsMax = 3_000;
 const lookEveryMs = 200;
 
-/** Runs the `--instances` mode: writers and instances under faults and a disaster, after which every instance must run the stored values. */
-export class InstancesRun {
+/** The `--instances` workload: writers and instances under faults and a disaster, after which every instance must run the stored values. */
+export class InstancesRun implements Workload {
+  readonly #faults: FaultControl;
   readonly #stage: Stage;
   readonly #random: SeededRandom;
   readonly #writers: Writers;
   readonly #hosts: readonly Host[];
-  /** The step that the run is waiting for, or null once the run has ended. */
-  #step: string | null = 'the first write';
+  /** Resolves when the hosts are no longer disturbed. */
+  #disturbing: Promise<unknown> = Promise.resolve();
+  #disasterMs = 0;
+  #hasConverged = false;
 
-  constructor(system: System, plan: InstancesPlan, random: SeededRandom) {
+  constructor({ system, random, faults }: Run, plan: InstancesPlan) {
+    this.#faults = faults;
     const stage = new Stage(system, plan, random.fork());
     this.#stage = stage;
     this.#random = random;
     this.#writers = new Writers(stage, random.fork());
     this.#hosts = Array.from({ length: plan.count }, (_, index) => {
       const home = system.worlds[index % system.worlds.length] as World;
-      const [isBinding, hasLayers] = [randomChance(random, 0.3), randomChance(random, 0.5) && plan.hasLayers];
+      const [isBinding, hasLayers] = [randomChance(random, 0.3), randomChance(random, 0.5)];
       const name = `${isBinding ? 'binding' : 'follower'}-${index + 1}`;
       return new Host(
         stage,
@@ -52,56 +55,54 @@ export class InstancesRun {
     return this.#stage.ledger.lastWrite;
   }
 
-  async run(): Promise<void> {
-    const { system, ledger, fleet } = this.#stage;
-    system.links?.observers.push((frame, { to }) => {
+  async play(): Promise<void> {
+    const [stage, random, writers, hosts] = [this.#stage, this.#random, this.#writers, this.#hosts];
+    const { system, plan, fleet } = stage;
+    this.#watchAntiEntropy();
+    await fleet.prepare(this.#faults, () => writers.fill());
+    writers.start();
+    let lags = new Lags(stage, random.fork());
+    const delayLinksFrom = (world: World, forMs: number): void => lags.delayLinksFrom(world, forMs);
+    this.#disturbing = Promise.all(
+      hosts.map((one) => disturb(one, { stage, random: random.fork(), writers, delayLinksFrom })),
+    );
+    await stage.sleep(plan.durationMs / 2);
+    if (plan.disaster !== null) {
+      const resume = this.#faults.suspend();
+      lags.heal();
+      this.#disasterMs = system.queue.nowMs;
+      await new Disaster(stage, { writers, hosts, random: random.fork() }).strike(plan.disaster);
+      lags = new Lags(stage, random.fork());
+      resume();
+    }
+    await stage.sleep(plan.durationMs / 2);
+    fleet.isStopped = true;
+    lags.heal();
+  }
+
+  async finish(): Promise<void> {
+    await Promise.all([this.#writers.pause(), this.#disturbing]);
+    if (this.#stage.plan.disaster === 'clusterEmptied') await this.#requireReports(this.#disasterMs);
+    else this.#hasConverged = await this.#converge();
+  }
+
+  async check(): Promise<void> {
+    if (this.#hasConverged) await this.#probeLostQuorum();
+    this.#stage.fleet.close();
+  }
+
+  #watchAntiEntropy(): void {
+    const [{ ledger }, { links, sometimes }] = [this.#stage, this.#stage.system];
+    links?.observers.push((frame, { to }) => {
       const { kind } = decodeLinkFrame(frame);
       if (kind !== 'keys' && kind !== 'values') return;
       ledger.noteAntiEntropy(to);
-      system.sometimes.saw('state exchanged');
+      sometimes.saw('state exchanged');
     });
-    for (const world of system.worlds) for (const machine of world.machines.values()) world.start(machine);
-    void this.#play()
-      .catch((error: Error) => fleet.violate('crash', error.stack ?? error.message))
-      .finally(() => (this.#step = null));
-    system.owePromises();
-    while (this.#step !== null && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + lookEveryMs);
-    if (this.#step !== null) fleet.violate('liveness', `the run still waits for ${this.#step}`);
-  }
-
-  async #play(): Promise<void> {
-    const [stage, random, writers] = [this.#stage, this.#random, this.#writers];
-    const { system, plan, fleet } = stage;
-    await stage.until(() => system.machines.every(isFinalized));
-    await writers.fill();
-    writers.start();
-    let faults = new ClusterFaults(stage, random.fork());
-    const delayLinksFrom = (world: World, forMs: number): void => faults.delayLinksFrom(world, forMs);
-    const disturbing = this.#hosts.map((one) =>
-      disturb(one, { stage, random: random.fork(), writers, delayLinksFrom }),
-    );
-    await stage.sleep(system.plan.safetyMs / 2);
-    let disasterMs = 0;
-    if (plan.disaster !== null) {
-      this.#step = `the end of the disaster ${plan.disaster}`;
-      faults.heal();
-      disasterMs = system.queue.nowMs;
-      await new Disaster(stage, { writers, hosts: this.#hosts, random: random.fork() }).strike(plan.disaster);
-      faults = new ClusterFaults(stage, random.fork());
-    }
-    await stage.sleep(system.plan.safetyMs / 2);
-    this.#step = 'the last writes';
-    system.trace.line('the faults end');
-    fleet.isStopped = true;
-    faults.heal();
-    await Promise.all([writers.pause(), ...disturbing]);
-    this.#step = 'the stored values';
-    if (plan.disaster === 'clusterEmptied') return this.#requireReports(disasterMs);
-    if (await this.#converge()) await this.#probeLostQuorum();
   }
 
   /**
-   * Waits until every instance runs the stored values. No step fails on stored values in this mode, so there are no
+   * Waits until every instance runs the stored values. No step fails on stored values here, so there are no
    * exceptions.
    */
   async #converge(): Promise<boolean> {
@@ -154,19 +155,14 @@ export class InstancesRun {
    */
   async #probeLostQuorum(): Promise<void> {
     const [stage, random] = [this.#stage, this.#random];
-    const { plan, trace, sometimes } = stage.system;
+    const { trace, sometimes } = stage.system;
     const world = stage.living.find(({ members }) => members.size > 1);
-    if (world === undefined || plan.partitionCount === 1) return;
-    this.#step = 'a write while another partition has no quorum';
-    const silenced = randomInt(random, 1, plan.partitionCount - 1);
-    const working = [...Array(plan.partitionCount).keys()].filter((partition) => partition !== silenced);
+    if (world === undefined || partitionCountIn(world) === 1) return;
+    const count = partitionCountIn(world);
+    const silenced = randomInt(random, 1, count - 1);
+    const working = [...Array(count).keys()].filter((partition) => partition !== silenced);
     const changesOf = (name: string, partitions: readonly number[]): Values =>
-      new Map(
-        partitions.map((one) => [
-          keyIn(`${prefix}default/${name}`, one, plan.partitionCount).slice(prefix.length),
-          name,
-        ]),
-      );
+      new Map(partitions.map((one) => [keyIn(`${prefix}default/${name}`, one, count).slice(prefix.length), name]));
     const stuck = stage.store(world, changesOf('stuck', [randomPick(random, working), silenced]));
     await stage.sleep(randomInt(random, 0, 40));
     trace.line(`fault partition ${silenced} of ${world.region} has no quorum`);

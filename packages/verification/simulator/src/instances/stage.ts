@@ -2,14 +2,14 @@ import type { SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { Fleet } from '../fleet/fleet.ts';
 import { commit, type Changes, type Values } from '../fleet/values.ts';
-import type { InstancesPlan } from '../plan-regions.ts';
+import { until } from '../framework/time.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 import { candidateMark } from './checker.ts';
 import { describeWrite, Ledger, type Write } from './ledger.ts';
+import type { InstancesPlan } from './plan.ts';
 
 export const prefix = 'conf/';
-const pollMs = 50;
 
 /** The state that the writers, instances and faults of one run share. */
 export class Stage {
@@ -47,10 +47,8 @@ export class Stage {
   }
 
   /** Waits until `isDone` or for `msMax`. Returns whether it is done. */
-  async until(isDone: () => boolean, msMax: number = Infinity): Promise<boolean> {
-    const { queue } = this.system;
-    for (const endMs = queue.nowMs + msMax; !isDone() && queue.nowMs < endMs;) await this.sleep(pollMs);
-    return isDone();
+  until(isDone: () => boolean, msMax: number = Infinity): Promise<boolean> {
+    return until(this.system, isDone, msMax);
   }
 
   /** The client that writers and operators use in a region. It never fails over. */

@@ -1,8 +1,8 @@
 import { hashText, randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
 import type { Client, RegionCount } from '@skerry/client';
 import { abortRollout, plan, promoteRollout, rolloutStatus, runRollout, startRollout } from '@skerry/delivery';
-import { tapped, validateNothing } from '../fleet/fleet.ts';
 import type { Changes } from '../fleet/values.ts';
+import { partitionCountIn } from '../splits.ts';
 import type { World } from '../world.ts';
 import { candidateMark } from './checker.ts';
 import type { Write } from './ledger.ts';
@@ -65,10 +65,10 @@ export class Writers {
   }
 
   start(): void {
-    const { fleet, plan, system } = this.#stage;
+    const { fleet, plan } = this.#stage;
     const think = (group: Group): Promise<void> => {
       const woken = new Promise<void>((resolve) => this.#wakers.set(group, resolve));
-      return Promise.race([woken, this.#stage.sleep(randomInt(this.#random, 1, system.plan.thinkMsMax))]);
+      return Promise.race([woken, this.#stage.sleep(randomInt(this.#random, 1, plan.thinkMsMax))]);
     };
     for (const group of this.#groups)
       fleet.spawn(
@@ -122,7 +122,7 @@ export class Writers {
     const stage = this.#stage;
     while (!stage.fleet.isStopped) {
       await wait();
-      if (this.#isPaused) continue;
+      if (this.#isPaused || stage.fleet.isStopped) continue;
       this.#busyCount++;
       await stage.fleet.attempt(step());
       this.#busyCount--;
@@ -142,12 +142,12 @@ export class Writers {
     this.#stage.system.sometimes.saw('writer moved to another region');
   }
 
-  #drawChanges({ keys }: Group): Changes {
+  #drawChanges({ keys, world }: Group): Changes {
     const random = this.#random;
     const { ledger, system } = this.#stage;
     const share = randomPick(random, [0, 0.4, 0.4, 0.9]);
     const chosen = new Set([randomPick(random, keys), ...keys.filter(() => randomChance(random, share))]);
-    if (new Set([...chosen].map((key) => partitionOf(prefix + key, system.plan.partitionCount))).size > 1)
+    if (new Set([...chosen].map((key) => partitionOf(prefix + key, partitionCountIn(world)))).size > 1)
       system.sometimes.saw('transaction across partitions');
     const isDeleted = (key: string): boolean => ledger.valueOf(key) !== null && randomChance(random, 0.3);
     return new Map([...chosen].map((key) => [key, isDeleted(key) ? null : this.#newValue(key)]));
@@ -158,22 +158,17 @@ export class Writers {
     return `${key.startsWith('default/') ? 'v' : `${key.split('/')[0]}v`}${++this.#valueCount}`;
   }
 
-  /** Returns regions that have all earlier writes of `world`. Each partition's log is ordered, so a marker in each proves that. */
+  /** Returns regions that have all earlier writes of `world`. */
   async #replicate(world: World, regions: RegionCount): Promise<readonly string[]> {
-    const { partitionCount } = this.#stage.system.plan;
     const db = await this.#stage.clientIn(world);
-    const then = Array.from({ length: partitionCount }, (_, partition) => ({
-      set: keyIn(`marker/${world.region}/`, partition, partitionCount),
-      value: '',
-    }));
-    const { valid, replicatedTo = [] } = await db.txn({ then }, { regions, blocking: false, timeoutMs: 1_000 });
+    const { valid, replicatedTo } = await db.replicated({ regions, blocking: false, timeoutMs: 1_000 });
     return valid ? [...new Set([world.region, ...replicatedTo])] : [];
   }
 
   /** Keeps a candidate running on the instances for a while, so that the other writers' changes are hotfixes of other keys. */
   async #rollOut(): Promise<void> {
     const [stage, random] = [this.#stage, this.#random];
-    const db: Client = tapped(await stage.clientIn(this.pipeline), { validate: validateNothing });
+    const db: Client = await stage.clientIn(this.pipeline);
     const options = { wallClock: () => Math.round(stage.system.queue.nowMs), confirmMs: 300 };
     const value = `${candidateMark}${++this.#valueCount}`;
     const files = new Map(rolloutKeys.map((key) => [key, utf8Encode(value)]));

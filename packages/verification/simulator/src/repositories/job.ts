@@ -1,9 +1,8 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client, ListOptions, Txn, TxnOptions } from '@skerry/client';
-import { applyRepository, planRepository, type RolloutOptions, type TargetResult } from '@skerry/delivery';
+import { applyRepository, planRepository, type TargetResult } from '@skerry/delivery';
 import { isInstanceReport } from '@skerry/delivery-records';
-import { startWallMs } from '@skerry/testing/internal';
-import { foreverMs, tapped, validateNothing, type Caller, type Fleet } from '../fleet/fleet.ts';
+import { commandOptions, foreverMs, tapped, type Caller, type Fleet } from '../fleet/fleet.ts';
 import { stateOf, type RegionState } from '../fleet/region-state.ts';
 import type { World } from '../world.ts';
 import { checkoutOf, repositoryOf, type Revision, type TargetShape } from './history.ts';
@@ -21,10 +20,6 @@ export interface JobShape {
 
 /** Sees a transaction before it is sent. Returns the function to call with its outcome. */
 export type TxnObserver = (txn: Txn) => (isRefused: boolean) => void;
-
-export function commandOptions(world: World): RolloutOptions {
-  return { author: world.region, wallClock: () => startWallMs + Math.round(world.queue.nowMs), confirmMs: 600 };
-}
 
 export function observedTxn(db: Client, observe: TxnObserver): Client['txn'] {
   return (async (txn: Txn, options: TxnOptions) => {
@@ -99,7 +94,6 @@ export class Job {
       if (isInstanceReport(key)) this.listedReports.add(key);
     };
     return tapped(db, {
-      validate: validateNothing,
       txn: observedTxn(db, observe),
       list: async (prefix: string, options: ListOptions) => {
         const page = await db.list(prefix, options);

@@ -1,13 +1,13 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { abortRollout, promoteRollout, type TargetResult } from '@skerry/delivery';
-import { tapped, validateNothing, type Fleet } from '../fleet/fleet.ts';
+import { commandOptions, tapped, type Fleet } from '../fleet/fleet.ts';
 import { openRollout, stateOf } from '../fleet/region-state.ts';
 import type { SometimesName } from '../sometimes.ts';
 import type { World } from '../world.ts';
 import { RepositoryChecker } from './checker.ts';
 import type { TargetShape } from './history.ts';
-import { commandOptions, Job, observedTxn, type JobShape } from './job.ts';
+import { Job, observedTxn, type JobShape } from './job.ts';
 import type { Service } from './service.ts';
 
 /** The coverage event of a target's reason. */
@@ -68,6 +68,6 @@ export class Pipelines {
   }
 
   #tap(db: Client): Client {
-    return tapped(db, { validate: validateNothing, txn: observedTxn(db, (txn) => this.checker.sent(txn, null)) });
+    return tapped(db, { txn: observedTxn(db, (txn) => this.checker.sent(txn, null)) });
   }
 }

@@ -1,18 +1,17 @@
 import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { TargetResult } from '@skerry/delivery';
 import { reportLeaseMs } from '@skerry/delivery-records';
-import type { Links } from '@skerry/testing/internal';
 import { Fleet } from '../fleet/fleet.ts';
-import { openRollout, stateOf } from '../fleet/region-state.ts';
+import { cutOffRegion, stopRegion } from '../fleet/outages.ts';
+import { membersOf, openRollout, stateOf } from '../fleet/region-state.ts';
 import { below, valuesText, type Values } from '../fleet/values.ts';
-import type { FleetDisturbance, RepositoriesPlan } from '../plan-regions.ts';
-import { startUnderFaults } from '../start-under-faults.ts';
-import type { System } from '../system.ts';
+import type { FaultControl, Run, Workload } from '../framework/option.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { isDone } from './checker.ts';
 import { History, type CommitKind, type Revision, type TargetShape } from './history.ts';
 import { Pipelines } from './pipelines.ts';
+import type { FleetDisturbance, RepositoriesPlan } from './plan.ts';
 import { Service } from './service.ts';
 
 const production = 'prod/shop/';
@@ -28,12 +27,12 @@ const roughKinds: readonly CommitKind[] = [...calmKinds, 'good', 'good', 'bad', 
 /** A change that was stopped usually stays in git. */
 const kindsAfterStop: readonly CommitKind[] = ['readme', 'readme', 'readme', 'revert', 'good', 'extra'];
 
-/** Runs the `--repositories` mode: a pipeline for each commit, while the instances restart and their region is cut off. */
-export class RepositoriesRun {
+/** The `--repositories` workload: a pipeline for each commit, while the instances restart and their region is cut off. */
+export class RepositoriesRun implements Workload {
+  readonly #faults: FaultControl;
   readonly #fleet: Fleet;
   readonly #plan: RepositoriesPlan;
   readonly #random: SeededRandom;
-  readonly #links: Links;
   /** The region of the web servers, unless they are spread. */
   readonly #home: World;
   readonly #history = new History();
@@ -41,12 +40,12 @@ export class RepositoriesRun {
   readonly #services: readonly Service[];
   readonly #pipelines: Pipelines;
 
-  constructor(system: System, plan: RepositoriesPlan, random: SeededRandom) {
+  constructor({ system, random, faults }: Run, plan: RepositoriesPlan) {
+    this.#faults = faults;
     const { worlds } = system;
     const fleet = (this.#fleet = new Fleet(system));
     this.#plan = plan;
     this.#random = random;
-    this.#links = assertPresent(system.links, 'several regions');
     const [first, home] = [assertPresent(worlds[0], 'a region'), assertPresent(worlds.at(-1), 'a region')];
     this.#home = home;
     const timing = { bakeMs: 200, deadlineMs: 1_700 };
@@ -74,33 +73,32 @@ export class RepositoriesRun {
     return this.#history.head.number;
   }
 
-  async run(): Promise<void> {
-    const [fleet, random] = [this.#fleet, this.#random];
-    const heal = startUnderFaults(fleet.system, random);
-    await fleet.complete('the pushes', async () => {
-      await this.#begin();
-      for (let push = 1, isStopped = false; push <= this.#plan.pushes; push++) {
-        isStopped = await this.#push(
-          randomPick(random, isStopped ? kindsAfterStop : this.#plan.isCalm ? calmKinds : roughKinds),
-        );
-        await this.#startServices(this.#services);
-      }
-    });
-    heal();
-    await fleet.complete('the last pipelines', () => this.#converge());
+  async play(): Promise<void> {
+    const { pushes, isCalm } = this.#plan;
+    await this.#fleet.prepare(this.#faults, () => this.#begin());
+    for (let push = 1, isStopped = false; push <= pushes; push++) {
+      isStopped = await this.#push(
+        randomPick(this.#random, isStopped ? kindsAfterStop : isCalm ? calmKinds : roughKinds),
+      );
+      await this.#startServices(this.#services);
+    }
+  }
+
+  async finish(): Promise<void> {
+    await this.#converge();
+    this.#fleet.close();
   }
 
   /** The first apply, and the start of the instances. */
   async #begin(): Promise<void> {
-    const { queue, plan } = this.#fleet.system;
-    await this.#fleet.sleep(startUpMs);
-    await this.#fleet.until(() => isSynchronized(this.#home));
-    await this.#requireSuccess(this.#home);
-    if (this.#plan.isFleetLate) return;
+    const [fleet, { hasCalmStart, isFleetLate }] = [this.#fleet, this.#plan];
+    await fleet.sleep(Math.max(0, startUpMs - fleet.system.queue.nowMs));
+    await fleet.until(() => isSynchronized(this.#home));
+    await (hasCalmStart ? this.#requireSuccess(this.#home) : this.#applyHead(this.#home));
+    if (isFleetLate) return;
     await this.#startServices(this.#services);
-    await this.#fleet.sleep(400);
-    if (queue.nowMs < (plan.calmMs ?? 0))
-      for (const { prefix } of this.#targets) this.#pipelines.checker.seen.add(prefix);
+    await fleet.sleep(400);
+    if (hasCalmStart) for (const { prefix } of this.#targets) this.#pipelines.checker.seen.add(prefix);
   }
 
   /** Commits, and runs the commit's pipeline. Resolves with true if the change may have been stopped. */
@@ -166,15 +164,13 @@ export class RepositoriesRun {
       case 'cutOff': {
         const restarting = randomChance(random, 0.7) ? services.filter(({ shape }) => shape.world === home) : [];
         await this.#stopServices(restarting);
-        const pairs = this.#links.pairs.filter((pair) => pair.includes(home.region));
-        for (const [from, to] of pairs) this.#links.cut(from, to);
+        const heal = cutOffRegion(fleet.system, home);
         await this.#startServices(restarting);
         if (restarting.length > 0) fleet.system.sometimes.saw('instances registered in a partitioned region');
-        return () => pairs.forEach(([from, to]) => this.#links.heal(from, to));
+        return heal;
       }
       case 'outage':
-        for (const machine of home.machines.values()) home.crash(machine, true);
-        return () => home.machines.forEach((machine) => machine.isUp || home.start(machine));
+        return stopRegion(home, () => true);
     }
   }
 
@@ -248,8 +244,6 @@ function problemOf(results: readonly TargetResult[]): string | null {
 }
 
 /** Until a new region has caught up with the others, it cannot rule out that they have instances, so an apply must stop. */
-function isSynchronized({ machines }: World): boolean {
-  return [...machines.values()].every(({ replica }) =>
-    replica?.regions().some(({ synchronized }) => synchronized === true),
-  );
+function isSynchronized(world: World): boolean {
+  return membersOf(world).every(({ replica }) => replica?.regions().some(({ synchronized }) => synchronized === true));
 }

@@ -1,3 +1,4 @@
+import { isWhole, membersOf } from '../fleet/region-state.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 import type { Server } from './server.ts';
@@ -40,7 +41,7 @@ export class Contacts {
 
   sample(servers: readonly Server[]): void {
     const { worlds, queue, links } = this.#system;
-    const unsteady = new Set<string>(worlds.filter((world) => !isSteady(world)).map(({ region }) => region));
+    const unsteady = new Set<string>(worlds.filter((world) => !isWhole(world)).map(({ region }) => region));
     const down = new Set(worlds.flatMap(unreachableFrom));
     const worldOf = (server: Server): World => worlds.find(({ region }) => region === server.region) as World;
     for (const server of servers) {
@@ -84,14 +85,11 @@ function streakOf<K>(streaks: Map<K, Streak>, key: K): Streak {
   return streak;
 }
 
-/** True if all nodes run. */
-function isSteady({ machines }: World): boolean {
-  return [...machines.values()].every(({ isUp, paused }) => isUp && !paused);
-}
-
-/** The regions that a node of this region considers down, as `FROM|TO`. */
-function unreachableFrom({ region: from, machines }: World): string[] {
-  return [...machines.values()].flatMap(({ replica }) =>
-    (replica?.regions() ?? []).flatMap(({ region, state }) => (state === 'down' ? [`${from}|${region}`] : [])),
+/** The regions that a node of this region considers down or has evicted, as `FROM|TO`. */
+function unreachableFrom(world: World): string[] {
+  return membersOf(world).flatMap(({ replica }) =>
+    (replica?.regions() ?? []).flatMap(({ region, state }) =>
+      state === 'down' || state === 'evicted' ? [`${world.region}|${region}`] : [],
+    ),
   );
 }

@@ -1,23 +1,12 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
-import {
-  abortRollout,
-  apply,
-  plan,
-  runRollout,
-  startRollout,
-  undoRollout,
-  type Plan,
-  type RolloutOptions,
-  type RolloutOutcome,
-  type Stage,
-} from '@skerry/delivery';
+import { abortRollout, apply, plan, runRollout, startRollout, undoRollout, type Plan, type RolloutOptions, type RolloutOutcome, type Stage } from '@skerry/delivery';
 import { startWallMs } from '@skerry/testing/internal';
-import { tapped, validateNothing, type Fleet } from '../fleet/fleet.ts';
+import type { Fleet } from '../fleet/fleet.ts';
 import { commit, filesOf, storedValues, valuesText, type Values } from '../fleet/values.ts';
-import type { RestartChange } from '../plan-restarts.ts';
 import type { Quality } from './application.ts';
 import type { RestartChecker } from './checker.ts';
+import type { RestartChange } from './plan.ts';
 import { prefix } from './server.ts';
 import type { Supervisor } from './supervisor.ts';
 
@@ -54,7 +43,7 @@ export class Operator {
     const { fleet } = this.#parts;
     for (const world of fleet.system.worlds) {
       const { db } = await fleet.connect(world, this.#random.fork(), { failover: false });
-      this.clients.push(tapped(db, { validate: validateNothing }));
+      this.clients.push(db);
     }
     const db = randomPick(this.#random, this.clients);
     const values = new Map(Object.entries({ app: this.#app('good'), pool: '0', secret: '0' }));

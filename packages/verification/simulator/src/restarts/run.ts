@@ -1,14 +1,13 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { backlogText, rolloutStatus } from '@skerry/delivery';
+import { countClusterChanges } from '../fleet/cluster-changes.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import { valuesText } from '../fleet/values.ts';
-import type { RestartChange, RestartsPlan } from '../plan-restarts.ts';
-import { startUnderFaults } from '../start-under-faults.ts';
-import type { System } from '../system.ts';
-import { isFinalized } from '../upgrade.ts';
+import type { FaultControl, Run, Workload } from '../framework/option.ts';
 import type { RunViolation } from '../violation.ts';
 import { RestartChecker, storedText } from './checker.ts';
 import { Operator } from './operator.ts';
+import type { RestartChange, RestartsPlan } from './plan.ts';
 import { prefix } from './server.ts';
 import { Supervisor } from './supervisor.ts';
 
@@ -19,8 +18,9 @@ const restartMsMax = 5_000;
 /** After the last fault, claims must expire and agents must register again. */
 const recoveryMsMax = 45_000;
 
-/** Runs the `--restarts` mode: a few changes to applications that restart, after which all of them must run the stored values. */
-export class RestartsRun {
+/** The `--restarts` workload: a few changes to applications that restart, after which all of them must run the stored values. */
+export class RestartsRun implements Workload {
+  readonly #faults: FaultControl;
   readonly #fleet: Fleet;
   readonly #plan: RestartsPlan;
   readonly #random: SeededRandom;
@@ -28,7 +28,8 @@ export class RestartsRun {
   readonly #supervisor: Supervisor;
   readonly #operator: Operator;
 
-  constructor(system: System, plan: RestartsPlan, random: SeededRandom) {
+  constructor({ system, random, faults }: Run, plan: RestartsPlan) {
+    this.#faults = faults;
     const fleet = (this.#fleet = new Fleet(system));
     const checker = (this.#checker = new RestartChecker(fleet, plan.patienceMs));
     const supervisor = (this.#supervisor = new Supervisor({ fleet, checker, plan }, random.fork()));
@@ -45,31 +46,20 @@ export class RestartsRun {
     return this.#plan.changes.length;
   }
 
-  async run(): Promise<void> {
-    const [fleet, supervisor] = [this.#fleet, this.#supervisor];
-    const heal = startUnderFaults(fleet.system, this.#random);
-    this.#repeat(sampleEveryMs, () => this.#checker.contacts.sample(supervisor.servers));
-    this.#repeat(reasonsEveryMs, () => this.#checker.requireReasons(supervisor.servers));
-    await fleet.complete('the changes', async () => {
-      await fleet.until(() => fleet.system.machines.every(isFinalized), Infinity);
+  async play(): Promise<void> {
+    const [fleet, supervisor, checker] = [this.#fleet, this.#supervisor, this.#checker];
+    fleet.repeat(sampleEveryMs, () => checker.contacts.sample(supervisor.servers));
+    fleet.repeat(reasonsEveryMs, () => checker.requireReasons(supervisor.servers));
+    await fleet.prepare(this.#faults, async () => {
       await this.#operator.fill();
       supervisor.start();
       await this.#converge();
-      for (const change of this.#plan.changes) await this.#make(change);
-      supervisor.arm(null);
-      // An agent can keep exiting if it has no good version, so the wait is limited.
-      await fleet.until(() => supervisor.pending === 0, recoveryMsMax);
     });
-    fleet.system.trace.line('fault none from now on');
-    heal();
-    await fleet.complete('the last restarts', () => this.#finish());
-  }
-
-  #repeat(everyMs: number, run: () => void): void {
-    this.#fleet.system.queue.after(everyMs, () => {
-      run();
-      this.#repeat(everyMs, run);
-    });
+    countClusterChanges(fleet, 'restart', () => supervisor.servers.some((server) => checker.isRestarting(server)));
+    for (const change of this.#plan.changes) await this.#make(change);
+    supervisor.arm(null);
+    // An agent can keep exiting if it has no good version, so the wait is limited.
+    await fleet.until(() => supervisor.pending === 0, recoveryMsMax);
   }
 
   /** The next change often begins while instances still wait for this one. */
@@ -84,7 +74,7 @@ export class RestartsRun {
     else await fleet.until(() => this.#difference() === null, randomInt(random, 5_000, 10_000));
   }
 
-  async #finish(): Promise<void> {
+  async finish(): Promise<void> {
     const fleet = this.#fleet;
     const { worlds } = fleet.system;
     const stored = (): string[] => [...new Set(worlds.map(storedText))];
@@ -96,6 +86,7 @@ export class RestartsRun {
     );
     if (!isGood) await this.#operator.make('write');
     await this.#converge();
+    fleet.close();
   }
 
   /** While the stored version is bad, the status must name each instance that serves an older one, with the reason. */

@@ -1,16 +1,10 @@
 import { randomInt, type SeededRandom } from '@skerry/base';
 import type { InstanceStatus } from '@skerry/config';
 import type { Fleet } from '../fleet/fleet.ts';
-import {
-  Instance,
-  type InstanceDisk,
-  type InstanceHooks,
-  type InstanceShape,
-  type Version,
-} from '../fleet/instance.ts';
-import type { RestartingShape } from '../plan-restarts.ts';
+import { Instance, type InstanceDisk, type InstanceHooks, type InstanceShape, type Version } from '../fleet/instance.ts';
 import type { World } from '../world.ts';
 import { agentTiming, Application, bootMsMax, qualityOf, stopMsMax } from './application.ts';
+import type { RestartingShape } from './plan.ts';
 
 export const prefix = 'server/';
 const failoverTiming = { regionGoneMs: 1_000, returnAfterMs: 2_000, returnProbeEveryMs: 500, idleMs: 2_000 };

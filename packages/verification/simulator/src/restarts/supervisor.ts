@@ -1,9 +1,10 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { reportLeaseMs } from '@skerry/delivery-records';
 import type { Fleet } from '../fleet/fleet.ts';
-import type { RestartDisturbance, RestartsPlan } from '../plan-restarts.ts';
+import { cutOffRegion, stopRegion } from '../fleet/outages.ts';
 import type { World } from '../world.ts';
 import type { RestartChecker } from './checker.ts';
+import type { RestartDisturbance, RestartsPlan } from './plan.ts';
 import { Server, type Host, type Site } from './server.ts';
 
 interface Parts {
@@ -87,7 +88,7 @@ export class Supervisor {
    */
   async #disturb(kind: RestartDisturbance, server: Server): Promise<void> {
     const [{ fleet, checker }, random] = [this.#parts, this.#random];
-    const { trace, sometimes, links } = fleet.system;
+    const { trace, sometimes } = fleet.system;
     const { name, world } = server.host;
     const [shortMs, longMs] = [randomInt(random, 300, 3_000), reportLeaseMs + randomInt(random, 1_000, 5_000)];
     const forMs = kind === 'freeze' || (kind !== 'pause' && randomChance(random, 0.5)) ? longMs : shortMs;
@@ -100,17 +101,15 @@ export class Supervisor {
       return this.#replace(server, kind, forMs);
     }
     if (forMs === longMs && (kind === 'freeze' || kind === 'isolation')) sometimes.saw('agent lost its leases');
-    const pairs = kind === 'partition' ? (links?.pairs ?? []).filter((pair) => pair.includes(world.region)) : [];
-    const machines = kind === 'outage' ? [...world.machines.values()] : [];
     if (kind === 'pause' || kind === 'freeze') server.instance.process.pause(forMs);
     if (kind === 'isolation') server.instance.setUnreachable(fleet.system.worlds);
-    for (const [from, to] of pairs) links?.cut(from, to);
-    for (const machine of machines) if (machine.isUp) world.crash(machine, randomChance(random, 0.5));
+    const heal = kind === 'partition' ? cutOffRegion(fleet.system, world) : null;
+    const start = kind === 'outage' ? stopRegion(world, () => randomChance(random, 0.5)) : null;
     await fleet.sleep(forMs);
     trace.line(`fault ${kind} of ${name} ends`);
     if (kind === 'isolation') server.instance.setUnreachable([]);
-    for (const [from, to] of pairs) links?.heal(from, to);
-    for (const machine of machines) if (!machine.isUp) world.start(machine);
+    heal?.();
+    start?.();
   }
 
   async #replace(server: Server, how: 'kill' | 'stop', afterMs = 2_000): Promise<void> {

@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Changes, Values } from '../fleet/values.ts';
-import type { CandidateQuality } from '../plan-regions.ts';
 import type { System } from '../system.ts';
+import type { CandidateQuality } from './plan.ts';
 
 /*
  * A value is `TAG@KEY`, and a tag is `REGION.NUMBER.QUALITY`. The quality says what the value does to an instance that runs it:

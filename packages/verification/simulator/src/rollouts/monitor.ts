@@ -26,7 +26,12 @@ export class Monitor {
     this.#applications = applications;
   }
 
-  look(): void {
+  start(): void {
+    this.#fleet.repeat(lookEveryMs, () => this.#look());
+  }
+
+  #look(): void {
+    this.#fleet.noteFaults();
     const { checker, system } = this.#fleet;
     const { nowMs } = system.queue;
     const open = new Map<string, number>();
@@ -37,7 +42,6 @@ export class Monitor {
     }
     this.#sinceMs = open;
     this.#count();
-    system.queue.after(lookEveryMs, () => this.look());
   }
 
   #dutiesOf(application: Application): { invariant: string; message: string; msMax: number }[] {

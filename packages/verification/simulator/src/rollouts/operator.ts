@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client, Txn, TxnOptions } from '@skerry/client';
 import { planUndo, RolloutRefusal, undoRollout, type RolloutOutcome } from '@skerry/delivery';
-import { foreverMs, tapped, validateNothing, type Caller } from '../fleet/fleet.ts';
+import { foreverMs, tapped, type Caller } from '../fleet/fleet.ts';
 import { openRollout, stateOf } from '../fleet/region-state.ts';
 import { textOf, valuesText } from '../fleet/values.ts';
 import type { World } from '../world.ts';
@@ -42,7 +42,7 @@ export class Operator {
     const [fleet, random] = [this.#fleet, this.#random];
     const { db, process } = await this.connect();
     for (;;) {
-      const thinkMs = randomInt(random, 1, fleet.system.plan.thinkMsMax);
+      const thinkMs = randomInt(random, 1, fleet.plan.thinkMsMax);
       await process.sleep(thinkMs + slotMs - ((fleet.system.queue.nowMs + thinkMs) % slotMs));
       if (fleet.isStopped) return;
       fleet.spawn(randomChance(random, meddleChance) ? this.#meddle(db) : this.#runJob());
@@ -69,7 +69,7 @@ export class Operator {
       } catch (error) {
         if (
           id === undefined &&
-          fleet.system.plan.rollouts?.deployment === 'recreate' &&
+          fleet.plan.deployment === 'recreate' &&
           error instanceof RolloutRefusal &&
           error.reason === 'nobody-selected'
         )
@@ -180,7 +180,7 @@ export class Operator {
       return db.txn(sent, options);
     };
     const options = { ...this.pipeline.options, ...(id !== undefined && { id }) };
-    if (randomChance(random, 0.3)) await planUndo(tapped(db, { validate: validateNothing }), prefix, options);
+    if (randomChance(random, 0.3)) await planUndo(db, prefix, options);
     const result = await undoRollout(tapped(db, { txn }), prefix, options).catch((error: unknown) => {
       if (error instanceof RolloutRefusal && error.reason === 'later-apply')
         system.sometimes.saw('undo refused after a later apply');

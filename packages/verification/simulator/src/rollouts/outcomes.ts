@@ -95,8 +95,8 @@ export function checkAborted(fleet: RolloutFleet, outcome: RolloutSummary, comma
  * Checks the outcome of a calm run, in which only the limit on replacements may stop a rollout. Without stops or nested
  * instances, every key must also be tested.
  */
-export function checkCalm({ checker, system }: RolloutFleet, outcome: RolloutOutcome): void {
-  const { deployment, hasNestedInstance } = system.plan.rollouts ?? {};
+export function checkCalm({ checker, system, plan }: RolloutFleet, outcome: RolloutOutcome): void {
+  const { deployment, hasNestedInstance } = plan;
   const { id, message, state, reason, abort, gaps } = outcome;
   const rollout = checker.rollouts.get(id) as Rollout;
   const stops = checker.stoppedIn(rollout).length;
@@ -106,7 +106,7 @@ export function checkCalm({ checker, system }: RolloutFleet, outcome: RolloutOut
   if (state === 'promoted') system.sometimes.saw('calm rollout promoted');
   else if (!isOverLimit && !isEarly)
     checker.violate('liveness', `the good change ${message} is ${state} after ${stops} clean stops: ${abort?.reason}`);
-  if (deployment === null && hasNestedInstance === false && gaps.keys.length > 0)
+  if (deployment === null && !hasNestedInstance && gaps.keys.length > 0)
     checker.violate(
       'liveness',
       `${message} leaves ${gaps.keys.join(', ')} untested, although every instance is healthy`,

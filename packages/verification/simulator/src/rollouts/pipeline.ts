@@ -1,30 +1,15 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client, ListOptions, Txn, TxnOptions } from '@skerry/client';
-import {
-  abortRollout,
-  apply,
-  plan,
-  promoteRollout,
-  RolloutRefusal,
-  runRollout,
-  startRollout,
-  type Plan,
-  type RolloutOptions,
-  type RolloutOutcome,
-  type RolloutSettings,
-  type RolloutSummary,
-  type Stage,
-} from '@skerry/delivery';
+import { abortRollout, apply, plan, promoteRollout, RolloutRefusal, runRollout, startRollout, type Plan, type RolloutOptions, type RolloutOutcome, type RolloutSettings, type RolloutSummary, type Stage } from '@skerry/delivery';
 import { deliveryPrefix, parseRecordKey } from '@skerry/delivery-records';
-import { startWallMs } from '@skerry/testing/internal';
-import { tapped, validateNothing } from '../fleet/fleet.ts';
+import { commandOptions, tapped } from '../fleet/fleet.ts';
 import { withChanges } from '../fleet/layers.ts';
 import { filesOf, storedValues, textOf, valuesText, type Values } from '../fleet/values.ts';
-import type { RolloutsPlan } from '../plan-regions.ts';
 import type { World } from '../world.ts';
 import { countChanges, drawChanges, drawFuseMs } from './candidates.ts';
 import { Command } from './command.ts';
 import { checkAborted, checkOutcome } from './outcomes.ts';
+import type { RolloutsPlan } from './plan.ts';
 import type { ControllerRun, RolloutFleet } from './rollout-fleet.ts';
 import { prefix } from './rollout.ts';
 
@@ -46,14 +31,10 @@ export class Pipeline {
   readonly #random: SeededRandom;
 
   constructor(fleet: RolloutFleet, world: World, random: SeededRandom) {
-    const {
-      queue,
-      plan: { rollouts },
-    } = fleet.system;
     this.world = world;
-    this.options = { author: world.region, wallClock: () => startWallMs + Math.round(queue.nowMs), confirmMs: 600 };
+    this.options = commandOptions(world);
     this.#fleet = fleet;
-    this.#plan = rollouts as RolloutsPlan;
+    this.#plan = fleet.plan;
     this.#random = random;
   }
 
@@ -184,7 +165,6 @@ export class Pipeline {
         return list(start, options);
       };
     return tapped(db, {
-      validate: validateNothing,
       list: listing(db.list.bind(db)),
       entries: listing(db.entries.bind(db)),
       txn: async (txn: Txn, options: TxnOptions) => {

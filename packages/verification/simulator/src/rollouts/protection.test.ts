@@ -2,8 +2,8 @@ import { SkerryError, type Client, type Txn, type TxnOptions } from '@skerry/cli
 import { followPrefix } from '@skerry/config';
 import { promoteRollout, readChanges, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
 import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
-import { expect, it } from 'vitest';
 import { startWallMs } from '@skerry/testing/internal';
+import { expect, it } from 'vitest';
 import { tapped } from '../fleet/fleet.ts';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';

@@ -2,20 +2,21 @@ import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom }
 import type { Client } from '@skerry/client';
 import { rolloutStatus } from '@skerry/delivery';
 import { parseRecordKey, reportLeaseMs } from '@skerry/delivery-records';
+import { countClusterChanges } from '../fleet/cluster-changes.ts';
 import type { Caller } from '../fleet/fleet.ts';
 import { merge } from '../fleet/layers.ts';
+import { stopRegion } from '../fleet/outages.ts';
 import { stateOf } from '../fleet/region-state.ts';
 import { storedValues, valuesText, type Values } from '../fleet/values.ts';
+import type { FaultControl, Run, Workload } from '../framework/option.ts';
 import { newestEntries } from '../placement.ts';
-import type { RolloutsPlan } from '../plan-regions.ts';
-import { startUnderFaults } from '../start-under-faults.ts';
-import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import type { Application } from './application.ts';
 import { drawFirstValues, hasQuality } from './candidates.ts';
 import { Monitor } from './monitor.ts';
 import { Operator } from './operator.ts';
+import type { RolloutsPlan } from './plan.ts';
 import { RolloutFleet } from './rollout-fleet.ts';
 import { keys, prefix } from './rollout.ts';
 import { Supervisor } from './supervisor.ts';
@@ -25,8 +26,9 @@ const lookEveryMs = 300;
 /** A dead controller's heartbeat has expired, and its rollout's deadline has passed, after this time. */
 const abandonedMsMax = reportLeaseMs + 8_000;
 
-/** Runs the `--rollouts` mode: controllers and instances under faults, after which every instance must run the stored values. */
-export class RolloutsRun {
+/** The `--rollouts` workload: controllers and instances under faults, after which every instance must run the stored values. */
+export class RolloutsRun implements Workload {
+  readonly #faults: FaultControl;
   readonly #fleet: RolloutFleet;
   readonly #plan: RolloutsPlan;
   readonly #random: SeededRandom;
@@ -36,10 +38,12 @@ export class RolloutsRun {
   readonly #readers: Caller[] = [];
   /** Resolves when the pipeline of a calm run has finished its last rollout. */
   #calmPipeline: Promise<void> = Promise.resolve();
+  #endOutage: () => void = () => {};
   #problem: string | null = 'the regions did not respond';
 
-  constructor(system: System, plan: RolloutsPlan, random: SeededRandom) {
-    const fleet = new RolloutFleet(system);
+  constructor({ system, random, faults }: Run, plan: RolloutsPlan) {
+    this.#faults = faults;
+    const fleet = new RolloutFleet(system, plan);
     this.#fleet = fleet;
     this.#plan = plan;
     this.#random = random;
@@ -55,21 +59,27 @@ export class RolloutsRun {
     return this.#fleet.checker.rollouts.size;
   }
 
-  async run(): Promise<void> {
+  async play(): Promise<void> {
     const fleet = this.#fleet;
-    const { system } = fleet;
-    const heal = startUnderFaults(system, this.#random);
-    fleet.spawn(this.#begin());
-    await system.run(system.plan.safetyMs);
+    await fleet.prepare(this.#faults, () => this.#fill());
+    await this.#begin();
+    await fleet.sleep(this.#plan.durationMs);
     fleet.isStopped = true;
-    heal();
-    const endMs = system.queue.nowMs + convergeMsMax;
-    fleet.spawn(this.#converge());
-    while (this.#problem !== null && system.queue.nowMs < endMs) await system.run(system.queue.nowMs + lookEveryMs);
-    if (this.#problem !== null) fleet.violate('convergence', this.#problem);
   }
 
-  async #begin(): Promise<void> {
+  stop(): void {
+    this.#endOutage();
+  }
+
+  async finish(): Promise<void> {
+    const fleet = this.#fleet;
+    fleet.spawn(this.#converge());
+    await fleet.until(() => this.#problem === null, convergeMsMax);
+    if (this.#problem !== null) fleet.violate('convergence', this.#problem);
+    fleet.close();
+  }
+
+  async #fill(): Promise<void> {
     const [fleet, plan, random] = [this.#fleet, this.#plan, this.#random];
     const { system, checker } = fleet;
     for (const operator of this.#operators) this.#readers.push(await operator.connect());
@@ -78,9 +88,17 @@ export class RolloutsRun {
     checker.mayWrite(values);
     system.trace.line(`the first values are ${valuesText(values)}`);
     await assertPresent(this.#operators[0], 'an operator').pipeline.fill(db, values);
+  }
+
+  async #begin(): Promise<void> {
+    const [fleet, plan, random] = [this.#fleet, this.#plan, this.#random];
+    const { system } = fleet;
+    const runsCandidate = ({ isUp, values }: Application): boolean =>
+      isUp && fleet.checker.candidatesIn(values).length > 0;
+    countClusterChanges(fleet, 'rollout', () => [...this.#supervisor.applications].some(runsCandidate));
     for (const reader of this.#readers) fleet.spawn(this.#read(reader));
     this.#supervisor.start();
-    new Monitor(fleet, this.#supervisor.applications).look();
+    new Monitor(fleet, this.#supervisor.applications).start();
     const main = randomPick(random, this.#operators);
     const others = system.worlds.filter((world) => world !== main.pipeline.world);
     if (plan.outage !== null) fleet.spawn(this.#stopRegion(randomPick(random, others)));
@@ -102,9 +120,9 @@ export class RolloutsRun {
     fleet.system.trace.line(`fault ${world.region} stops for ${forMs} ms`);
     fleet.system.sometimes.saw('region stopped');
     fleet.stoppedRegions.add(world);
-    for (const machine of world.machines.values()) world.crash(machine, isReset);
+    this.#endOutage = stopRegion(world, () => isReset);
     await fleet.sleep(forMs);
-    for (const machine of world.machines.values()) if (!machine.isUp) world.start(machine);
+    this.#endOutage();
   }
 
   async #read({ db }: Caller): Promise<void> {

@@ -1,9 +1,9 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { reportLeaseMs } from '@skerry/delivery-records';
 import { quickFailover, type InstanceDisk } from '../fleet/instance.ts';
-import type { RolloutsPlan } from '../plan-regions.ts';
 import type { World } from '../world.ts';
 import { Application, type ApplicationShape } from './application.ts';
+import type { RolloutsPlan } from './plan.ts';
 import type { RolloutFleet } from './rollout-fleet.ts';
 
 /** Starts the instances, restarts the ones that end, and replaces them one by one, as Kubernetes does. */
@@ -43,7 +43,7 @@ export class Supervisor {
       else queue.after(plan.nestedDelayMs, () => this.#launch(shape));
     }
     for (let count = 0; count < plan.instanceFaults; count++)
-      queue.after(randomInt(random, 500, system.plan.safetyMs), () => this.#injectFault());
+      queue.after(randomInt(random, 500, plan.durationMs), () => this.#injectFault());
     if (plan.deployment !== null) this.#fleet.spawn(this.#deploy());
   }
 

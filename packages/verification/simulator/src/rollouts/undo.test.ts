@@ -1,9 +1,8 @@
 import { utf8Encode } from '@skerry/base';
 import { followPrefix } from '@skerry/config';
 import { apply, plan, promoteRollout, startRollout, undoRollout, type Plan } from '@skerry/delivery';
-import { expect, it } from 'vitest';
 import { startWallMs } from '@skerry/testing/internal';
-import { tapped, validateNothing } from '../fleet/fleet.ts';
+import { expect, it } from 'vitest';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
 const prefix = 'app/';
@@ -19,7 +18,7 @@ const settings = {
 it('an undo after a later apply is refused, unless it names its rollout', async () => {
   const cluster = new ScriptedCluster(1, { timing: { tickMs: 20 }, isNew: true });
   const [client] = await cluster.clients([1]);
-  const db = tapped(client, { validate: validateNothing });
+  const db = client;
   const options = { wallClock: () => startWallMs + Math.round(cluster.nowMs) };
   const planOf = (files: Record<string, string>): Promise<Plan> =>
     cluster.finish(

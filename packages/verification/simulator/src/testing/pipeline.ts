@@ -1,16 +1,7 @@
 import { utf8Encode } from '@skerry/base';
 import type { Client } from '@skerry/client';
-import {
-  applyRepository,
-  planRepository,
-  type RepositoryApplyOptions,
-  type RepositoryPlan,
-  type RolloutChoices,
-  type Target,
-  type TargetResult,
-} from '@skerry/delivery';
+import { applyRepository, planRepository, type RepositoryApplyOptions, type RepositoryPlan, type RolloutChoices, type Target, type TargetResult } from '@skerry/delivery';
 import { startWallMs } from '@skerry/testing/internal';
-import { tapped, validateNothing } from '../fleet/fleet.ts';
 import type { ScriptedCluster } from './scripted-cluster.ts';
 
 export const prefix = 'app/';
@@ -27,7 +18,7 @@ export class Pipeline {
 
   constructor(cluster: ScriptedCluster, client: Client) {
     this.#cluster = cluster;
-    this.db = tapped(client, { validate: validateNothing });
+    this.db = client;
   }
 
   async start(

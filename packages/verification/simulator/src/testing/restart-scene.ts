@@ -1,16 +1,9 @@
 import { assertPresent, utf8Encode } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { apply, plan, runRollout, startRollout, undoRollout, type Gate, type Plan } from '@skerry/delivery';
-import {
-  readInstanceReport,
-  recordKey,
-  rolloutKeys,
-  type InstanceReport,
-  type RolloutKeys,
-} from '@skerry/delivery-records';
-import { expect } from 'vitest';
+import { readInstanceReport, recordKey, rolloutKeys, type InstanceReport, type RolloutKeys } from '@skerry/delivery-records';
 import { startWallMs } from '@skerry/testing/internal';
-import { tapped, validateNothing } from '../fleet/fleet.ts';
+import { expect } from 'vitest';
 import { prefix, RestartingFleet, type Server, type ServerOptions } from './restarting-fleet.ts';
 
 export const keys: RolloutKeys = rolloutKeys(prefix);
@@ -22,7 +15,7 @@ export class Scene extends RestartingFleet {
   static async start(regions: readonly number[], options: ServerOptions = {}, isNew = true): Promise<Scene> {
     const scene = new Scene(Math.max(1, ...regions), { isNew });
     const [operator, ...clients] = await scene.cluster.clients([1, ...regions], { failover: true });
-    scene.#db = tapped(operator, { validate: validateNothing });
+    scene.#db = operator;
     await scene.finish(apply(scene.db, await scene.#plan('v1'), scene.clock));
     await scene.cluster.run(500);
     for (const client of clients) scene.add(client, options);
