@@ -41,7 +41,7 @@ export class Workload {
     this.#journal = journal;
     this.#random = random;
     this.users = new Users(system, { plan: system.plan.users as UsersPlan, journal, counts: this.#counts });
-    this.#fleet = new Fleet(system, this.users.listeners);
+    this.#fleet = new Fleet(system);
     this.residents = system.worlds.map((world) => new Resident(this.#fleet, world, timeline));
     this.probes = new LeaseProbes(system, timeline);
   }

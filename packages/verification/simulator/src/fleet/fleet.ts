@@ -1,7 +1,14 @@
 import type { SeededRandom } from '@skerry/base';
-import { SkerryError, type Client, type ConnectOptions } from '@skerry/client';
+import {
+  SkerryError,
+  type Client,
+  type ConnectOptions,
+  type Txn,
+  type TxnOptions,
+  type TxnResponse,
+} from '@skerry/client';
 import { DeliveryError, type RolloutOptions } from '@skerry/delivery';
-import { startWallMs, type ClientListeners, type Machine, type UserProcess } from '@skerry/testing/internal';
+import { startWallMs, type Machine, type UserProcess } from '@skerry/testing/internal';
 import type { FaultControl } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
 import type { System } from '../system.ts';
@@ -28,13 +35,11 @@ export class Fleet {
   readonly violations: RunViolation[] = [];
   /** True once the work under faults has ended. No new task starts after that. */
   isStopped = false;
-  readonly #doors: ClientListeners;
   readonly #processes: RoamingProcess[] = [];
   #isClosed = false;
 
-  constructor(system: System, listeners: ClientListeners = system.listeners) {
+  constructor(system: System) {
     this.system = system;
-    this.#doors = listeners;
   }
 
   /** Reports a violation. It also writes it to the trace, where it appears after its cause. */
@@ -46,7 +51,13 @@ export class Fleet {
   }
 
   newProcess(home: World, random: SeededRandom): RoamingProcess {
-    const options = { doors: this.#doors, home, random: random.fork(), delayMs: { min: 2, max: 8 }, clockRate: 1 };
+    const options = {
+      doors: this.system.listeners,
+      home,
+      random: random.fork(),
+      delayMs: { min: 2, max: 8 },
+      clockRate: 1,
+    };
     const process = new RoamingProcess(this.system, options);
     this.#processes.push(process);
     return process;
@@ -108,17 +119,9 @@ export class Fleet {
   }
 }
 
-/**
- * Returns a proxy of the client with some methods replaced, so that the checker sees what production code sends and
- * receives.
- */
-export function tapped(db: Client, methods: Readonly<Partial<Record<keyof Client, unknown>>>): Client {
-  return new Proxy(db, {
-    get: (target, name): unknown => {
-      const member: unknown = Object.hasOwn(methods, name) ? Reflect.get(methods, name) : Reflect.get(target, name);
-      return typeof member === 'function' ? member.bind(target) : member;
-    },
-  });
+/** Makes an override of `txn` for `proxyOf`. The delivery package never uses the builder. */
+export function txnOverride(send: (txn: Txn, options: TxnOptions) => Promise<TxnResponse>): Client['txn'] {
+  return send as Client['txn'];
 }
 
 /** The options of an operator's command in a region. */

@@ -1,10 +1,21 @@
 import { assertPresent, randomChance, randomInt, type SeededRandom } from '@skerry/base';
-import type { Client, ConnectOptions, Lease, LeaseOptions, SetOptions, WatchOptions } from '@skerry/client';
-import { bindConfig, ConfigError, followPrefix, type FollowPrefixOptions, type InstanceStatus, type PrefixFollower, type PrefixVersion, type RolloutOptions, type StandardSchema } from '@skerry/config';
+import type { Client, ConnectOptions, Lease } from '@skerry/client';
+import {
+  bindConfig,
+  ConfigError,
+  followPrefix,
+  type FollowPrefixOptions,
+  type InstanceStatus,
+  type PrefixFollower,
+  type PrefixVersion,
+  type RolloutOptions,
+  type StandardSchema,
+} from '@skerry/config';
 import { isInstanceReport, parseRecordKey, type InstanceReport } from '@skerry/delivery-records';
+import { proxyOf } from '@skerry/testing/internal';
 import type { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';
-import { foreverMs, tapped, type Fleet } from './fleet.ts';
+import { foreverMs, type Fleet } from './fleet.ts';
 import { textOf, valuesText, type Values } from './values.ts';
 
 /** Failovers and returns are several seconds faster than by default, so that a short run has both. */
@@ -260,9 +271,9 @@ export class Instance {
 
   #tap(db: Client): Client {
     const hooks = this.#hooks;
-    return tapped(db, {
+    return proxyOf(db, {
       inRegion: (region: string) => this.#tap(db.inRegion(region) as Client),
-      set: async (key: string, value: string | Uint8Array, options: SetOptions) => {
+      set: async (key, value, options) => {
         const report = this.#sends(key, textOf(value));
         const response = await db.set(key, value, options);
         const lease = this.leases.at(-1);
@@ -270,14 +281,14 @@ export class Instance {
           this.#reportedLease = lease;
         return response;
       },
-      lease: async (ttlMs: number, options: LeaseOptions) => {
+      lease: async (ttlMs, options) => {
         const lease = await db.lease(ttlMs, options);
         if (!isInstanceReport(lease.key)) return lease;
         this.leases.push(lease);
         hooks.onLease?.();
         return lease;
       },
-      async *watch(key: string, options: WatchOptions) {
+      async *watch(key, options) {
         for await (const batch of db.watch(key, options)) {
           for (const event of batch.events) {
             const [kind, id = '', name] = parseRecordKey(event.key)?.name.split('/') ?? [];

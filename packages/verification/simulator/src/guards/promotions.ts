@@ -1,7 +1,8 @@
 import { randomChance, randomPick, type SeededRandom } from '@skerry/base';
 import type { Txn, TxnAction, TxnOptions, TxnResponse } from '@skerry/client';
 import { rolloutKeys, type InstanceFailure } from '@skerry/delivery-records';
-import { tapped, type Fleet } from '../fleet/fleet.ts';
+import { proxyOf } from '@skerry/testing/internal';
+import { txnOverride, type Fleet } from '../fleet/fleet.ts';
 import type { Values } from '../fleet/values.ts';
 import type { Attempt, Attempts } from './attempts.ts';
 import { guardedPrefix } from './direct-writes.ts';
@@ -58,7 +59,7 @@ export class Promotions {
       // After a promotion, the controller finds that it has lost a race.
       return db.txn(sent, options);
     };
-    await service.promote(tapped(db, { txn }));
+    await service.promote(proxyOf(db, { txn: txnOverride(txn) }));
   }
 
   async #promote(

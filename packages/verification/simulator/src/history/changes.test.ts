@@ -8,8 +8,8 @@ import {
   type FollowChangesOptions,
 } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/delivery-records';
+import { proxyOf } from '@skerry/testing/internal';
 import { expect, it } from 'vitest';
-import { tapped } from '../fleet/fleet.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
 const options = { timing: { tickMs: 20 }, isNew: true, history: { enableAtMs: null, purgeEveryMs: null } };
@@ -81,7 +81,7 @@ it('resumed after every line, it lists each write once, across a split and a new
   // Two of three pages come from a node of 0.5, which ignores `afterRevisions`.
   const history: Client['history'] = (key, { afterRevisions, ...query } = {}) =>
     db.history(key, { ...query, limit: 5, ...(pageCount++ % 3 === 0 && afterRevisions && { afterRevisions }) });
-  const consumer = new Consumer(cluster, tapped(db, { history }));
+  const consumer = new Consumer(cluster, proxyOf(db, { history }));
   const written: string[] = [];
   const write = async (...messages: string[]): Promise<void> => {
     for (const message of messages) {
@@ -191,7 +191,7 @@ it('the requests grow linearly with the targets, and those of an idle follower d
     name,
     (...words: unknown[]): unknown => (count++, Reflect.apply(db[name], db, words)),
   ]);
-  const client = tapped(db, Object.fromEntries(counted) as object);
+  const client = proxyOf(db, Object.fromEntries(counted) as object);
   const costs: { readonly first: number; readonly isIdleCheap: boolean }[] = [];
   for (const [from, to] of [
     [0, 10],

@@ -1,8 +1,9 @@
 import type { SeededRandom } from '@skerry/base';
-import type { Client, ListOptions, Txn, TxnOptions } from '@skerry/client';
+import type { Client, Txn } from '@skerry/client';
 import { applyRepository, planRepository, type TargetResult } from '@skerry/delivery';
 import { isInstanceReport } from '@skerry/delivery-records';
-import { commandOptions, foreverMs, tapped, type Caller, type Fleet } from '../fleet/fleet.ts';
+import { proxyOf } from '@skerry/testing/internal';
+import { commandOptions, foreverMs, txnOverride, type Caller, type Fleet } from '../fleet/fleet.ts';
 import { stateOf, type RegionState } from '../fleet/region-state.ts';
 import type { World } from '../world.ts';
 import { checkoutOf, repositoryOf, type Revision, type TargetShape } from './history.ts';
@@ -22,12 +23,12 @@ export interface JobShape {
 export type TxnObserver = (txn: Txn) => (isRefused: boolean) => void;
 
 export function observedTxn(db: Client, observe: TxnObserver): Client['txn'] {
-  return (async (txn: Txn, options: TxnOptions) => {
+  return txnOverride(async (txn, options) => {
     const onOutcome = observe(txn);
     const response = await db.txn(txn, options);
     onOutcome(response.valid && !response.succeeded);
     return response;
-  }) as Client['txn'];
+  });
 }
 
 /** One run of `skerry apply` for a commit, in a process of its own. It records the facts by which the checker judges its writes. */
@@ -93,14 +94,14 @@ export class Job {
     const note = ({ key }: { readonly key: string }): void => {
       if (isInstanceReport(key)) this.listedReports.add(key);
     };
-    return tapped(db, {
+    return proxyOf(db, {
       txn: observedTxn(db, observe),
-      list: async (prefix: string, options: ListOptions) => {
+      list: async (prefix, options) => {
         const page = await db.list(prefix, options);
         page.entries.forEach(note);
         return page;
       },
-      async *entries(prefix: string, options: ListOptions) {
+      async *entries(prefix, options) {
         for await (const entry of db.entries(prefix, options)) {
           note(entry);
           yield entry;

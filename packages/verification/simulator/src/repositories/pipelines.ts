@@ -1,7 +1,8 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { abortRollout, promoteRollout, type TargetResult } from '@skerry/delivery';
-import { commandOptions, tapped, type Fleet } from '../fleet/fleet.ts';
+import { proxyOf } from '@skerry/testing/internal';
+import { commandOptions, type Fleet } from '../fleet/fleet.ts';
 import { openRollout, stateOf } from '../fleet/region-state.ts';
 import type { SometimesName } from '../sometimes.ts';
 import type { World } from '../world.ts';
@@ -68,6 +69,6 @@ export class Pipelines {
   }
 
   #tap(db: Client): Client {
-    return tapped(db, { txn: observedTxn(db, (txn) => this.checker.sent(txn, null)) });
+    return proxyOf(db, { txn: observedTxn(db, (txn) => this.checker.sent(txn, null)) });
   }
 }

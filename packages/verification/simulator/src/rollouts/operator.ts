@@ -1,7 +1,8 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { Client, Txn, TxnOptions } from '@skerry/client';
+import type { Client, Txn, TxnOptions, TxnResponse } from '@skerry/client';
 import { planUndo, RolloutRefusal, undoRollout, type RolloutOutcome } from '@skerry/delivery';
-import { foreverMs, tapped, type Caller } from '../fleet/fleet.ts';
+import { proxyOf } from '@skerry/testing/internal';
+import { foreverMs, txnOverride, type Caller } from '../fleet/fleet.ts';
 import { openRollout, stateOf } from '../fleet/region-state.ts';
 import { textOf, valuesText } from '../fleet/values.ts';
 import type { World } from '../world.ts';
@@ -170,7 +171,7 @@ export class Operator {
     const id = randomChance(random, 0.35) ? last : undefined;
     const overtaken = new Set(id === undefined ? this.#overtaken : []);
     const written = new Map<string, string | null>();
-    const txn = (sent: Txn, options: TxnOptions): Promise<unknown> => {
+    const txn = (sent: Txn, options: TxnOptions): Promise<TxnResponse> => {
       for (const action of sent.then ?? []) {
         if ('delete' in action && action.delete.startsWith(prefix))
           written.set(action.delete.slice(prefix.length), null);
@@ -181,11 +182,13 @@ export class Operator {
     };
     const options = { ...this.pipeline.options, ...(id !== undefined && { id }) };
     if (randomChance(random, 0.3)) await planUndo(db, prefix, options);
-    const result = await undoRollout(tapped(db, { txn }), prefix, options).catch((error: unknown) => {
-      if (error instanceof RolloutRefusal && error.reason === 'later-apply')
-        system.sometimes.saw('undo refused after a later apply');
-      throw error;
-    });
+    const result = await undoRollout(proxyOf(db, { txn: txnOverride(txn) }), prefix, options).catch(
+      (error: unknown) => {
+        if (error instanceof RolloutRefusal && error.reason === 'later-apply')
+          system.sometimes.saw('undo refused after a later apply');
+        throw error;
+      },
+    );
     const { tag, changes, replaced } = checker.rollouts.get(result.id) as Rollout;
     const expected = valuesText(new Map([...changes.keys()].map((one) => [one, replaced.get(one) ?? null])));
     system.sometimes.saw(id === undefined ? 'promotion undone' : 'undo by ID');

@@ -1,8 +1,23 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
-import type { Client, ListOptions, Txn, TxnOptions } from '@skerry/client';
-import { abortRollout, apply, plan, promoteRollout, RolloutRefusal, runRollout, startRollout, type Plan, type RolloutOptions, type RolloutOutcome, type RolloutSettings, type RolloutSummary, type Stage } from '@skerry/delivery';
+import type { Client, ListOptions } from '@skerry/client';
+import {
+  abortRollout,
+  apply,
+  plan,
+  promoteRollout,
+  RolloutRefusal,
+  runRollout,
+  startRollout,
+  type Plan,
+  type RolloutOptions,
+  type RolloutOutcome,
+  type RolloutSettings,
+  type RolloutSummary,
+  type Stage,
+} from '@skerry/delivery';
 import { deliveryPrefix, parseRecordKey } from '@skerry/delivery-records';
-import { commandOptions, tapped } from '../fleet/fleet.ts';
+import { proxyOf } from '@skerry/testing/internal';
+import { commandOptions, txnOverride } from '../fleet/fleet.ts';
 import { withChanges } from '../fleet/layers.ts';
 import { filesOf, storedValues, textOf, valuesText, type Values } from '../fleet/values.ts';
 import type { World } from '../world.ts';
@@ -158,16 +173,14 @@ export class Pipeline {
 
   #tap(db: Client, command: Command, onSelected?: () => void): Client {
     const { checker, system } = this.#fleet;
-    const listing =
-      (list: (start: string, options: ListOptions) => unknown) =>
-      (start: string, options: ListOptions = {}): unknown => {
-        if (start.startsWith(deliveryPrefix) && !options.after && options.keysOnly !== true) command.lists(start);
-        return list(start, options);
-      };
-    return tapped(db, {
-      list: listing(db.list.bind(db)),
-      entries: listing(db.entries.bind(db)),
-      txn: async (txn: Txn, options: TxnOptions) => {
+    const listed = (start: string, { after, keysOnly }: Pick<ListOptions, 'after' | 'keysOnly'> = {}): string => {
+      if (start.startsWith(deliveryPrefix) && !after && keysOnly !== true) command.lists(start);
+      return start;
+    };
+    return proxyOf(db, {
+      list: (start, options) => db.list(listed(start, options), options),
+      entries: (start, options) => db.entries(listed(start, options), options),
+      txn: txnOverride(async (txn, options) => {
         const onRefused = checker.sent(txn, command);
         const response = await db.txn(txn, options);
         const names = response.results.map(({ key }) => parseRecordKey(key)?.name ?? key);
@@ -175,7 +188,7 @@ export class Pipeline {
         else system.trace.line(`${this.world.region} wrote ${JSON.stringify(names)}`);
         if (names.some((name) => name.startsWith('selection/'))) onSelected?.();
         return response;
-      },
+      }),
     });
   }
 }

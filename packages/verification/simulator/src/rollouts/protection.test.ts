@@ -1,14 +1,14 @@
-import { SkerryError, type Client, type Txn, type TxnOptions } from '@skerry/client';
+import type { Client } from '@skerry/client';
 import { followPrefix } from '@skerry/config';
 import { promoteRollout, readChanges, rolloutStatus, type RepositoryApplyOptions } from '@skerry/delivery';
-import { changeRuleOf, rolloutKeys, type ChangeRule } from '@skerry/delivery-records';
-import { startWallMs } from '@skerry/testing/internal';
+import { changeRuleOf, type ChangeRule } from '@skerry/delivery-records';
+import { proxyOf, startWallMs } from '@skerry/testing/internal';
 import { expect, it } from 'vitest';
-import { tapped } from '../fleet/fleet.ts';
+import { txnOverride } from '../fleet/fleet.ts';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
-/* What an apply and its controller do about rules (I31). The server enforces them, and the simulator leaves it out. */
+/* What an apply and its controller do about the rules that the node enforces (I31). */
 
 const keys = [`${prefix}**`];
 
@@ -18,9 +18,8 @@ function protection(minRolloutMs: number, except: readonly string[] = []): Chang
 
 class Site {
   readonly cluster = new ScriptedCluster(1, { timing: { tickMs: 20 }, isNew: true });
-  rules: ChangeRule[] = [];
-  /** The errors with which the node refuses the next promotions. */
-  readonly refusals: SkerryError[] = [];
+  /** While this is true, the controller finds no rules, as if it had asked a node that lacks them. */
+  hidesRules = false;
   /** The reason of each transaction that had a bypass. */
   readonly bypasses: string[] = [];
   isHealthy = true;
@@ -29,17 +28,12 @@ class Site {
   static async start(): Promise<Site> {
     const site = new Site();
     const [client] = await site.cluster.clients([1]);
-    const txn = async (given: Txn, { bypass, ...options }: TxnOptions = {}): Promise<unknown> => {
-      const written = given.then?.flatMap((step) => ('set' in step ? step.set : [])) ?? [];
-      const isPromotion = written.some(
-        (key) => key.replace(/[\da-f]{16}/, 'ID') === rolloutKeys(prefix).promotion('ID'),
-      );
-      const refusal = isPromotion ? site.refusals.shift() : undefined;
-      if (refusal !== undefined) throw refusal;
-      if (bypass !== undefined && written.length > 0) site.bypasses.push(bypass);
+    const txn = txnOverride((given, options) => {
+      if (options.bypass !== undefined && given.then?.some((step) => 'set' in step)) site.bypasses.push(options.bypass);
       return client.txn(given, options);
-    };
-    site.pipeline = new Pipeline(site.cluster, tapped(client, { txn, changeRules: async () => site.rules }));
+    });
+    const changeRules: Client['changeRules'] = async (options) => (site.hidesRules ? [] : client.changeRules(options));
+    site.pipeline = new Pipeline(site.cluster, proxyOf(client, { txn, changeRules }));
     return site;
   }
 
@@ -65,6 +59,13 @@ class Site {
     return changeRuleOf({ kind: 'freeze', name: 'launch', keys, fromMs, untilMs: fromMs + forMs });
   }
 
+  /** Replaces all rules. */
+  async setRules(...rules: ChangeRule[]): Promise<void> {
+    const { db, cluster } = this;
+    for (const rule of await cluster.finish(db.changeRules())) await cluster.finish(db.deleteChangeRule(rule));
+    for (const rule of rules) await cluster.finish(db.setChangeRule(rule));
+  }
+
   async stored(): Promise<string | null> {
     return (await this.cluster.finish(this.db.get(`${prefix}a`))).value;
   }
@@ -72,7 +73,7 @@ class Site {
 
 it('the first apply of a protected prefix is a rollout that lasts the required time, although it has no stages or instances', async () => {
   const site = await Site.start();
-  site.rules = [protection(1_000), { ...protection(4_000), name: 'longer' }];
+  await site.setRules(protection(1_000), { ...protection(4_000), name: 'longer' });
   const { state, rollout } = (await site.pipeline.apply('1', { stages: undefined })) ?? {};
   expect([state, rollout?.stages]).toEqual(['promoted', ['1', '100%']]);
   const lastedMs = (rollout?.promotion?.timeMs ?? 0) - (rollout?.timeMs ?? 0);
@@ -84,7 +85,7 @@ it('a direct apply of protected keys needs a bypass, which goes only to the targ
   const site = await Site.start();
   const { pipeline } = site;
   pipeline.laterPrefixes = ['other/'];
-  site.rules = [protection(60_000)];
+  await site.setRules(protection(60_000));
   await expect(pipeline.apply('1', {}, { noStages: true })).rejects.toMatchObject({
     code: 'PROTECTED',
     details: [expect.stringMatching(/app\/a is protected by the rule "prod".*--bypass REASON/)],
@@ -96,13 +97,13 @@ it('a direct apply of protected keys needs a bypass, which goes only to the targ
     ['applied', 'applied'],
     ['incident'],
   ]);
-  site.rules = [protection(60_000, [`${prefix}a`])];
+  await site.setRules(protection(60_000, [`${prefix}a`]));
   expect(await pipeline.apply('2')).toMatchObject({ state: 'applied' });
 });
 
 it('a protected change that exceeds a rollout names the bypass', async () => {
   const site = await Site.start();
-  site.rules = [protection(0)];
+  await site.setRules(protection(0));
   await expect(site.pipeline.apply('"'.repeat(300_000))).rejects.toMatchObject({
     code: 'PROTECTED',
     details: [expect.stringMatching(/the candidate takes .* pass --no-stages --bypass REASON/)],
@@ -111,7 +112,7 @@ it('a protected change that exceeds a rollout names the bypass', async () => {
 
 it('the gate runs before and after the wait for a protection, and a failure during the wait aborts', async () => {
   const site = await Site.running();
-  site.rules = [protection(6_000)];
+  await site.setRules(protection(6_000));
   const gateMs: number[] = [];
   const gateOf = () => async (): Promise<null> => (gateMs.push(site.cluster.nowMs), null);
   // The wait is longer than the deadline.
@@ -119,7 +120,7 @@ it('the gate runs before and after the wait for a protection, and a failure duri
   expect(gateMs).toHaveLength(2);
   expect((gateMs[1] ?? 0) - (gateMs[0] ?? 0)).toBeGreaterThan(3_000);
 
-  site.rules = [protection(3_600_000)];
+  await site.setRules(protection(3_600_000));
   const onEvent: RepositoryApplyOptions['onEvent'] = (event) => {
     if (event.kind === 'progress' && event.progress.event === 'protection') site.isHealthy = false;
   };
@@ -128,15 +129,16 @@ it('the gate runs before and after the wait for a protection, and a failure duri
 
 it('a controller obeys a node that knows other rules: it waits as long as the node says, or aborts for its freeze', async () => {
   const site = await Site.running();
-  site.refusals.push(new SkerryError({ code: 'PROTECTED', details: { reason: 'too-early', remainingMs: 5_000 } }));
+  await site.setRules(protection(5_000));
+  site.hidesRules = true;
   const startMs = site.cluster.nowMs;
   expect(await site.pipeline.apply('2')).toMatchObject({ state: 'promoted' });
   expect(site.cluster.nowMs - startMs).toBeGreaterThan(5_000);
 
-  site.refusals.push(new SkerryError({ code: 'FROZEN', detail: 'frozen by launch' }));
+  await site.cluster.finish(site.db.setChangeRule(site.freeze(2_000, 60_000)));
   expect(await site.pipeline.apply('3')).toMatchObject({
     state: 'skipped',
-    rollout: { state: 'aborted', reason: 'frozen', abort: { reason: 'frozen by launch' } },
+    rollout: { state: 'aborted', reason: 'frozen', abort: { reason: expect.stringMatching(/frozen.*launch/) } },
   });
 });
 
@@ -144,7 +146,7 @@ it('a freeze that begins during a stage aborts only that rollout, and the first 
   const site = await Site.running();
   const { pipeline, cluster } = site;
   pipeline.laterPrefixes = ['other/'];
-  site.rules = [site.freeze(2_000, 8_000)];
+  await site.setRules(site.freeze(2_000, 8_000));
   await pipeline.apply('2', { bakeMs: 60_000, deadlineMs: 120_000 });
   expect(pipeline.lastResults).toMatchObject([
     { state: 'skipped', reason: 'frozen', rollout: { state: 'aborted', returned: ['web-1'] } },
@@ -160,9 +162,9 @@ it('a freeze that begins during a stage aborts only that rollout, and the first 
 
 it('no stage begins and no rollout is held once a freeze is in force', async () => {
   const site = await Site.running();
-  const gateOf = () => async (): Promise<null> => ((site.rules = [site.freeze(0, 60_000)]), null);
+  const gateOf = () => async (): Promise<null> => (await site.db.setChangeRule(site.freeze(0, 60_000)), null);
   for (const choices of [{ stages: [{ count: 1 }, { count: 2 }] }, { hold: true }]) {
-    site.rules = [];
+    await site.setRules();
     // The controller polls only every minute.
     const result = await site.pipeline.apply('2', { ...choices, gate: 'gate' }, { gateOf, confirmMs: 60_000 });
     expect(result).toMatchObject({ reason: 'frozen', rollout: { stage: 1 } });
@@ -172,9 +174,9 @@ it('no stage begins and no rollout is held once a freeze is in force', async () 
 it('a held rollout stays open during a freeze, and a bypass carries a rollout through its stages without a wait', async () => {
   const site = await Site.running();
   const { pipeline, cluster, db } = site;
-  site.rules = [protection(3_600_000)];
+  await site.setRules(protection(3_600_000));
   expect(await pipeline.apply('2', { hold: true })).toMatchObject({ state: 'held' });
-  site.rules.push(site.freeze(0, 3_600_000));
+  await cluster.finish(db.setChangeRule(site.freeze(0, 3_600_000)));
   const wallClock = (): number => site.wallMs;
   await expect(cluster.finish(promoteRollout(db, prefix, { wallClock }))).rejects.toMatchObject({ code: 'FROZEN' });
   expect(await pipeline.apply('3', {}, { abortOpen: true })).toMatchObject({ state: 'skipped', reason: 'frozen' });

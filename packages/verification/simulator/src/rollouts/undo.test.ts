@@ -17,8 +17,7 @@ const settings = {
 
 it('an undo after a later apply is refused, unless it names its rollout', async () => {
   const cluster = new ScriptedCluster(1, { timing: { tickMs: 20 }, isNew: true });
-  const [client] = await cluster.clients([1]);
-  const db = client;
+  const [db] = await cluster.clients([1]);
   const options = { wallClock: () => startWallMs + Math.round(cluster.nowMs) };
   const planOf = (files: Record<string, string>): Promise<Plan> =>
     cluster.finish(
@@ -26,7 +25,7 @@ it('an undo after a later apply is refused, unless it names its rollout', async 
     );
 
   await cluster.finish(apply(db, await planOf({ a: 'old' }), options));
-  followPrefix(client, { prefix, instance: 'web-1', health: () => true, activate: () => {} });
+  followPrefix(db, { prefix, instance: 'web-1', health: () => true, activate: () => {} });
   await cluster.run(2_000);
   const id = await cluster.finish(startRollout(db, await planOf({ a: 'new' }), { ...options, settings }));
   await cluster.finish(promoteRollout(db, prefix, { ...options, force: true }));

@@ -1,5 +1,5 @@
 import type { Client, Lease } from '@skerry/client';
-import { tapped } from '../fleet/fleet.ts';
+import { proxyOf } from '@skerry/testing/internal';
 import { prefix, RestartingFleet } from './restarting-fleet.ts';
 
 export interface RestartCost {
@@ -36,7 +36,7 @@ function counted(client: Client, cost: RestartCost): Client {
     name,
     (...input: unknown[]) => (call(name, input) as Promise<unknown>).then(add),
   ]);
-  return tapped(client, { ...Object.fromEntries(plain), watch, lease });
+  return proxyOf(client, { ...Object.fromEntries(plain), watch, lease });
 }
 
 /** Measures a direct write to a fleet with a budget of five. Ten instances share a connection, to save CPU time. */
