@@ -78,6 +78,7 @@ export class VirtualCluster implements Cluster {
     { accessToken, ...options }: ClusterConnectOptions & Credentials = {},
   ): Promise<Client> {
     const home = region ?? assertPresent(this.regions[0], 'a region').region;
+    if (this.#region(home).isGone) throw new Error(`the region "${home}" was destroyed; connect to another region`);
     const host = this.host(home, { accessToken });
     const client = await this.finish(connectWith(host, { ...options, endpoints: this.endpoints(home) }), Infinity);
     this.#clients.set(client, host);

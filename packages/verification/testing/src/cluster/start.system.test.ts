@@ -1,0 +1,55 @@
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { ClusterOptions } from './api.ts';
+import { startCluster } from './start.ts';
+
+afterEach(() => vi.useRealTimers());
+
+async function start(options?: ClusterOptions) {
+  const cluster = await startCluster(options);
+  onTestFinished(() => cluster.close());
+  return { cluster, db: await cluster.connect() };
+}
+
+const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
+test('a timeout takes its real time, also right after the test has blocked the process', async () => {
+  const { cluster, db } = await start({ regions: { eu: 1, us: 1 } });
+  cluster.cut('eu');
+  block(300);
+  const startMs = performance.now();
+  const response = await db.set('k', 'v', { regions: 'all', blocking: false, timeoutMs: 200 });
+  expect(response.timeout).toBe(true);
+  expect(performance.now() - startMs).toBeGreaterThan(150);
+});
+
+test('a test that blocks the process for longer than an election timeout causes no election', async () => {
+  const { db } = await start({ regions: { eu: 3 } });
+  const term = async () => (await db.status()).partitions[0]!.term;
+  const before = await term();
+  block(600);
+  await db.set('k', 'v');
+  expect(await term()).toBe(before);
+});
+
+test('the fake timers of a test do not stop the cluster', async () => {
+  vi.useFakeTimers();
+  const { cluster, db } = await start({ regions: { eu: 3 } });
+  await db.set('k', 'v');
+  await cluster.restart('eu');
+  expect((await db.get('k')).value).toBe('v');
+});
+
+test.each<[unknown, string]>([
+  [null, 'takes an object'],
+  [{ eu: 3 }, 'has no option "eu"'],
+  [{ regions: ['eu'] }, 'number of nodes by name'],
+  [{ regions: {} }, 'the number of regions must be an integer from 1 to 16, not 0'],
+  [{ regions: { eu: '3' } }, `nodes in "eu" must be an integer from 1 to 9, not '3'`],
+  [{ regions: { eu: 1e9 } }, 'from 1 to 9'],
+  [{ regions: { 'eu west': 1 } }, 'cannot name a region'],
+  [{ regions: { eu: 1, 'eu-1': 1 } }, 'both a region and a node'],
+  [{ partitions: 1.5 }, 'partitions must be an integer'],
+  [{ history: 'no' }, 'true or false'],
+])('the options %j are refused', async (options, message) => {
+  await expect(startCluster(options as ClusterOptions)).rejects.toThrow(message);
+});
