@@ -46,6 +46,8 @@ export interface PartitionOptions {
   readonly clock: HybridClock;
   readonly host: PartitionHost;
   readonly events: PartitionEvents<Partition>;
+  /** True only while a sole survivor starts. A partition that opens later may have members that joined since. */
+  readonly isSoleVoter: boolean;
 }
 
 const pruneEveryMs = 250;
@@ -106,7 +108,7 @@ export class Partition implements OfflineCore {
   /** The term in which this node was last elected. */
   #ledTerm = 0;
 
-  constructor({ id, turn, clock, host, events }: PartitionOptions) {
+  constructor({ id, turn, clock, host, events, isSoleVoter }: PartitionOptions) {
     this.id = id;
     this.turn = turn;
     this.clock = clock;
@@ -120,7 +122,10 @@ export class Partition implements OfflineCore {
       onProgress: (to, index) => this.#retention.retainFor(to, index),
       onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
     });
-    const { generation, state, log, raft } = openGroup(turn, id, () => this.#snapshotSender.newestMeta());
+    const { generation, state, log, raft } = openGroup(turn, id, {
+      isSoleVoter,
+      newestSnapshot: () => this.#snapshotSender.newestMeta(),
+    });
     this.#generation = generation;
     this.state = state;
     this.log = log;

@@ -189,7 +189,7 @@ export class Replica {
   #openAll(): void {
     const { slices, restored, options } = this.#turn;
     const partitions = this.#partitions;
-    for (let id = 0; id < slices.count; id++) partitions.push(this.#open(id as PartitionId));
+    for (let id = 0; id < slices.count; id++) partitions.push(this.#open(id as PartitionId, options.isSoleVoter));
     // A sole survivor may lack entries that other regions already have, exactly as a backup does.
     // It therefore gets a new writer ID too, so that its writes do not reuse dots.
     const writer = options.restoredAs ?? (options.isSoleVoter === true ? randomWriter(options.random) : null);
@@ -202,7 +202,7 @@ export class Replica {
   }
 
   /** Opens a partition from storage and connects its events to the node's components. */
-  #open(id: PartitionId): Partition {
+  #open(id: PartitionId, isSoleVoter: boolean = false): Partition {
     const events: PartitionEvents<Partition> = {
       onApplied: (partition, batch) => {
         this.#turn.restored.onApplied(partition.id, partition.state.header);
@@ -242,7 +242,7 @@ export class Replica {
         this.#host.regionState.time.onTopologyChanged();
       },
     };
-    return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events });
+    return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events, isSoleVoter });
   }
 
   #recordFounding({ state: { header } }: Partition): void {

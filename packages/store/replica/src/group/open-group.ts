@@ -23,8 +23,13 @@ interface OpenGroup {
   readonly raft: Raft;
 }
 
+interface OpenGroupOptions {
+  readonly isSoleVoter: boolean;
+  readonly newestSnapshot: () => SnapshotMeta | null;
+}
+
 /** Opens a partition's state, log and Raft instance from storage, or initializes them. */
-export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => SnapshotMeta | null): OpenGroup {
+export function openGroup(turn: Turn, id: PartitionId, { isSoleVoter, newestSnapshot }: OpenGroupOptions): OpenGroup {
   const { options, store, slices } = turn;
   const generation = store.get(raftKeys(id).generation)?.[0] ?? 0;
   // A node never bootstraps a group that it has left, or a group that a split creates.
@@ -39,7 +44,7 @@ export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => Sna
   });
   const log = new StoredLog(store, id, { initial, newestSnapshot });
   const isMissing = id >= slices.roots && state.applied === 0;
-  if (options.isSoleVoter === true && !isMissing && !isPlacedElsewhere(store, id, options.node))
+  if (isSoleVoter && !isMissing && !isPlacedElsewhere(store, id, options.node))
     forceSoleVoter(turn, id, { state, log });
   // A crash may have come between compacting the log and trimming the feed, so trim the feed to match.
   state.trimFeed(log.firstIndex() - 1);

@@ -1,4 +1,4 @@
-import { nodeId } from '@skerry/base';
+import { nodeId, replicaId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
@@ -31,6 +31,26 @@ it('a sole voter becomes leader although its log ends with an uncommitted member
   world.crash('n1');
   world.start('n1');
   expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('later');
+});
+
+it('a split keeps the members that have joined a sole survivor which still runs with its flag', () => {
+  const world = new World();
+  world.settle(world.call(world.awaitLeader(), set('k', 'v')));
+  world.run(500);
+  for (const name of ['n1', 'n2', 'n3']) world.crash(name);
+  world.start('n1', { alone: true });
+  world.settle(world.call('n1', { kind: 'changeMembers', add: [], remove: [nodeId('n2'), nodeId('n3')] }));
+  world.wipe('n2');
+  world.start('n2', { join: true });
+  const urls = { peerUrl: 'ws://n2/peer', clientUrl: 'ws://n2/client', adminUrl: 'http://n2/admin' };
+  const add = [{ node: nodeId('n2'), replica: replicaId(102), learner: false, ...urls }];
+  expect(world.settle(world.call('n1', { kind: 'changeMembers', add, remove: [] }))).toEqual({ kind: 'done' });
+  world.until(() => world.replica('n1').status().partitions[0]?.voters.length === 2);
+
+  world.call('n1', { kind: 'splitPartitions', count: 2 });
+  const votersOfChild = (): readonly string[] => world.replica('n1').status().partitions[1]?.voters ?? [];
+  world.until(() => votersOfChild().length > 0);
+  expect(votersOfChild()).toEqual(['n1', 'n2']);
 });
 
 it('a transfer of leadership is refused immediately if the partition has no other voter', () => {
