@@ -7,6 +7,7 @@ import type { Job, Part } from './schedule.ts';
 
 const simulatorModes = [
   '',
+  '--keys',
   '--users',
   '--bank',
   '--evictions',
@@ -29,7 +30,13 @@ const simulatorModes = [
   '--placement',
   '--splits',
   '--lasting',
-  '--bank --placement --splits',
+  '--older-disks',
+  '--guards',
+  '--bank --keys --placement --splits',
+  '--returns --survivors --splits',
+  '--topologies --voters',
+  '--load --voters',
+  '--rollouts --restarts --splits --placement --evictions',
 ];
 
 /** Tests of which the other tiers run only the first few cases, with the variable that selects more. */

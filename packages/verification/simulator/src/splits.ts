@@ -10,7 +10,9 @@ export function askForSplits({ plan, worlds, queue, sometimes }: System): void {
   const operation = { kind: 'splitPartitions', count: plan.splits.count } as const;
   let isDone = false;
   const ask = (): void => {
-    if (isDone) return;
+    queue.after(randomInt(random, 100, 600), ask);
+    // The only region that has split can still lose its disks, and the request with them.
+    if (isDone && worlds.some((world) => !world.isGone && partitionCountIn(world) >= operation.count)) return;
     const world = randomPick(random, worlds);
     world.request(
       randomPick(random, [...world.members]),
@@ -24,7 +26,6 @@ export function askForSplits({ plan, worlds, queue, sometimes }: System): void {
         onLost: () => {},
       },
     );
-    queue.after(randomInt(random, 100, 600), ask);
   };
   queue.after(plan.splits.atMs, ask);
 }

@@ -27,8 +27,11 @@ export function hasBegun({ machines, plan }: World): boolean {
   });
 }
 
-function headersOn(storage: StorageReader): HeaderFacts[] {
-  return storedPartitions(storage).map(({ keys }) => headerFacts(storage.get(keys.header) as Uint8Array));
+function headersOn(storage: StorageReader): (HeaderFacts & { readonly partition: number })[] {
+  return storedPartitions(storage).map(({ keys, partition }) => ({
+    ...headerFacts(storage.get(keys.header) as Uint8Array),
+    partition,
+  }));
 }
 
 /** A copy of one region's disks at one instant. */
@@ -36,8 +39,8 @@ export class Backup {
   readonly #system: System;
   readonly #options: BackupOptions;
   readonly #disks: ReadonlyMap<Machine, readonly StorageRecord[]>;
-  /** The number of entries of each log that the backup contains. */
-  readonly #kept: Map<number, number> = new Map();
+  /** The number of entries of each log that the backup contains, by partition and log. A split continues a log in both halves. */
+  readonly #kept: Map<string, number> = new Map();
 
   constructor(system: System, options: BackupOptions) {
     this.#system = system;
@@ -49,8 +52,9 @@ export class Backup {
       Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
     this.#disks = new Map(Array.from(machines.values(), (one) => [one, saved.includes(one) ? recordsOf(one) : []]));
     for (const { storage } of saved) {
-      for (const { origin, applied } of headersOn(storage).flatMap(({ positions }) => positions))
-        this.#kept.set(origin, Math.max(applied, this.#kept.get(origin) ?? 0));
+      for (const { partition, positions } of headersOn(storage))
+        for (const { origin, applied } of positions)
+          this.#kept.set(`${partition}/${origin}`, Math.max(applied, this.#keptOf(partition, origin)));
     }
   }
 
@@ -70,14 +74,19 @@ export class Backup {
     });
     world.putBack(this.#disks, { position: journal.position, ledger });
     const isAllReplicated = world.ownWrites?.isAllWithin((partition, origin) => this.#heldByOthers(partition, origin));
-    const isTold = world.plan.returns?.restore?.mayBeUntold !== true || isAllReplicated !== true || randomChance(random, 0.3);
+    const isTold =
+      world.plan.returns?.restore?.mayBeUntold !== true || isAllReplicated !== true || randomChance(random, 0.3);
     world.ownWrites?.putBack(({ partition, origin }) =>
-      Math.max(this.#kept.get(origin) ?? 0, this.#heldByOthers(partition, origin)),
+      Math.max(this.#keptOf(partition, origin), this.#heldByOthers(partition, origin)),
     );
     for (const entry of journal.entries) entry.forsaken ||= entry.region === world.index && entry.receipt === null;
     this.#forsakeUpdates(isTold);
     if (survivor !== null) {
-      if (world.ownWrites?.all.some(({ isSure, origin, number }) => isSure && number > (this.#kept.get(origin) ?? 0)))
+      if (
+        world.ownWrites?.all.some(
+          ({ isSure, partition, origin, number }) => isSure && number > this.#keptOf(partition, origin),
+        )
+      )
         sometimes.saw('sole survivor behind another region');
       return new MemberFaults(world, random).recoverFrom(survivor);
     }
@@ -112,6 +121,10 @@ export class Backup {
       if (at < 0) update.forsaken = true;
       else kept.splice(at, 1);
     }
+  }
+
+  #keptOf(partition: number, origin: number): number {
+    return this.#kept.get(`${partition}/${origin}`) ?? 0;
   }
 
   /** Returns how many entries of a log other regions have applied. Those entries survive the restore. */
