@@ -42,7 +42,7 @@ export function checkOptions(options: ClusterOptions): void {
     const nodes = nodeNamesOf(region, count);
     if (![region, ...nodes].every(isName))
       throw new TypeError(
-        `"${region}" cannot name a region; use a short name of lowercase letters, digits and hyphens`,
+        `"${region}" cannot name a region; use up to 62 letters and digits, with dots, hyphens or underscores between them`,
       );
     const clash = nodes.find((node) => Object.hasOwn(regions, node));
     if (clash !== undefined)
