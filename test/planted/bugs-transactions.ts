@@ -72,7 +72,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'Math.min(regions.received(origin),',
       },
     ],
-    caughtBy: plan('sessions'),
+    caughtBy: plan('sessions-77333849'),
   },
   {
     name: 'held-back-not-awaited',
@@ -84,7 +84,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (!arrivals.holdsBack(null, own.positions.slice(0, 0))) return false;',
       },
     ],
-    caughtBy: plan('sessions'),
+    caughtBy: plan('sessions-77333849'),
   },
   {
     name: 'overtaking-write-not-marked',
