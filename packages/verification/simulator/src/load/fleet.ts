@@ -99,7 +99,7 @@ export class Fleet {
     if (!hold.held) return;
     this.#lastHold = hold;
     this.#world.sometimes.saw('regional lock acquired under load');
-    if (last === null || (!last.held && last.token < hold.token)) return;
+    if (last === null || ((!last.held || this.#options.checker.mayLoseKeys) && last.token < hold.token)) return;
     const state = last.held ? 'is still held' : 'came before it';
     this.#options.fail('lock', `${name} has the lock with token ${hold.token}, but token ${last.token} ${state}`);
   }

@@ -28,6 +28,8 @@ interface WaitingRenewal extends Renewal {
  * that its leaders have received.
  */
 export class LeaseChecker implements ReplicaWatcher {
+  /** True once all faults have ended, and every evicted region has rejoined. */
+  isClusterWhole = false;
   readonly #world: World;
   readonly #fail: (invariant: string, message: string) => void;
   readonly #held: Map<string, HeldLease> = new Map();
@@ -49,6 +51,11 @@ export class LeaseChecker implements ReplicaWatcher {
     this.#fail = fail;
     for (const machine of world.machines.values())
       machine.newReplica = (...options) => new WatchedReplica(this, ...options);
+  }
+
+  /** The other regions delete the leased keys of an evicted region, although their holders have not noticed. */
+  get mayLoseKeys(): boolean {
+    return !this.isClusterWhole && this.#world.evicted.has(this.#world.region);
   }
 
   /** Checks the lease after each applied entry and each renewal, until it is lost or stopped. */
@@ -130,7 +137,7 @@ export class LeaseChecker implements ReplicaWatcher {
     let problem: string;
     if (stored === null) problem = 'has ended';
     else if (leftMs + roundingMs < lease.remainingMs) problem = `has only ${leftMs} ms left`;
-    else if (hasKey && !state.leases.hasKey(lease.id, lease.key)) problem = 'has lost its key';
+    else if (hasKey && !this.mayLoseKeys && !state.leases.hasKey(lease.id, lease.key)) problem = 'has lost its key';
     else return;
     this.#held.delete(lease.id);
     const belief = `its holder relies on it for another ${Math.round(lease.remainingMs)} ms`;

@@ -91,6 +91,7 @@ export class LoadRun implements Workload {
   }
 
   async #endureAll(): Promise<void> {
+    this.#checker.isClusterWhole = true;
     const disturbances = this.#startFleet({ isOnlyFault: true });
     await this.#expectRecovery('the start');
     this.#fleet.renewLate();

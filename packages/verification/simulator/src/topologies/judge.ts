@@ -1,10 +1,10 @@
 import { assertPresent } from '@skerry/base';
 import { isTombstone } from '@skerry/crdt';
 import type { RegionStatus } from '@skerry/replica';
-import type { Links } from '@skerry/testing/internal';
+import type { Links, Machine } from '@skerry/testing/internal';
 import { membersOf, replicasIn, type Partition } from '../age/replicas.ts';
 import { difference, unsettledIn } from '../liveness.ts';
-import { holdersIn } from '../placement.ts';
+import { holdersIn, holds } from '../placement.ts';
 import { partitionCountIn } from '../splits.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';
@@ -63,12 +63,13 @@ export function falseStatusIn(system: System, situation: Situation): string | nu
   const { live, dead } = situation;
   const listed = [...live, ...(dead === null ? [] : [dead.world])].map(({ region }) => region).sort();
   for (const world of live) {
-    for (const { name, replica } of membersOf([world])) {
+    for (const machine of membersOf([world])) {
+      const { name, replica } = machine;
       const statuses = replica?.regions() ?? [];
       const names = statuses.map(({ region }) => region).sort();
       if (names.join() !== listed.join()) return `${name} lists ${names.join(' ')}, not ${listed.join(' ')}`;
       for (const status of statuses.filter(({ state }) => state !== 'self')) {
-        const pair = { from: world, to: system.world(status.region), status };
+        const pair = { machine, from: world, to: system.world(status.region), status };
         const problem = falseState(pair, situation) ?? falseProgress(pair, situation);
         if (problem !== null)
           return `${name} reports ${JSON.stringify({ ...status, nodes: undefined })}, but ${problem}`;
@@ -79,6 +80,7 @@ export function falseStatusIn(system: System, situation: Situation): string | nu
 }
 
 interface Pair {
+  readonly machine: Machine;
   readonly from: World;
   readonly to: World;
   readonly status: RegionStatus;
@@ -99,7 +101,7 @@ function falseState({ from, to, status }: Pair, { links, live, dead }: Situation
   return null;
 }
 
-function falseProgress({ from, to, status }: Pair, { dead, writtenMs }: Situation): string | null {
+function falseProgress({ machine, from, to, status }: Pair, { dead, writtenMs }: Situation): string | null {
   if (status.state === 'evicted') return null;
   const ageMs = from.queue.nowMs - writtenMs;
   // Wall clocks and responses are rounded to milliseconds.
@@ -110,12 +112,14 @@ function falseProgress({ from, to, status }: Pair, { dead, writtenMs }: Situatio
     const other = assertPresent((to === dead?.world ? dead.partitions : partitionsOf(to))[id], 'a partition').state;
     const unacknowledged = own.regions.applied(own.header.origin) - other.regions.applied(own.header.origin);
     const [head, applied] = [other.regions.applied(other.header.origin), own.regions.applied(other.header.origin)];
-    const reported = status.partitions[id];
+    writes += unacknowledged;
+    // A node lists the partitions that it hosts, but counts the unconfirmed writes of all.
+    if (!holds(machine, id)) continue;
+    const reported = status.partitions.find(({ partition }) => partition === id);
     if (reported?.head !== head || reported.applied !== applied || reported.unacknowledged !== unacknowledged)
       return `partition ${id} has ${JSON.stringify({ head, applied, unacknowledged })}`;
     if (!isTrueAge(reported.lagMs, head - applied))
       return `partition ${id} lacks ${head - applied} entries of ${Math.round(ageMs)} ms ago`;
-    writes += unacknowledged;
   }
   const isTrue = status.unconfirmed?.writes === writes && isTrueAge(status.unconfirmed.oldestMs, writes);
   return isTrue ? null : `it lacks ${writes} writes of ${Math.round(ageMs)} ms ago`;

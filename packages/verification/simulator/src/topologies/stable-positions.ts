@@ -21,7 +21,7 @@ interface Life {
 export class StablePositionChecker {
   readonly violations: RunViolation[] = [];
   readonly #system: System;
-  /** By partition and log ID. */
+  /** By hash range and log ID. */
   readonly #lives: Map<string, Life> = new Map();
   /** The applied index at which each replica was last observed. */
   readonly #observed: WeakMap<Partition, number> = new WeakMap();
@@ -52,22 +52,33 @@ export class StablePositionChecker {
   }
 
   #record({ id, state: { header, regions } }: Partition): void {
-    const life: Life = this.#lives.get(`${id}/${header.origin}`) ?? { byHead: new Map(), highest: new Map() };
-    this.#lives.set(`${id}/${header.origin}`, life);
+    const name = `${this.#rangesOf(id, header.split.modulus).at(-1)}/${header.origin}`;
+    const life: Life = this.#lives.get(name) ?? { byHead: new Map(), highest: new Map() };
+    this.#lives.set(name, life);
     const positions = regions.positions();
     const head = regions.applied(header.origin);
     if (!life.byHead.has(head)) life.byHead.set(head, positions);
     for (const [log, position] of positions) life.highest.set(log, Math.max(position, life.highest.get(log) ?? 0));
   }
 
+  /** Names the hash ranges from which splits have produced this one, and then the range itself. Both halves inherit all positions. */
+  #rangesOf(id: number, modulus: number): string[] {
+    const { partitionCount } = this.#system.plan;
+    if (modulus <= partitionCount) return [`${id % partitionCount}`];
+    return [...this.#rangesOf(id, modulus / 2), `${id % modulus} of ${modulus}`];
+  }
+
   #falseClaimOf({ id, state: { header, regions } }: Partition): string | null {
     if (header.stable !== undefined) this.#system.sometimes.saw('stable position checked');
     for (const { region, report } of regions.activeRegions()) {
-      const life = report === null ? undefined : this.#lives.get(`${id}/${report.origin}`);
+      const lives = this.#rangesOf(id, header.split.modulus).flatMap(
+        (range) => this.#lives.get(`${range}/${report?.origin}`) ?? [],
+      );
       const missingEntry = report === null ? 1 : regions.applied(report.origin) + 1;
-      const atMissingEntry = life?.byHead.get(missingEntry);
+      const [atMissingEntry] = lives.flatMap(({ byHead }) => byHead.get(missingEntry) ?? []);
+      const known = atMissingEntry === undefined ? lives.map(({ highest }) => highest) : [atMissingEntry];
       for (const [log, claimed] of [...(header.stable ?? []), ...(report?.positions ?? [])]) {
-        const real = (atMissingEntry ?? life?.highest)?.get(log) ?? 0;
+        const real = Math.max(0, ...known.map((positions) => positions.get(log) ?? 0));
         if (real >= claimed) continue;
         const when = atMissingEntry === undefined ? 'so far' : `when it wrote entry ${missingEntry}, which is missing`;
         return `counts ${region} (log ${report?.origin}) at position ${claimed} of log ${log} in partition ${id}, but it had reached ${real} ${when}`;
