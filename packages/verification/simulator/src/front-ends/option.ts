@@ -26,8 +26,11 @@ export const frontEnds: Option = {
   chance: 0.06,
   refuses: { splits: onePartition, placement: onePartition, bank: onePartition, sessions: onePartition },
   cannotTolerate: {
+    lateRegions: 'a region that knows no other region accepts every guarded write',
     unsafeRestore: 'a region that is restored without --restored still acts on the lock regions in its backup',
   },
+  // The operator that these two share adds only regions that know the founders.
+  accepts: ['voters', 'front-ends'],
   shape,
   fit: ({ legacyRuleShare: _, ...plan }) => ({
     ...atLeast(plan, { regions: 2, safetyMs: 4_000 }),

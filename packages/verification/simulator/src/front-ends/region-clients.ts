@@ -198,7 +198,8 @@ export class RegionClients {
       [put],
       [{ ...put, key: `${stem}3` }, put],
       [remove],
-      [remove, put],
+      // A revision records one change per key, but `--history` expects one for each event of the watch feed.
+      this.#system.plan.options.includes('history') ? [put] : [remove, put],
     ]);
     const revisions = this.#revisions;
     const answer = await this.#write({ kind: 'program', steps, consistent: true }, false);

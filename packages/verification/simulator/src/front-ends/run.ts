@@ -10,6 +10,8 @@ import { RegionClients } from './region-clients.ts';
 
 /** How long the healed regions may take to put every rule into effect. */
 const recoveryMsMax = 40_000;
+/** The calls end at this time even if another option prolongs the run, because the last check reads every revision. */
+const loadMsMax = 12_000;
 const lookEveryMs = 200;
 
 /**
@@ -150,7 +152,7 @@ export class FrontEndsRun implements Workload {
     const loop = async (): Promise<void> => {
       for (;;) {
         await clients.sleep(randomInt(this.#random, 1, pauseMsMax));
-        if (this.#isStopped) return;
+        if (this.#isStopped || this.#system.queue.nowMs > loadMsMax) return;
         await step();
       }
     };

@@ -46,10 +46,12 @@ export class ConnectionChecker implements ConnectionWatcher {
     if ((machine.cpu?.waitingConnectionCount ?? 0) >= 10) this.#world.sometimes.saw('connections queued at a node');
   }
 
-  onClose(connection: Connection, by: 'client' | 'node'): void {
+  onClose(connection: Connection, by: 'client' | 'node', detail: string = ''): void {
     const { process, machine, to, from } = connection;
     const client = this.#clients.get(process);
     if (client?.open.delete(connection) !== true || !machine.isUp) return;
+    // A node that is not a member, or no longer one, sends its clients away. It does not take them for dead.
+    if (by === 'node' && (!connection.isAccepted || detail.includes('STOPPING'))) return;
     // A client may close a working connection in favor of another one.
     if (by === 'client' && [...client.open].some(({ isAccepted }) => isAccepted)) return;
     const silentMs = this.#world.queue.nowMs - (by === 'client' ? from : to).lastByteMs;

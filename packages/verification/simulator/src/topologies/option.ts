@@ -24,7 +24,7 @@ const events: readonly RegionEvent[] = ['outage', 'rebuild', 'replace', 'changeR
 /** These options need no particular region, so the cluster may be large and may lose a region for good. */
 const regionFreeOptions: ReadonlySet<string> = new Set(['topologies', 'voters', 'upgrade']);
 /** These options evict or lose regions at any time. A further loss could then take the last majority of the voters. */
-const evictingOptions: ReadonlySet<string> = new Set(['evictions', 'returns', 'survivors', 'instances']);
+const evictingOptions: ReadonlySet<string> = new Set(['evictions', 'returns', 'survivors']);
 
 export const topologies: Option = {
   name: 'topologies',

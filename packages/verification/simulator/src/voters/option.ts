@@ -14,9 +14,12 @@ export const voters: Option = {
   kind: 'workload',
   chance: 0.08,
   cannotTolerate: {
+    lateRegions: 'regions that do not know each other are separate clusters, each with a majority of its own',
     unsafeRestore:
       'a majority keeps its writes and locks only if some voter survives, and restored voters start with --restored',
   },
+  // The operator that these two share adds only regions that know the founders.
+  accepts: ['voters', 'front-ends'],
   shape,
   fit: (plan) => ({
     ...atLeast(plan, { regions: 2, safetyMs: 4_000 }),

@@ -3,7 +3,7 @@ import type { RegionChanges } from '../plan-regions.ts';
 import type { Plan } from '../plan.ts';
 
 /** The options whose own operators add, restore or remove regions. Two such operators would undo each other's steps. */
-const operatingOptions: ReadonlySet<string> = new Set(['topologies', 'returns', 'survivors', 'instances']);
+const operatingOptions: ReadonlySet<string> = new Set(['topologies', 'returns', 'survivors']);
 
 /** Leaves out the changes that the other options of the run rule out. */
 export function allowedChanges(plan: Plan, { allows }: Drawing, wanted: RegionChanges): RegionChanges {

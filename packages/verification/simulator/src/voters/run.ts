@@ -12,6 +12,8 @@ import { ReplicatedWrites } from './replicated-writes.ts';
 
 /** How long the healed regions may take until each counts all others as voters again. */
 const recoveryMsMax = 40_000;
+/** The calls end at this time even if another option prolongs the run, so that one listing holds all keys. */
+const loadMsMax = 16_000;
 
 /**
  * The `--voters` workload. Real clients make calls under faults. Afterwards, every region must vote and read every
@@ -85,7 +87,7 @@ export class VotersRun implements Workload {
     const { db, process } = await this.#callers.connect(world, random);
     // Run several calls concurrently, so that they share cross-region round trips.
     const loop = async (workload: ReplicatedWrites | ReplicatedRemovals): Promise<void> => {
-      while (!this.#isStopped && !world.isGone) {
+      while (!this.#isStopped && !world.isGone && this.#system.queue.nowMs < loadMsMax) {
         await process.sleep(randomInt(random, 1, this.#thinkMsMax));
         this.callCount++;
         await workload.step(db, random).catch(ignoreRejected);
@@ -128,9 +130,7 @@ export class VotersRun implements Workload {
 }
 
 /** True if no option of the run adds, evicts or loses a region, or changes its role. */
-function keepsVoters({ voters, others, link, topologies, returns, instances }: Plan): boolean {
+function keepsVoters({ voters, others, link, topologies, returns }: Plan): boolean {
   const hasOwnChanges = voters?.outages !== 0 || voters.losses > 0 || voters.founders <= others.length;
-  return (
-    !hasOwnChanges && !link.faults.has('regionEvict') && (topologies ?? returns ?? instances?.disaster ?? null) === null
-  );
+  return !hasOwnChanges && !link.faults.has('regionEvict') && (topologies ?? returns) === undefined;
 }

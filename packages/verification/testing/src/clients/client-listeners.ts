@@ -28,7 +28,7 @@ export interface Connection {
 export interface ConnectionWatcher {
   onDial(connection: Connection): void;
   /** Called when either end closes the connection. The exit of the node counts as closing it. */
-  onClose(connection: Connection, by: 'client' | 'node'): void;
+  onClose(connection: Connection, by: 'client' | 'node', detail?: string): void;
 }
 
 /** If two connections to one region both last this long, the client is using both. */
@@ -167,7 +167,7 @@ export class ClientListeners {
           ping: () =>
             tell(headBytes, () => to.send(headBytes, () => machine.receive(machine.life, () => served?.ponged()))),
           close: (detail) => {
-            this.watcher?.onClose(connection, 'node');
+            this.watcher?.onClose(connection, 'node', detail);
             tell(headBytes, () => end(detail));
           },
         });
