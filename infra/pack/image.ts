@@ -8,9 +8,10 @@ const repository = fileURLToPath(new URL('../../../', import.meta.url));
 const [target] = process.argv.slice(2);
 if (target === undefined) throw new Error('usage: image.js DIRECTORY');
 
-const compiled = join(repository, 'dist', 'skerry', 'compiled');
+// A deployment needs neither this machine's code cache nor the test cluster.
+const omitted = new Set(['dist/skerry/compiled', 'dist/library/testing'].map((path) => join(repository, path)));
 for (const path of ['package.json', 'LICENSE', 'dist/skerry', 'dist/library'])
-  cpSync(join(repository, path), join(target, path), { recursive: true, filter: (file) => file !== compiled });
+  cpSync(join(repository, path), join(target, path), { recursive: true, filter: (file) => !omitted.has(file) });
 cpSync(join(repository, 'infra', 'containers', 'health-check.mjs'), join(target, 'health-check.mjs'));
 copyDependencies(repository, target);
 keepNodeBuild(join(target, 'node_modules', '@automerge', 'automerge'));

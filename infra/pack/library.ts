@@ -17,6 +17,8 @@ interface Code {
   readonly names: readonly string[];
   /** Packages of this repository that stay imports by name. */
   readonly apart: readonly string[];
+  /** The relative paths that replace some of those names. */
+  readonly paths?: Readonly<Record<string, string>>;
   /** The client has another socket there. */
   readonly forBrowsers: boolean;
   /** If set, third-party packages other than Automerge are bundled and recorded here. Otherwise they stay imports. */
@@ -24,12 +26,39 @@ interface Code {
 }
 
 /** Bundles packages for programs, and their types. Resolves to the names of the packages that the code still imports. */
-export async function bundleCode(
+export async function bundleCode(repository: string, folder: string, code: Code): Promise<string[]> {
+  rmSync(folder, { recursive: true, force: true });
+  copyDeclarations(repository, folder, code);
+  return bundleModules(repository, folder, code);
+}
+
+/**
+ * Adds the test cluster to the libraries in `folder`. It imports their client, but is bundled separately, because shared files
+ * would make every application load parts of the node.
+ */
+export async function addTestCluster(repository: string, folder: string, bundled: BundledPackages): Promise<void> {
+  const names = ['testing'];
+  const paths = { '@skerry/client': '../client.js' };
+  copyDeclarations(repository, folder, { names, apart: [] });
+  await bundleModules(repository, join(folder, 'testing'), {
+    names,
+    apart: Object.keys(paths),
+    paths,
+    forBrowsers: false,
+    bundled,
+  });
+}
+
+function copyDeclarations(repository: string, folder: string, { names, apart }: Pick<Code, 'names' | 'apart'>): void {
+  const declarations = new Declarations(repository, join(folder, 'types'), apart);
+  for (const name of names) declarations.copyIndex(`@skerry/${name}`);
+}
+
+async function bundleModules(
   repository: string,
   folder: string,
-  { names, apart, forBrowsers, bundled }: Code,
+  { names, apart, paths = {}, forBrowsers, bundled }: Code,
 ): Promise<string[]> {
-  rmSync(folder, { recursive: true, force: true });
   const taken = new Set<string>();
   const isExternal = (id: string): boolean => {
     if (id.startsWith('@skerry/')) return apart.includes(id);
@@ -52,7 +81,13 @@ export async function bundleCode(
       external: isExternal,
     });
     const dir = platform === 'node' ? folder : join(folder, platform);
-    const { output } = await bundle.write({ dir, format: 'esm', chunkFileNames: '[name].js', polyfillRequire: false });
+    const { output } = await bundle.write({
+      dir,
+      paths,
+      format: 'esm',
+      chunkFileNames: '[name].js',
+      polyfillRequire: false,
+    });
     await bundle.close();
     const ownFiles = new Set(output.map(({ fileName }) => fileName));
     for (const each of output) {
@@ -61,8 +96,6 @@ export async function bundleCode(
         if (!id.startsWith('node:') && !ownFiles.has(id)) taken.add(packageOf(id));
     }
   }
-  const declarations = new Declarations(repository, join(folder, 'types'), apart);
-  for (const name of names) declarations.copyIndex(`@skerry/${name}`);
   return [...taken];
 }
 

@@ -2,7 +2,7 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { BundledPackages } from './bundled-packages.ts';
-import { bundleCode, bundleLibrary } from './library.ts';
+import { addTestCluster, bundleCode, bundleLibrary } from './library.ts';
 import { bundleProgram } from './program.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
@@ -16,6 +16,7 @@ await bundleCode(repository, join(dist, 'library'), {
   forBrowsers: true,
   bundled,
 });
+await addTestCluster(repository, join(dist, 'library'), bundled);
 // A cluster may be running from `dist/skerry`, so its files are missing only during a rename.
 await bundleProgram(repository, join(dist, 'skerry.new'), bundled);
 bundled.write(repository, join(dist, 'skerry.new'));
@@ -33,6 +34,7 @@ await bundleLibrary(repository, {
   optional: [],
   files: ['manifest.schema.json'],
 });
+await bundleLibrary(repository, { name: 'testing', forBrowsers: false, peers: [client], optional: [] });
 
 // The build compares its time with those of the sources.
 writeFileSync(join(dist, 'bundled'), '');

@@ -42,9 +42,31 @@ test('no declared dependency is also bundled into the code that Node.js runs', (
   expect(inNodeCode().filter((id) => (id.split(' ')[0] ?? '') in dependencies)).toEqual([]);
 });
 
-test.each(['client', 'recipes', 'config', 'delivery'])(
+test.each(['client', 'recipes', 'config', 'delivery', 'testing'])(
   '@skerry/%s bundles no third-party code, so it needs no notices',
   (name) => {
     expect(bundledIn(name)).toEqual([]);
+  },
+);
+
+test('@skerry/testing exports only its main entry, and takes the client from the application', () => {
+  const { exports, peerDependencies } = JSON.parse(read('dist/testing/package.json')) as Record<
+    'exports' | 'peerDependencies',
+    object
+  >;
+  expect(Object.keys(exports)).toEqual(['.', './package.json']);
+  expect(Object.keys(peerDependencies)).toEqual(['@skerry/client']);
+});
+
+test.each(['testing', 'library/testing'])(
+  'the test cluster in dist/%s contains no client, server or simulator, and imports nothing for disks, ports or processes',
+  (directory) => {
+    const code = read(`dist/${directory}/testing.js`);
+    const packages = new Set(code.match(/(?<=^\/\/ packages\/\w+\/)[\w-]+/gm));
+    expect(packages).toContain('replica');
+    expect(['client', 'server', 'simulator'].filter((name) => packages.has(name))).toEqual([]);
+    const imports = Array.from(code.matchAll(/^import .*"(?:node:)?(.+)";$/gm), ([, name = '']) => name);
+    expect(imports).toContain('crypto');
+    expect(imports.filter((name) => /^(fs|net|tls|http|ws|child_process|worker_threads|lmdb)/.test(name))).toEqual([]);
   },
 );

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { freeBasePort } from '../../support/ports.ts';
+import { compileClusterPrograms, librariesOutput, runLibrariesProgram } from './cluster-tests.ts';
 import { bindingProgram, readmeProgram } from './first-program.ts';
 import { Project, repository } from './project.ts';
 
@@ -22,4 +23,7 @@ test("installed from a git URL, Skerry runs the README's program and provides ev
   await project.run(project.bin('skerry'), 'upgrade', 'finalize');
   project.write('binding.mjs', bindingProgram('skerry/', endpoint));
   expect(await project.run(process.execPath, 'binding.mjs')).toBe('fast\n');
+
+  await compileClusterPrograms(project, 'skerry/');
+  expect(await runLibrariesProgram(project)).toBe(librariesOutput);
 });

@@ -4,10 +4,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../support/chromium.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { openPage } from '../console/browser.ts';
+import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { printed, program } from './first-program.ts';
 import { Project, repository, tarballs, vite } from './project.ts';
 
-/* The packed packages with third-party tools: vite, a browser and pnpm. */
+/* The packed packages with third-party tools: vite, vitest, a browser and pnpm. */
 
 const basePort = await freeBasePort();
 const endpoint = `ws://127.0.0.1:${basePort + 110}`;
@@ -53,6 +54,11 @@ function show(...words) { document.querySelector('p').textContent = words.join('
     },
   );
 
+  test('provide a test cluster that ten files of vitest run at the same time', async () => {
+    await compileClusterPrograms(project, '@skerry/');
+    expect(await runExampleTests(project, 'vitest', 10)).toHaveLength(10);
+  });
+
   test('also work when pnpm installs them', async () => {
     const other = new Project();
     try {
@@ -62,6 +68,8 @@ function show(...words) { document.querySelector('p').textContent = words.join('
       other.write('program.js', program('@skerry/client', endpoint));
       expect(await other.run(process.execPath, 'program.js')).toBe(printed);
       expect(await other.run(other.bin('skerry'), 'kv', 'get', 'mode', '--endpoint', endpoint)).toBe('slow\n');
+      await compileClusterPrograms(other, '@skerry/');
+      expect(await runLibrariesProgram(other)).toBe(librariesOutput);
     } finally {
       await other.remove();
     }

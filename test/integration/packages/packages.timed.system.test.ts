@@ -2,6 +2,8 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freeBasePort } from '../../support/ports.ts';
+import { expectTimeBelow } from '../../support/timing.ts';
+import { compileClusterPrograms, librariesOutput, runExampleTests, runLibrariesProgram } from './cluster-tests.ts';
 import { bindingProgram, printed, program } from './first-program.ts';
 import { Project, repository, tarballs, tsc } from './project.ts';
 
@@ -12,13 +14,14 @@ const typed = `import { connect, SkerryError, type Client, type Response } from 
 import { bindConfig, type Config } from '@skerry/config';
 import { apply, plan, readDirectory } from '@skerry/delivery';
 import { getLastLog, lock } from '@skerry/recipes';
+import { startCluster } from '@skerry/testing';
 import { connect as connectToo } from 'skerry/client';
 
 export async function read(db: Client): Promise<string | null> {
   const response: Response = await db.get('mode');
   return response.value;
 }
-export const all = [connect, connectToo, SkerryError, bindConfig, getLastLog, lock, apply, plan, readDirectory];
+export const all = [connect, connectToo, SkerryError, bindConfig, getLastLog, lock, apply, plan, readDirectory, startCluster];
 export type Bound = Config<number>;
 // @ts-expect-error: the types are there, and no \`any\`.
 export const wrong: number = (await connect({ endpoints: [] })).get('mode');
@@ -29,7 +32,7 @@ describe('packages installed in an empty directory outside the repository', { ti
 
   beforeAll(async () => {
     await project.installPacked();
-    expect(tarballs()).toHaveLength(5);
+    expect(tarballs()).toHaveLength(6);
     await project.startDev(basePort);
     await project.run(project.bin('skerry'), 'upgrade', 'finalize');
   }, 180_000);
@@ -103,4 +106,26 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
       await project.run(process.execPath, tsc, ...options, '--moduleResolution', resolution, 'typed.ts');
     },
   );
+
+  test.each(['@skerry/', 'skerry/'])(
+    "provide %stesting, whose clients are the application's own, and which prints nothing and lets the process exit",
+    async (scope) => {
+      await compileClusterPrograms(project, scope);
+      expect(await runLibrariesProgram(project)).toBe(librariesOutput);
+    },
+  );
+
+  describe('provide a test cluster', () => {
+    beforeAll(() => compileClusterPrograms(project, '@skerry/', 'es2022,dom,esnext.disposable'));
+
+    test.each(['vitest', 'node:test'] as const)('on which a test of %s passes within two seconds', async (runner) => {
+      const timesMs = await runExampleTests(project, runner, 1);
+      expect(timesMs).toHaveLength(1);
+      expectTimeBelow(Math.max(...timesMs), 2_000);
+    });
+
+    test('that ten files of node:test run at the same time', async () => {
+      expect(await runExampleTests(project, 'node:test', 10)).toHaveLength(10);
+    });
+  });
 });
