@@ -190,7 +190,9 @@ export class ClientListeners {
         });
       },
       bufferedBytes: () => to.unheardBytes,
-      heardBytes: () => from.heardBytes + pongBytes * Math.floor(to.heardBytes / pingEveryBytes),
+      // A refused dial delivers no bytes, so it is no sign of life.
+      heardBytes: () =>
+        served === null ? 0 : from.heardBytes + pongBytes * Math.floor(to.heardBytes / pingEveryBytes),
       close: () => {
         if (isOver) return;
         this.watcher?.onClose(connection, 'client');

@@ -95,6 +95,15 @@ test('a destroyed region loses what it has not replicated, and its clients fail 
   await expect(cluster.connect('eu')).rejects.toThrow('was destroyed');
 });
 
+test('a new client whose home region is stopped fails over within seconds', async () => {
+  const { cluster } = await twoRegions();
+  cluster.stop('eu');
+  const startMs = cluster.nowMs;
+  const db = await cluster.connect('us', { region: 'eu' });
+  expect((await cluster.finish(db.get('k'))).region).toBe('us');
+  expect(cluster.nowMs - startMs).toBeLessThan(5_000);
+});
+
 test.each([
   ['eu', 'first'],
   [undefined, 'second'],
