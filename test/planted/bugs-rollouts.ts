@@ -269,4 +269,19 @@ export const rolloutBugs: readonly PlantedBug[] = [
       'an undo after a later apply is refused, unless it names its rollout',
     ),
   },
+  {
+    name: 'rollout-loses-evicted-instances',
+    what: 'An instance does not notice that the eviction of its region has deleted its report.',
+    edits: [
+      {
+        file: 'packages/delivery/config/src/reports/registration.ts',
+        find: 'if (valid && value === null)',
+        replace: 'if (!valid && value === null)',
+      },
+    ],
+    caughtBy: test(
+      'packages/verification/simulator/src/fleet/eviction.test.ts',
+      'an instance registers again when its region rejoins after an eviction, which has deleted its report',
+    ),
+  },
 ];

@@ -1,8 +1,8 @@
-import { test, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
-const directory = 'packages/apps/server/src/delivery/checks/change-rules';
+const directory = 'packages/apps/node/src/delivery/checks/change-rules';
 
-/** Gaps in protections and freezes (I31). */
+/** Gaps in protections and freezes (I31), in the enforcement of schemas (I21), and in purges. */
 export const ruleBugs: readonly PlantedBug[] = [
   {
     name: 'range-delete-checks-first-key',
@@ -48,5 +48,53 @@ export const ruleBugs: readonly PlantedBug[] = [
       `${directory}/rule-stage.test.ts`,
       'checks a write that waited for a quorum against the rules that were set meanwhile',
     ),
+  },
+  {
+    name: 'promotion-ignores-failures',
+    what: 'A node lets a rollout of protected keys be promoted although it has failed on an instance.',
+    edits: [
+      {
+        file: `${directory}/promotion.ts`,
+        find: "reader.firstUnder(keys.failure(id, ''))",
+        replace: "reader.firstUnder(keys.failure(id, 'nobody'))",
+      },
+    ],
+    caughtBy: plan('guards'),
+  },
+  {
+    name: 'schema-skips-else-branch',
+    what: 'A node does not validate the values that a transaction writes if its conditions fail.',
+    edits: [
+      {
+        file: 'packages/apps/node/src/delivery/checks/schemas/schema-stage.ts',
+        find: '[...operation.then, ...operation.otherwise].filter(',
+        replace: 'operation.then.filter(',
+      },
+    ],
+    caughtBy: plan('guards'),
+  },
+  {
+    name: 'purge-keeps-replaced-values',
+    what: 'A purge leaves the values that a promotion has saved for its undo.',
+    edits: [
+      {
+        file: 'packages/apps/node/src/delivery/purge/erasure.ts',
+        find: 'if (value === null || kept.includes(hashOf(value))) continue;',
+        replace: 'if (value === null || kept.length > 0) continue;',
+      },
+    ],
+    caughtBy: plan('guards'),
+  },
+  {
+    name: 'purge-spares-partitioned-region',
+    what: 'A purge does not reach the rollout records that a partitioned region wrote before it.',
+    edits: [
+      {
+        file: 'packages/apps/node/src/delivery/purge/pending-purges.ts',
+        find: 'startedBefore: version,',
+        replace: "startedBefore: '',",
+      },
+    ],
+    caughtBy: plan('guards'),
   },
 ];

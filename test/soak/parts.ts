@@ -21,6 +21,7 @@ const simulatorModes = [
   '--repositories',
   '--instances',
   '--restarts',
+  '--guards',
   '--sessions',
   '--age',
   '--topologies',

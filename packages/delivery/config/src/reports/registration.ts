@@ -224,10 +224,26 @@ export class Registration {
     this.#lineage.sinceMs ??= storedMs;
     this.#clockOffsetMs = storedMs - runtime.nowMs();
     const { signal } = this.#ended;
-    if (!isFirst || signal.aborted || onSession === undefined) return;
+    if (!isFirst || signal.aborted) return;
+    this.#watchOwnReport();
     const storeTimeMs = (): number => runtime.nowMs() + (this.#clockOffsetMs ?? 0);
     const region = this.#via ?? this.region;
-    onSession(new Session({ client: this.#served, runtime, process: this.process, region, signal, storeTimeMs }));
+    onSession?.(new Session({ client: this.#served, runtime, process: this.process, region, signal, storeTimeMs }));
+  }
+
+  /**
+   * The eviction of a region deletes its leased keys, but a region that rejoins keeps renewing their leases. The instance
+   * would then be invisible to controllers, and so would its claim.
+   */
+  #watchOwnReport(): void {
+    const key = this.#owner.keys.report(this.process);
+    const [client, { signal }] = [this.#served, this.#ended];
+    const confirm = async (): Promise<void> => {
+      // The watch can be served by a node that lags, or by another region.
+      const { valid, value } = await client.get(key, { as: 'bytes', failover: false, regions: 1, signal });
+      if (valid && value === null) throw new Error('its report was deleted, for example by the eviction of its region');
+    };
+    this.#spawn(watchRecord(key, { client, signal }, (value) => value === null && this.#spawn(confirm())));
   }
 
   /** A failure does not end the registration, because a controller that sees the report writes the same record. */

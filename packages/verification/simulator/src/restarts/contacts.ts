@@ -42,13 +42,15 @@ export class Contacts {
   sample(servers: readonly Server[]): void {
     const { worlds, queue, links } = this.#system;
     const unsteady = new Set<string>(worlds.filter((world) => !isWhole(world)).map(({ region }) => region));
+    // An eviction deletes the claims of a region immediately, as the expiry of their leases would.
+    const evicted = new Set(worlds.flatMap(evictedBy));
     const down = new Set(worlds.flatMap(unreachableFrom));
     const worldOf = (server: Server): World => worlds.find(({ region }) => region === server.region) as World;
     for (const server of servers) {
       streakOf(this.#offline, server).sample(
-        !server.isConnected || unsteady.has(server.region),
+        !server.isConnected || unsteady.has(server.region) || evicted.has(server.region),
         queue.nowMs,
-        this.#offlineMsMax,
+        evicted.has(server.region) ? 0 : this.#offlineMsMax,
       );
       for (const other of servers) {
         const [from, to] = [worldOf(server).region, worldOf(other).region];
@@ -59,7 +61,7 @@ export class Contacts {
     }
   }
 
-  /** True if the agent was without a quorum for long, at some time since `sinceMs`. */
+  /** True if the agent was without a quorum for long, or its region was evicted, at some time since `sinceMs`. */
   wasLost(server: Server, sinceMs: number): boolean {
     return streakOf(this.#offline, server).matteredMs >= sinceMs;
   }
@@ -91,5 +93,12 @@ function unreachableFrom(world: World): string[] {
     (replica?.regions() ?? []).flatMap(({ region, state }) =>
       state === 'down' || state === 'evicted' ? [`${world.region}|${region}`] : [],
     ),
+  );
+}
+
+/** The regions that some partition of this region has evicted. */
+function evictedBy(world: World): string[] {
+  return membersOf(world).flatMap(
+    ({ replica }) => replica?.partitionsForTests.flatMap(({ state }) => state.regions.evictedRegions()) ?? [],
   );
 }

@@ -1,4 +1,5 @@
 import { assertPresent, randomInt, randomPick, randomShuffle, type RegionId, type SeededRandom } from '@skerry/base';
+import { noticeLeaseMs } from '@skerry/delivery-records';
 import type { Links } from '@skerry/testing/internal';
 import { membersOf } from '../age/replicas.ts';
 import type { FaultControl, Run, Workload } from '../framework/option.ts';
@@ -154,7 +155,8 @@ export class TopologiesRun implements Workload {
     const { live } = situation;
     const machines = membersOf(live);
     const falseStatus = (): string | null => falseStatusIn(this.#system, situation);
-    await this.#expect(() => unrestIn(this.#system, live), settleMsMax);
+    // The stop notice of an instance has the longest lease that another workload can leave behind.
+    await this.#expect(() => unrestIn(this.#system, live), noticeLeaseMs + settleMsMax);
     const problemOf = (): string | null =>
       unrestIn(this.#system, live) ?? falseStatus() ?? leftoverIn(live) ?? unretiredLogIn(situation);
     await this.#expect(problemOf, settleMsMax);
