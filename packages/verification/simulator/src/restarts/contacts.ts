@@ -99,6 +99,8 @@ function unreachableFrom(world: World): string[] {
 /** The regions that some partition of this region has evicted. */
 function evictedBy(world: World): string[] {
   return membersOf(world).flatMap(
-    ({ replica }) => replica?.partitionsForTests.flatMap(({ state }) => state.regions.evictedRegions()) ?? [],
+    ({ replica }) =>
+      replica?.partitionsForTests.flatMap(({ state }) => state.regions.evictedRegions().map(({ region }) => region)) ??
+      [],
   );
 }

@@ -1,7 +1,13 @@
 import { randomInt, type SeededRandom } from '@skerry/base';
 import type { InstanceStatus } from '@skerry/config';
 import type { Fleet } from '../fleet/fleet.ts';
-import { Instance, type InstanceDisk, type InstanceHooks, type InstanceShape, type Version } from '../fleet/instance.ts';
+import {
+  Instance,
+  type InstanceDisk,
+  type InstanceHooks,
+  type InstanceShape,
+  type Version,
+} from '../fleet/instance.ts';
 import type { World } from '../world.ts';
 import { agentTiming, Application, bootMsMax, qualityOf, stopMsMax } from './application.ts';
 import type { RestartingShape } from './plan.ts';
@@ -68,9 +74,10 @@ export class Server implements InstanceHooks {
     return (this.#region = this.instance.region ?? this.#region);
   }
 
+  /** True if the agent is awake, and has a connection to the region that serves it. */
   get isConnected(): boolean {
-    const { isIsolated, process, region } = this.instance;
-    return !isIsolated && !process.isPaused && region !== null;
+    const { isIsolated, process, region, db } = this.instance;
+    return !isIsolated && !process.isPaused && (region === this.region || (db?.homeIdentity ?? null) !== null);
   }
 
   async end(how: 'kill' | 'stop'): Promise<void> {
