@@ -26,7 +26,7 @@ export class ConnectionChecker implements ConnectionWatcher {
     this.#clients.clear();
   }
 
-  /** Returns the client with the most dials since the last call. A dial to a stopped node costs it nothing, and does not count. */
+  /** Returns the client with the most dials since the last call. Only dials to running members count, because others delay no call. */
   takeMostDials(): { readonly name: string; readonly count: number } {
     let most = { name: '', count: 0 };
     for (const client of this.#clients.values()) {
@@ -41,7 +41,7 @@ export class ConnectionChecker implements ConnectionWatcher {
     const client = this.#clients.get(process);
     if (client === undefined || !this.#world.machines.has(machine.name)) return;
     client.open.add(connection);
-    if (machine.isUp) client.dialCount++;
+    if (machine.isUp && this.#world.members.has(machine.name)) client.dialCount++;
     if (machine.isUp) this.#world.trace.line(`${client.name} dials ${machine.name}`);
     if ((machine.cpu?.waitingConnectionCount ?? 0) >= 10) this.#world.sometimes.saw('connections queued at a node');
   }

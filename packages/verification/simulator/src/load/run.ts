@@ -132,7 +132,7 @@ export class LoadRun implements Workload {
    * node, and at most once a second while the nodes respond.
    */
   #dialsMax({ kind, forMs }: Disturbance, tookMs: number): number {
-    const [nodeCount, { others }] = [this.#world.machines.size, this.#world.plan];
+    const [nodeCount, { others }] = [this.#world.members.size, this.#world.plan];
     const runningSeconds = Math.ceil((tookMs - (kind === 'pauseAll' ? forMs : 0)) / 1_000);
     const probeCount = others.length === 0 ? 0 : nodeCount + runningSeconds;
     return 2 * nodeCount + (kind === 'slowDisks' ? runningSeconds : 0) + probeCount;

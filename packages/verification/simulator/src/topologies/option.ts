@@ -113,7 +113,8 @@ function isAllowed(event: RegionEvent, plan: Plan, drawing: Drawing): boolean {
     outage: mayEvict,
     rebuild: mayLose,
     replace: mayEvict && mayLose,
-    reuseName: mayEvict && mayLose,
+    // A region cannot be removed while it is the lock region of some prefix.
+    reuseName: mayEvict && mayLose && plan.frontEnds === undefined,
     remove: hasOwnRegions(plan),
   }[event];
 }
