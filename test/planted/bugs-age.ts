@@ -54,7 +54,7 @@ export const ageBugs: readonly PlantedBug[] = [
         replace: 'Math.min(header.clusterMs, stored?.clusterMs ?? Infinity)',
       },
     ],
-    caughtBy: plan('age'),
+    caughtBy: plan('age-33'),
   },
   {
     name: 'age-ids-use-first-partition',
@@ -66,7 +66,7 @@ export const ageBugs: readonly PlantedBug[] = [
         replace: '    return Math.min(highestMs, this.#firstPartitionMs());',
       },
     ],
-    caughtBy: plan('age'),
+    caughtBy: plan('age-33'),
   },
   {
     name: 'age-writer-per-term',

@@ -18,7 +18,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
           'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, meta.compactedRevision);',
       },
     ],
-    caughtBy: plan('front-ends'),
+    caughtBy: plan('front-ends-1021156981'),
   },
   {
     name: 'changes-omit-flags',
@@ -30,7 +30,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: "({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
       },
     ],
-    caughtBy: plan('front-ends'),
+    caughtBy: plan('front-ends-1021156981'),
   },
   {
     name: 'lock-region-ignores-branches',
@@ -42,7 +42,7 @@ export const frontEndBugs: readonly PlantedBug[] = [
         replace: "step.kind !== 'branch' && conditionsOf(step).length > 0",
       },
     ],
-    caughtBy: plan('front-ends'),
+    caughtBy: plan('front-ends-1021156981'),
   },
   {
     name: 'lock-region-taken-while-claimed',

@@ -14,13 +14,13 @@ export const identityBugs: readonly PlantedBug[] = [
         replace: "yourLives.length > 0 ? 'related' : 'unknown'",
       },
     ],
-    caughtBy: plan('identity'),
+    caughtBy: plan('identity-5'),
   },
   {
     name: 'removed-region-carries-on',
     what: 'A region that has learned of its removal keeps taking writes and giving its data to others.',
     edits: [{ file: `${lives}/standing.ts`, find: 'this.#value % 2 === 1', replace: 'this.#value % 2 === 2' }],
-    caughtBy: plan('identity'),
+    caughtBy: plan('identity-143'),
   },
   {
     name: 'earlier-life-admitted',
@@ -32,7 +32,7 @@ export const identityBugs: readonly PlantedBug[] = [
         replace: 'lives: successor === noLife ? lives : [], awaitsSuccessor',
       },
     ],
-    caughtBy: plan('identity'),
+    caughtBy: plan('identity-5'),
   },
   {
     name: 'duplicate-admitted',
@@ -44,7 +44,7 @@ export const identityBugs: readonly PlantedBug[] = [
         replace: 'if (admission === undefined || admission.rank >= 0) return false;',
       },
     ],
-    caughtBy: plan('identity'),
+    caughtBy: plan('identity-143'),
   },
   {
     name: 'write-retried-in-another-life',

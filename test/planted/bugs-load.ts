@@ -14,7 +14,7 @@ export const loadBugs: readonly PlantedBug[] = [
     if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);`,
       },
     ],
-    caughtBy: plan('load'),
+    caughtBy: plan('load-465'),
   },
   {
     name: 'expiry-overtakes-renewal',
@@ -31,7 +31,7 @@ export const loadBugs: readonly PlantedBug[] = [
         replace: 'if (command !== null) proposals.proposeTogether([command]);',
       },
     ],
-    caughtBy: plan('load'),
+    caughtBy: plan('load-465'),
   },
   {
     name: 'slow-leader-always-resigns',
@@ -43,7 +43,7 @@ export const loadBugs: readonly PlantedBug[] = [
         replace: 'match + index >= 0 && recentActive',
       },
     ],
-    caughtBy: plan('load'),
+    caughtBy: plan('load-465'),
   },
   {
     name: 'client-abandons-accepted-dials',
@@ -55,6 +55,6 @@ export const loadBugs: readonly PlantedBug[] = [
         replace: 'export const acceptedDialMs = 1_000;',
       },
     ],
-    caughtBy: plan('load'),
+    caughtBy: plan('load-465'),
   },
 ];

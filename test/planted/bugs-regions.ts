@@ -14,7 +14,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return voter !== undefined;',
       },
     ],
-    caughtBy: plan('voters'),
+    caughtBy: plan('voters-2130'),
   },
   {
     name: 'majority-read-skips-reported-positions',

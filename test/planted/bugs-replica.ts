@@ -260,7 +260,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'const expiresMs = clusterMs + Math.floor(ttlMs / 2);',
       },
     ],
-    caughtBy: plan('age'),
+    caughtBy: plan('age-33'),
   },
   {
     name: 'not-applied-though-sent',

@@ -15,7 +15,7 @@ export const slowLinkBugs: readonly PlantedBug[] = [
         replace: 'entry.length < 0 && turn.regionVersions.readsParts(region);',
       },
     ],
-    caughtBy: plan('slow-links'),
+    caughtBy: plan('slow-links-10'),
   },
   {
     name: 'anti-entropy-starts-again',
@@ -28,7 +28,7 @@ export const slowLinkBugs: readonly PlantedBug[] = [
         replace: 'if (own === null || isTombstone(own.value)) return true;',
       },
     ],
-    caughtBy: plan('slow-links'),
+    caughtBy: plan('slow-links-12'),
   },
   {
     name: 'resumed-join-misses-collection',

@@ -8,7 +8,7 @@ export const topologyBugs: readonly PlantedBug[] = [
     name: 'report-counted-before-its-log',
     what: "A report counts before the reporter's log is applied up to the report's head.",
     edits: [{ file: reports, find: 'regions.applied(origin) >= head', replace: 'regions.applied(origin) + head >= 0' }],
-    caughtBy: plan('topologies'),
+    caughtBy: plan('topologies-157'),
   },
   {
     name: 'report-of-earlier-life',
@@ -20,6 +20,6 @@ export const topologyBugs: readonly PlantedBug[] = [
         replace: 'if (known === undefined) return report;',
       },
     ],
-    caughtBy: plan('topologies'),
+    caughtBy: plan('topologies-157'),
   },
 ];
