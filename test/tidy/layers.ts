@@ -44,8 +44,13 @@ export function layerFindings(file: SourceFile, layers: Layers): Finding[] {
   });
 }
 
-/** Subpaths that a package exports, so that a browser can load them without the rest of the package. */
-const entryPoints: ReadonlySet<string> = new Set(['@skerry/schemas/encrypted', '@skerry/schemas/portability']);
+/** Subpaths that a package exports: for a browser that must not load the rest, for delivery's half, and for what is not published. */
+const entryPoints: ReadonlySet<string> = new Set([
+  '@skerry/schemas/encrypted',
+  '@skerry/schemas/portability',
+  '@skerry/node/delivery',
+  '@skerry/testing/internal',
+]);
 
 interface ImportQuestion {
   readonly file: SourceFile;
@@ -77,7 +82,9 @@ function importProblem({ file, from, layer, specifier }: ImportQuestion): string
         .split('/')
         .slice(0, specifier.startsWith('@') ? 2 : 1)
         .join('/');
-  return layer.externals.includes(name) ? null : `${from} may not import ${specifier}: see infra/layers.json`;
+  return layer.externals.includes(name) || layer.externals.includes(specifier)
+    ? null
+    : `${from} may not import ${specifier}: see infra/layers.json`;
 }
 
 /** Dependencies in a package.json that the layers do not have. */
