@@ -162,11 +162,15 @@ export class RepositoryChecker {
     if (rollout.hold === true) return 'the target has hold';
     if (promoted !== undefined && this.#services.some(({ candidates }) => candidates.has(promoted.id))) return null;
     const expected = rollout.minInstances ?? Number(this.seen.has(prefix) || before.has(keys.seen));
+    // An eviction deletes the reports of a region, so its instances are not registered until they have noticed that.
+    const isDeleted = ({ shape: { world } }: Service, key: string): boolean =>
+      this.#fleet.system.evicted.has(world.region) && (!listedReports.has(key) || !stateOf(shape.world).has(key));
     // A target that expects no instance need not wait for a region whose reports it lacks.
     const reader = [...registered].find(
       ([service, key]) =>
         service.shape.prefix === prefix &&
         service.reportKey === key &&
+        !isDeleted(service, key) &&
         (expected > 0 || before.has(key)) &&
         [...changes.keys()].some((path) => path.startsWith(`${service.shape.layer}/`)),
     )?.[0];
