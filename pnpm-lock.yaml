@@ -451,6 +451,12 @@ importers:
         specifier: workspace:*
         version: link:../../store/protocol
     devDependencies:
+      '@skerry/node':
+        specifier: workspace:*
+        version: link:../../apps/node
+      '@skerry/testing':
+        specifier: workspace:*
+        version: link:../../verification/testing
       zod:
         specifier: 'catalog:'
         version: 4.6.7
@@ -478,6 +484,10 @@ importers:
       ignore:
         specifier: 'catalog:'
         version: 7.0.18
+    devDependencies:
+      '@skerry/testing':
+        specifier: workspace:*
+        version: link:../../verification/testing
 
   packages/delivery/delivery-records:
     dependencies:
@@ -675,6 +685,10 @@ importers:
       '@skerry/client':
         specifier: workspace:*
         version: link:../client
+    devDependencies:
+      '@skerry/testing':
+        specifier: workspace:*
+        version: link:../../verification/testing
 
   packages/store/replica:
     dependencies:
