@@ -1,6 +1,8 @@
 import { randomInt, SeededRandom } from '@skerry/base';
+import type { Client } from '@skerry/client';
+import { proxyOf, startVirtualCluster } from '@skerry/testing/internal';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { getLastLog } from './last-log.ts';
 import {
   decodePosition,
@@ -11,7 +13,6 @@ import {
   positionStart,
   tailMax,
 } from './position.ts';
-import { MemoryDb } from './testing/memory-db.ts';
 
 /** A log as of dpkg: several records of one second, some of them equal but for it. */
 const logOf = (count: number, from = 0): string[] =>
@@ -22,8 +23,15 @@ const logOf = (count: number, from = 0): string[] =>
   );
 
 describe('getLastLog', () => {
+  let client: Client;
+
+  beforeEach(async () => {
+    const cluster = await startVirtualCluster({ regions: { north: 1 } });
+    client = await cluster.connect('north');
+    return () => cluster.close();
+  });
+
   it('returns all records first, then only new records, and nothing if there are none', async () => {
-    const { client } = new MemoryDb();
     const log = logOf(100);
     expect(await getLastLog(client, 's', log.slice(0, 60))).toEqual(log.slice(0, 60));
     expect(await getLastLog(client, 's', log)).toEqual(log.slice(60));
@@ -32,19 +40,24 @@ describe('getLastLog', () => {
   });
 
   it('never fails over, and rejects with the ticket if the outcome is undecided', async () => {
-    const { client } = new MemoryDb();
     const options: unknown[] = [];
-    const undecided = { valid: false, timeout: true, value: null, outcome: 'undecided', ticket: 'region-1:0:c:1' };
-    const db = {
-      get: (key: string, its: object) => {
+    const undecided = {
+      valid: false,
+      timeout: true,
+      value: null,
+      outcome: 'undecided',
+      ticket: 'region-1:0:c:1',
+    } as const;
+    const db = proxyOf(client, {
+      get: (key, its) => {
         options.push(its);
         return client.get(key, its);
       },
-      swap: (...[, , , its]: readonly unknown[]) => {
-        options.push(its);
-        return Promise.resolve(undecided);
+      swap: async (...args) => {
+        options.push(args[3]);
+        return { ...(await client.swap(...args)), ...undecided };
       },
-    } as never;
+    });
     await expect(getLastLog(db, 's', ['1'])).rejects.toMatchObject({
       name: 'SkerryError',
       code: 'TIMEOUT',
@@ -55,20 +68,17 @@ describe('getLastLog', () => {
   });
 
   it('keeps a separate position for each server', async () => {
-    const { client } = new MemoryDb();
     expect(await getLastLog(client, 'a', ['1'])).toEqual(['1']);
     expect(await getLastLog(client, 'b', ['1'])).toEqual(['1']);
   });
 
   it('returns a string if the log is given as a string, and omits an unfinished last line', async () => {
-    const { client } = new MemoryDb();
     expect(await getLastLog(client, 's', 'one\ntw')).toBe('one\n');
     expect(await getLastLog(client, 's', 'one\ntwo\n\nthree')).toBe('two\n\n');
     expect(await getLastLog(client, 's', 'one\ntwo\n\nthree')).toBe('');
   });
 
   it('neither loses nor repeats identical records', async () => {
-    const { client } = new MemoryDb();
     const same = Array.from({ length: 50 }, () => 'the same record\n');
     expect(await getLastLog(client, 's', same.slice(0, 20))).toHaveLength(20);
     expect(await getLastLog(client, 's', same.slice(0, 21))).toHaveLength(1);
@@ -76,7 +86,6 @@ describe('getLastLog', () => {
   });
 
   it('finds its position after a partial or complete rotation of the log', async () => {
-    const { client } = new MemoryDb();
     const log = logOf(2_000);
     await getLastLog(client, 's', log.slice(0, 1_000));
     expect(await getLastLog(client, 's', log.slice(300, 1_100))).toEqual(log.slice(1_000, 1_100));
@@ -85,7 +94,6 @@ describe('getLastLog', () => {
   });
 
   it('recognizes a new log that starts with the same records as the old one', async () => {
-    const { client } = new MemoryDb();
     const banner = Array.from({ length: 40 }, (_, i) => `banner ${i}`);
     const [first, second] = [
       [...banner, ...logOf(100)],
@@ -97,13 +105,11 @@ describe('getLastLog', () => {
   });
 
   it('chooses the position with the longest overlap if several match', async () => {
-    const { client } = new MemoryDb();
     await getLastLog(client, 's', ['x', 'y', 'x']);
     expect(await getLastLog(client, 's', ['y', 'x', 'new', 'x'])).toEqual(['new', 'x']);
   });
 
   it('returns nothing for an older copy of the log, even across a rotation', async () => {
-    const { client } = new MemoryDb();
     const log = logOf(1_000);
     await getLastLog(client, 's', log.slice(500));
     expect(await getLastLog(client, 's', log.slice(500, 900))).toEqual([]);
@@ -112,7 +118,6 @@ describe('getLastLog', () => {
   });
 
   it('returns each record to exactly one of 64 concurrent callers on a growing, rotating log', async () => {
-    const { client } = new MemoryDb();
     const random = new SeededRandom(7);
     const log = logOf(600);
     const returned: string[] = [];
