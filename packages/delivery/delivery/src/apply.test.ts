@@ -1,11 +1,14 @@
 import { utf8Encode } from '@skerry/base';
+import type { Client } from '@skerry/client';
+import { proxyOf } from '@skerry/testing/internal';
 import { expect, test } from 'vitest';
 import { apply, prepare, type ApplyOptions } from './apply.ts';
 import { findApplied } from './find-applied.ts';
 import { plan } from './plan.ts';
 import type { Files } from './plan-types.ts';
 import { applyRecordKey, hashOf } from './record.ts';
-import { filesOf, MemoryStore } from './testing/memory-store.ts';
+import { connectToNewNode, countRequests, textsUnder } from './testing/clients.ts';
+import { filesOf } from './testing/files.ts';
 
 const prefix = 'shop/';
 
@@ -14,7 +17,7 @@ function numbered(count: number, { text = 'x', pathLength = 0 } = {}): Files {
 }
 
 /** The outcome of an apply, or the code of its refusal. */
-async function sync({ db }: MemoryStore, files: Files, options: ApplyOptions = {}): Promise<string> {
+async function sync(db: Client, files: Files, options: ApplyOptions = {}): Promise<string> {
   try {
     return (await apply(db, await plan(db, files, { prefix, prune: true }), options)).outcome;
   } catch (error) {
@@ -24,21 +27,22 @@ async function sync({ db }: MemoryStore, files: Files, options: ApplyOptions = {
 
 test('the number of requests for a plan grows linearly with the files, and each request covers hundreds of files', async () => {
   const requestsFor = async (count: number): Promise<number> => {
-    const store = new MemoryStore();
-    await sync(store, numbered(count), { atomic: false });
-    store.requests = 0;
-    await plan(store.db, numbered(count, { text: 'y' }), { prefix });
-    return store.requests;
+    const db = await connectToNewNode();
+    await sync(db, numbered(count), { atomic: false });
+    const requests = countRequests(db);
+    await plan(db, numbered(count, { text: 'y' }), { prefix });
+    return requests();
   };
-  expect([await requestsFor(500), await requestsFor(5_000)]).toEqual([5, 27]);
+  expect([await requestsFor(500), await requestsFor(5_000)]).toEqual([6, 28]);
 });
 
 test('the apply record holds 5,000 paths of 75 bytes, and a directory with more files is refused before any request is sent', async () => {
-  const store = new MemoryStore();
-  expect(await sync(store, numbered(5_200, { pathLength: 75 }), { atomic: false })).toBe('TOO_MANY_FILES');
-  expect(store.requests).toBe(0);
-  const planned = await plan(store.db, numbered(5_000, { pathLength: 75 }), { prefix });
-  expect(prepare(store.db, planned, { atomic: false })).toHaveLength(20);
+  const db = await connectToNewNode();
+  const requests = countRequests(db);
+  expect(await sync(db, numbered(5_200, { pathLength: 75 }), { atomic: false })).toBe('TOO_MANY_FILES');
+  expect(requests()).toBe(0);
+  const planned = await plan(db, numbered(5_000, { pathLength: 75 }), { prefix });
+  expect(prepare(db, planned, { atomic: false })).toHaveLength(20);
 });
 
 test.each([
@@ -48,7 +52,7 @@ test.each([
   [8, 2 ** 19, 'NOT_ATOMIC'],
   [1, 2 ** 19 + 1, 'INVALID'],
 ])('an atomic apply of %i files of %i bytes is %s', async (count, bytes, outcome) => {
-  expect(await sync(new MemoryStore(), numbered(count, { text: 'x'.repeat(bytes) }))).toBe(outcome);
+  expect(await sync(await connectToNewNode(), numbered(count, { text: 'x'.repeat(bytes) }))).toBe(outcome);
 });
 
 test.each([
@@ -57,34 +61,40 @@ test.each([
   [4, 1, 'applied'],
   [1, 0, 'MASS_DELETE'],
 ])('pruning %i keys down to %i is %s', async (before, after, outcome) => {
-  const store = new MemoryStore();
-  await sync(store, numbered(before));
-  expect(await sync(store, numbered(after))).toBe(outcome);
-  expect(store.texts(prefix).size).toBe(outcome === 'applied' ? after : before);
+  const db = await connectToNewNode();
+  await sync(db, numbered(before));
+  expect(await sync(db, numbered(after))).toBe(outcome);
+  expect((await textsUnder(db, prefix)).size).toBe(outcome === 'applied' ? after : before);
 });
 
 test('a hotfix between the plan and the apply refuses all changes', async () => {
-  const store = new MemoryStore();
-  const planned = await plan(store.db, numbered(2), { prefix });
-  store.write('shop/1', 'hotfix');
-  expect(await apply(store.db, planned)).toMatchObject({ valid: false, outcome: 'refused', written: 0 });
-  expect([...store.texts(prefix)]).toEqual([['1', 'hotfix']]);
+  const db = await connectToNewNode();
+  const planned = await plan(db, numbered(2), { prefix });
+  await db.set('shop/1', 'hotfix');
+  expect(await apply(db, planned)).toMatchObject({ valid: false, outcome: 'refused', written: 0 });
+  expect([...(await textsUnder(db, prefix))]).toEqual([['1', 'hotfix']]);
 });
 
 test('an apply that commits while a plan reads is not reported as drift', async () => {
-  const store = new MemoryStore();
-  store.beforeList = () => sync(store, numbered(1, { text: 'other' }));
-  expect((await plan(store.db, numbered(1), { prefix })).entries).toMatchObject([{ action: 'update' }]);
+  const db = await connectToNewNode();
+  let rival: Promise<string> | undefined;
+  const overtaken = proxyOf(db, {
+    list: async (...args) => {
+      await (rival ??= sync(db, numbered(1, { text: 'other' })));
+      return db.list(...args);
+    },
+  });
+  expect((await plan(overtaken, numbered(1), { prefix })).entries).toMatchObject([{ action: 'update' }]);
 });
 
 test('an apply record in a newer format is refused, and is not treated as missing', async () => {
-  const store = new MemoryStore();
-  store.write(applyRecordKey(prefix), '{"version":2,"timeMs":1,"hashes":{}}');
-  expect(await sync(store, numbered(1))).toBe('BAD_RECORD');
+  const db = await connectToNewNode();
+  await db.set(applyRecordKey(prefix), '{"version":2,"timeMs":1,"hashes":{}}');
+  expect(await sync(db, numbered(1))).toBe('BAD_RECORD');
 });
 
 test('a file cannot replace a lock', async () => {
-  const { problems } = await plan(new MemoryStore().db, filesOf([['lock/a', 'x']]), { prefix: 'skerry/' });
+  const { problems } = await plan(await connectToNewNode(), filesOf([['lock/a', 'x']]), { prefix: 'skerry/' });
   expect(problems).toMatchObject([{ key: 'skerry/lock/a' }]);
 });
 
@@ -93,16 +103,16 @@ test('the content hash in an apply record is a truncated SHA-256 in base64', () 
 });
 
 test('findApplied names the last apply of a managed key only', async () => {
-  const store = new MemoryStore();
-  await sync(store, filesOf([['prod/a', 'x']]), { author: 'ci', message: 'first' });
-  expect(await findApplied(store.db, 'shop/prod/a')).toMatchObject({ prefix, author: 'ci', message: 'first' });
-  expect(await findApplied(store.db, 'shop/prod/b')).toBeNull();
+  const db = await connectToNewNode();
+  await sync(db, filesOf([['prod/a', 'x']]), { author: 'ci', message: 'first' });
+  expect(await findApplied(db, 'shop/prod/a')).toMatchObject({ prefix, author: 'ci', message: 'first' });
+  expect(await findApplied(db, 'shop/prod/b')).toBeNull();
 });
 
 test('pruning leaves the keys of excluded files', async () => {
-  const store = new MemoryStore();
-  await sync(store, numbered(3));
-  const { entries } = await plan(store.db, numbered(1), { prefix, prune: true, isExcluded: (path) => path === '2' });
+  const db = await connectToNewNode();
+  await sync(db, numbered(3));
+  const { entries } = await plan(db, numbered(1), { prefix, prune: true, isExcluded: (path) => path === '2' });
   expect(entries.map(({ key, action }) => [key, action])).toEqual([
     ['shop/1', 'delete'],
     ['shop/2', 'orphan'],
@@ -110,18 +120,18 @@ test('pruning leaves the keys of excluded files', async () => {
 });
 
 test.each(['shop/', 'shop/a/b/'])('a plan of %s is refused while shop/a/ is applied', async (nested) => {
-  const { db } = new MemoryStore();
+  const db = await connectToNewNode();
   await apply(db, await plan(db, numbered(1), { prefix: 'shop/a/' }));
   await expect(plan(db, numbered(1), { prefix: nested })).rejects.toMatchObject({ code: 'BAD_PREFIX' });
   await expect(plan(db, numbered(1), { prefix: 'shop/ab/' })).resolves.toMatchObject({ record: null });
 });
 
 test('the apply record forgets its oldest pruned names before it exceeds its size limit', async () => {
-  const store = new MemoryStore({ valueBytesMax: 300 });
-  const planOf = (name: string) => plan(store.db, filesOf([[name, 'v']]), { prefix: 'p/', prune: true });
+  const db = await connectToNewNode({ valueBytesMax: 300 });
+  const planOf = (name: string) => plan(db, filesOf([[name, 'v']]), { prefix: 'p/', prune: true });
   const names = Array.from({ length: 30 }, (_, index) => `generated-${index}`);
-  for (const name of names) await apply(store.db, await planOf(name));
-  for (const name of ['generated-0', 'generated-28']) store.write(`p/${name}`, 'v');
+  for (const name of names) await apply(db, await planOf(name));
+  for (const name of ['generated-0', 'generated-28']) await db.set(`p/${name}`, 'v');
   expect(await planOf('generated-29')).toMatchObject({
     entries: [{ key: 'p/generated-28', action: 'drift' }],
     unmanagedKeys: ['p/generated-0'],

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { apply } from './apply.ts';
 import { findClashes } from './clashes.ts';
 import { plan } from './plan.ts';
-import { filesOf, MemoryStore } from './testing/memory-store.ts';
+import { connectToNewNode } from './testing/clients.ts';
+import { filesOf } from './testing/files.ts';
 
 interface Case {
   readonly applied?: readonly string[];
@@ -29,10 +30,10 @@ test.each<[string, Case, string[]]>([
   ['names only begin alike', { applied: ['site'], files: ['sites/one', 'site.d/two'] }, []],
 ])('the clashes of names are found when %s', async (_, input, expected) => {
   const { applied = [], written = [], files, prune = false, drift } = input;
-  const store = new MemoryStore();
+  const db = await connectToNewNode();
   const planOf = (paths: readonly string[]) =>
-    plan(store.db, filesOf(paths.map((path) => [path, 'text'])), { prefix: 'shop/', prune });
-  await apply(store.db, await planOf(applied), { allowMassDelete: true });
-  for (const path of written) store.write(`shop/${path}`, 'hotfix');
+    plan(db, filesOf(paths.map((path) => [path, 'text'])), { prefix: 'shop/', prune });
+  await apply(db, await planOf(applied), { allowMassDelete: true });
+  for (const path of written) await db.set(`shop/${path}`, 'hotfix');
   expect(findClashes(await planOf(files), drift).map(({ key }) => key)).toEqual(expected.map((path) => `shop/${path}`));
 });

@@ -1,11 +1,12 @@
+import type { Client } from '@skerry/client';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { apply } from './apply.ts';
 import { plan } from './plan.ts';
 import type { Action, Plan } from './plan-types.ts';
-import { filesOf, MemoryStore } from './testing/memory-store.ts';
+import { connectToNewNode, interrupted, recordingWrites, textsUnder } from './testing/clients.ts';
+import { filesOf } from './testing/files.ts';
 
-const prefix = 'shop/';
 const paths = ['a', 'b', 'c/d', '__proto__', 'é', '7'];
 const aPath = fc.constantFrom(...paths);
 const aText = fc.constantFrom('', 'x', 'y', null);
@@ -58,17 +59,17 @@ class Model {
   }
 }
 
-function actionsOf({ entries }: Plan): Map<string, Action> {
+function actionsOf({ prefix, entries }: Plan): Map<string, Action> {
   return new Map(entries.map(({ key, action }) => [key.slice(prefix.length), action]));
 }
 
 async function checkApply(
-  store: MemoryStore,
+  { db, prefix }: { readonly db: Client; readonly prefix: string },
   model: Model,
   { edits, prune, drift, interruption }: ApplyStep,
 ): Promise<void> {
   for (const [path, text] of edits) put(model.files, path, text);
-  const planNow = (): Promise<Plan> => plan(store.db, filesOf(model.files), { prefix, prune });
+  const planNow = (): Promise<Plan> => plan(db, filesOf(model.files), { prefix, prune });
   const options = { drift, atomic: false, allowMassDelete: true };
   const expected = model.actions(prune);
   const planned = await planNow();
@@ -78,57 +79,64 @@ async function checkApply(
   );
   const due = [...expected.keys()].filter((path) => !left.has(path));
 
-  store.writes.length = 0;
-  store.interruption = interruption && { ...interruption };
-  const outcome = await apply(store.db, planned, options).then(
+  const writes: string[] = [];
+  const recording = recordingWrites(db, writes);
+  const outcome = await apply(
+    interruption === null ? recording : interrupted(recording, interruption),
+    planned,
+    options,
+  ).then(
     (result) => result.outcome,
     (error: { code: string }) => error.code,
   );
-  store.interruption = null;
   const isRefused = drift === undefined && [...expected.values()].includes('drift');
   expect(outcome === 'DRIFT').toBe(isRefused);
-  const written = store.writes.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+  const written = writes.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
   expect(isRefused ? [] : due).toEqual(expect.arrayContaining(written));
-  if (store.writes.length > 0) model.commit(written);
-  expect(store.texts(prefix)).toEqual(model.stored);
+  if (writes.length > 0) model.commit(written);
+  expect(await textsUnder(db, prefix)).toEqual(model.stored);
   if (isRefused || outcome === 'undecided') return;
 
   const after = await planNow();
   expect(actionsOf(after)).toEqual(left);
-  store.writes.length = 0;
-  expect([(await apply(store.db, after, options)).outcome, store.writes]).toEqual(['unchanged', []]);
+  writes.length = 0;
+  expect([(await apply(recording, after, options)).outcome, writes]).toEqual(['unchanged', []]);
   model.commit([]);
 }
 
 test('plans and applies agree with a model, over random files, hotfixes and interruptions', async () => {
   const steps = fc.array(fc.oneof(anApply, aHotfix), { maxLength: 14, size: 'max' });
+  // Two keys fit into one transaction.
+  const db = await connectToNewNode({ txnOperationsMax: 6 });
+  let runs = 0;
   const property = fc.asyncProperty(steps, async (all) => {
-    // Two keys fit into one transaction.
-    const [store, model] = [new MemoryStore({ txnOperationsMax: 6 }), new Model()];
+    const [prefix, model] = [`shop-${runs++}/`, new Model()];
     for (const step of all) {
-      if (step.kind === 'apply') await checkApply(store, model, step);
+      if (step.kind === 'apply') await checkApply({ db, prefix }, model, step);
       else {
-        store.write(prefix + step.path, step.text);
+        await (step.text === null ? db.delete(prefix + step.path) : db.set(prefix + step.path, step.text));
         put(model.stored, step.path, step.text);
       }
     }
-    expect(store.texts(prefix)).toEqual(model.stored);
+    expect(await textsUnder(db, prefix)).toEqual(model.stored);
   });
   await fc.assert(property, { numRuns: 300 });
 });
 
 test('only one of two concurrent applies takes effect, and it does so completely', async () => {
   const directories = fc.tuple(someFiles, someFiles, someFiles);
+  const db = await connectToNewNode();
+  let runs = 0;
   const property = fc.asyncProperty(directories, async (all) => {
     const [base = new Map(), ...rivals] = all.map((edits) => new Map(edits.map(([path, text]) => [path, text ?? 'z'])));
-    const store = new MemoryStore();
-    const planOf = (texts: Texts): Promise<Plan> => plan(store.db, filesOf(texts), { prefix, prune: true });
-    await apply(store.db, await planOf(base), { allowMassDelete: true });
+    const prefix = `shop-${runs++}/`;
+    const planOf = (texts: Texts): Promise<Plan> => plan(db, filesOf(texts), { prefix, prune: true });
+    await apply(db, await planOf(base), { allowMassDelete: true });
     const plans = await Promise.all(rivals.map(planOf));
-    const results = await Promise.all(plans.map((one) => apply(store.db, one, { allowMassDelete: true })));
+    const results = await Promise.all(plans.map((one) => apply(db, one, { allowMassDelete: true })));
     const winners = rivals.filter((_, i) => results[i]?.outcome === 'applied');
     expect(winners.length).toBe(plans.some(({ entries }) => entries.length > 0) ? 1 : 0);
-    expect(store.texts(prefix)).toEqual(winners[0] ?? base);
+    expect(await textsUnder(db, prefix)).toEqual(winners[0] ?? base);
   });
   await fc.assert(property, { numRuns: 100 });
 });

@@ -2,7 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { expect, test } from 'vitest';
 import { apply } from '../apply.ts';
 import { plan } from '../plan.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
+import { connectToNewNode } from '../testing/clients.ts';
 
 type Texts = Record<string, string>;
 
@@ -20,7 +20,7 @@ test.each<[string, Texts, Texts, string[], number]>([
     1,
   ],
 ])('a plan hides the plaintext of a file that %s', async (_, before, after, hidden, warningCount) => {
-  const { db } = new MemoryStore();
+  const db = await connectToNewNode();
   const planOf = (texts: Texts) =>
     plan(db, new Map(Object.entries(texts).map(([path, text]) => [path, utf8Encode(text)])), {
       prefix: 'p/',

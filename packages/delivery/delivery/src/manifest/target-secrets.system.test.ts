@@ -3,7 +3,7 @@ import { ageSample, sopsJsonSample, sopsYamlSample } from '../../../../../test/s
 import { apply } from '../apply.ts';
 import { checkRepository } from '../repository/check.ts';
 import { planTarget } from '../repository/plan-target.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
+import { connectToNewNode } from '../testing/clients.ts';
 import { mistakesOf, read, targetOf, type Tree } from '../testing/repositories.ts';
 
 const manifestWith = (options: string): string => `targets: [{ prefix: a/, from: [one, two], ${options} }]`;
@@ -67,17 +67,17 @@ test('files that decrypt to one name are refused, unless they are in different l
 
 test('a file that should be encrypted but is not is never sent or planned, its key is not pruned, and skipSchema cannot force the apply', async () => {
   const tree = { 'one/key.age': 'hunter2', 'one/db.yaml': 'a: hunter2', 'two/db.sops.yaml': sopsYamlSample() };
-  const store = new MemoryStore();
+  const db = await connectToNewNode();
   const planOf = async (files: Tree) => {
     const target = targetOf(await read(manifestWith('prune: true'), { ...base, ...files }), 'a/');
-    return (await planTarget(store.db, target, { checkout: null })).plan;
+    return (await planTarget(db, target, { checkout: null })).plan;
   };
-  await apply(store.db, await planOf({ 'one/key.age': ageSample(), 'one/db.yaml': 'a: old' }));
-  const validate = vi.spyOn(store, 'validate');
+  await apply(db, await planOf({ 'one/key.age': ageSample(), 'one/db.yaml': 'a: old' }));
+  const validate = vi.spyOn(db, 'validate');
   const plan = await planOf(tree);
   const sent = validate.mock.calls.flatMap(([values]) => values.filter(({ value }) => value !== null));
   expect(sent.map(({ key }) => key)).toEqual(['a/db.sops.yaml']);
   expect(plan.entries.filter(({ action }) => action !== 'create')).toEqual([]);
   expect(plan.problems).toHaveLength(2);
-  await expect(apply(store.db, plan, { skipSchema: true })).rejects.toMatchObject({ code: 'INVALID' });
+  await expect(apply(db, plan, { skipSchema: true })).rejects.toMatchObject({ code: 'INVALID' });
 });

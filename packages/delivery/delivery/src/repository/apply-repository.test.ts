@@ -1,9 +1,10 @@
+import type { Client } from '@skerry/client';
 import { expect, test } from 'vitest';
 import type { ChangeSet } from '../change-set.ts';
-import { filesOf, MemoryStore } from '../testing/memory-store.ts';
+import { connectToNewNode, recordingWrites } from '../testing/clients.ts';
+import { filesOf } from '../testing/files.ts';
 import { applyRepository, runEntries } from './apply-repository.ts';
 import { resultOf } from './apply-target.ts';
-import type { RepositoryClient } from './plan-repository.ts';
 import { planTarget } from './plan-target.ts';
 import type { Target } from './repository-types.ts';
 import type { TargetPlan, TargetState } from './run-types.ts';
@@ -79,7 +80,7 @@ test('a skipped target that has no path variables blocks only the later targets 
 });
 
 /** Plans and applies one `app.json` for each prefix, in this order. The schema refuses the text `bad`. */
-async function applyTexts(store: MemoryStore, texts: Record<string, string>) {
+async function applyTexts(db: Client, texts: Record<string, string>) {
   const violation = { schema: '', path: '', line: 1, rule: 'type', message: 'is bad' };
   const targets = Object.entries(texts).map(([prefix, text], entry): Target => ({
     prefix,
@@ -98,17 +99,18 @@ async function applyTexts(store: MemoryStore, texts: Record<string, string>) {
     isSecret: () => false,
     check: () => (text === 'bad' ? [violation] : []),
   }));
-  const plans = await Promise.all(targets.map((target) => planTarget(store.db, target, { checkout: null })));
+  const plans = await Promise.all(targets.map((target) => planTarget(db, target, { checkout: null })));
   const plan = { targets: plans, commit: null, abandoned: [], warnings: [] };
-  return (await applyRepository(store.db as RepositoryClient, plan)).map(({ state }) => state);
+  return (await applyRepository(db, plan)).map(({ state }) => state);
 }
 
 test('an apply writes its targets in order, and writes none of them if the last one is invalid', async () => {
-  const store = new MemoryStore();
-  expect(await applyTexts(store, { 'staging/': '1', 'prod/': '1' })).toEqual(['applied', 'applied']);
-  const writes = [...store.writes];
-  expect(writes.filter((key) => /^(staging|prod)\//.test(key))).toEqual(['staging/app.json', 'prod/app.json']);
+  const writes: string[] = [];
+  const db = recordingWrites(await connectToNewNode(), writes);
+  expect(await applyTexts(db, { 'staging/': '1', 'prod/': '1' })).toEqual(['applied', 'applied']);
+  const first = [...writes];
+  expect(first.filter((key) => /^(staging|prod)\//.test(key))).toEqual(['staging/app.json', 'prod/app.json']);
 
-  await expect(applyTexts(store, { 'staging/': '2', 'prod/': 'bad' })).rejects.toThrow('prod/ cannot be applied');
-  expect(store.writes).toEqual(writes);
+  await expect(applyTexts(db, { 'staging/': '2', 'prod/': 'bad' })).rejects.toThrow('prod/ cannot be applied');
+  expect(writes).toEqual(first);
 });

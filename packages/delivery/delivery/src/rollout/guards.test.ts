@@ -1,12 +1,14 @@
 import { utf8Encode } from '@skerry/base';
-import { describe, expect, it } from 'vitest';
+import { recordKey } from '@skerry/delivery-records';
+import { startVirtualCluster } from '@skerry/testing/internal';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { by, keys, Scene } from '../testing/scene.ts';
 import { obsoleteKeys } from './ending/cleanup.ts';
 import { writeAbort } from './ending/endings.ts';
 import type { AbortReason } from './records/reasons.ts';
 import { addedSafeguards, combineSettings } from './decisions/safeguards.ts';
 import type { RolloutSettings } from './records/settings.ts';
-import type { RolloutStore } from './records/store.ts';
+import { RolloutStore } from './records/store.ts';
 import { findVerdicts, hashesOf } from './starting/verdicts.ts';
 
 it('a report replaces only an earlier process of its own instance', () => {
@@ -68,12 +70,22 @@ describe('an earlier rollout', () => {
   it.each(['operator', 'gate-failed'] as const)(
     'keeps the verdict %s, also after the cleanup, if a concurrent abort for a deadline replaces its abort',
     async (code) => {
+      const cluster = await startVirtualCluster({ regions: { north: 1, south: 1 } });
+      onTestFinished(() => cluster.close());
+      const north = new RolloutStore(await cluster.connect('north'), 'shop/', {});
+      const south = new RolloutStore(await cluster.connect('south'), 'shop/', {});
+      await north.db.set(keys.start('e0'), JSON.stringify({ ...new Scene().rollout, id: 'e0' }));
+      await cluster.converged();
+      cluster.cut('north', 'south');
+      expect(await writeAbort(north, 'e0', { code, reason: 'customers complain' })).toBe(true);
+      await cluster.advance(10);
+      expect(await writeAbort(south, 'e0', { code: 'deadline', reason: 'too slow' })).toBe(true);
+      cluster.heal();
+      await cluster.converged();
+      expect((await north.db.get(keys.abort('e0'))).value).toContain('too slow');
       const scene = after(['deadline', first]);
-      const write = ({ then }: { then: { set: string; value: string }[] }) =>
-        then.forEach(({ set, value }) => scene.put(set, JSON.parse(value)));
-      const store = { keys, attribution: () => by, notEnded: () => [], write } as unknown as RolloutStore;
-      await writeAbort(store, 'e0', { code, reason: 'customers complain' });
-      await writeAbort(store, 'e0', { code: 'deadline', reason: 'too slow' });
+      for await (const { key, value } of north.db.entries(recordKey('rollout', 'shop/')))
+        if (key !== keys.start('e0')) scene.put(key, JSON.parse(value ?? ''));
       expect(verdicts(scene, second)).toMatchObject([{ code, blocks: true }]);
       expect(obsoleteKeys(scene, scene)).toEqual([]);
     },

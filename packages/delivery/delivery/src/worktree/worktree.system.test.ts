@@ -14,7 +14,7 @@ import { checkRepository } from '../repository/check.ts';
 import { readCheckout } from '../repository/checkout.ts';
 import type { Repository, RepositoryOptions } from '../repository/repository-types.ts';
 import { GitCheckout } from '../testing/git-checkouts.ts';
-import { MemoryStore } from '../testing/memory-store.ts';
+import { connectToNewNode } from '../testing/clients.ts';
 import { targetOf, writeTree } from '../testing/repositories.ts';
 
 const manifestWith = (options = ''): string =>
@@ -40,7 +40,7 @@ async function refusalsOf(checkout: GitCheckout, options?: RepositoryOptions): P
 }
 
 async function prefixRefusalsOf({ root }: GitCheckout, directory: string): Promise<string[]> {
-  const { problems } = await planDirectory(new MemoryStore().db, join(root, directory), { prefix: 'p/' });
+  const { problems } = await planDirectory(await connectToNewNode(), join(root, directory), { prefix: 'p/' });
   return problems.map(({ reason, key }) => `${reason} ${key}`);
 }
 
@@ -253,7 +253,7 @@ describe('a file that git ignores', () => {
     const clone = origin.clone().write({ 'common/built.json': '{"a": hunter2}' });
     const [check] = checkRepository(await load(clone));
     expect([check?.problems.length, JSON.stringify(check?.problems).includes('hunter2')]).toEqual([1, false]);
-    const { db } = new MemoryStore();
+    const db = await connectToNewNode();
     const planned = () => planDirectory(db, join(clone.root, 'common'), { prefix: 'p/', prune: true });
     await apply(db, await planned());
     rmSync(join(clone.root, 'common/built.json'));
@@ -267,7 +267,7 @@ test('a private key is refused while git does not track it, and is otherwise hid
   expect(await prefixRefusalsOf(clone, 'common')).toEqual(['ignored-secret p/age.key']);
   expect(await refusalsOf(clone, { generated: ['age.key'] })).toEqual([]);
   expect(targetOf(await load(clone.commit()), 'a/').isSecret('age.key')).toBe(true);
-  const { db } = new MemoryStore();
+  const db = await connectToNewNode();
   const planned = () => planDirectory(db, join(clone.root, 'common'), { prefix: 'p/' });
   const first = await planned();
   expect(first).toMatchObject({ problems: [], warnings: [expect.stringMatching(/private key.*p\/age.key/)] });
@@ -280,7 +280,9 @@ test('a private key is refused while git does not track it, and is otherwise hid
 test('if git fails, a manifest has no commit, a directory gets a warning, and a private key is still hidden', async () => {
   const clone = plain.clone().write({ '.git/index': 'damaged', 'common/age.key': 'AGE-SECRET-KEY-1EXAMPLE' });
   await expect(readCheckout(await load(clone))).rejects.toMatchObject({ code: 'NO_COMMIT' });
-  const { warnings, entries } = await planDirectory(new MemoryStore().db, join(clone.root, 'common'), { prefix: 'p/' });
+  const { warnings, entries } = await planDirectory(await connectToNewNode(), join(clone.root, 'common'), {
+    prefix: 'p/',
+  });
   expect(warnings).toContainEqual(expect.stringContaining('not compared with their commit'));
   expect(entries.filter(({ generated }) => generated).map(({ key }) => key)).toEqual(['p/age.key']);
 });

@@ -1,9 +1,9 @@
+import { isInstanceReport, reportLeaseMs } from '@skerry/delivery-records';
 import { expect, test } from 'vitest';
-import { MemoryStore } from '../../testing/memory-store.ts';
+import { connectToNewNode, countRequests } from '../../testing/clients.ts';
 import { controllerKeys } from '../records/formats.ts';
 import { lastRolloutIn, type LastRollout } from './overview-rollout.ts';
 import { scanKeys } from './overview-sources.ts';
-import type { RolloutClient } from '../records/store.ts';
 
 /** The records are written in this order. */
 function lastOf(...names: string[]): LastRollout | null {
@@ -20,14 +20,17 @@ test('the outcome of the newest rollout is derived from the names of its record 
 });
 
 test('scanKeys merges the pages of each prefix, and requests no further pages of its instance reports or selections', async () => {
-  const store = new MemoryStore();
+  const db = await connectToNewNode();
   for (const keys of ['a/', 'b/'].map(controllerKeys)) {
-    for (const key of [keys.current, keys.promotion('r1'), keys.summary('r1')]) store.write(key, '');
-    for (let index = 0; index < 1_200; index++) store.write(keys.replaced('r1', index), '');
-    for (let index = 0; index < 3_000; index++)
-      for (const key of [keys.selection(`p${index}`), keys.report(`p${index}`)]) store.write(key, '');
+    const records = [keys.current, keys.promotion('r1'), keys.summary('r1')];
+    for (let index = 0; index < 1_200; index++) records.push(keys.replaced('r1', index));
+    for (let index = 0; index < 3_000; index++) records.push(keys.selection(`p${index}`), keys.report(`p${index}`));
+    const { id } = await db.lease(reportLeaseMs, { key: keys.report('p0') });
+    const steps = records.map((key) => ({ set: key, value: '', ...(isInstanceReport(key) && { lease: id }) }));
+    while (steps.length > 0) await db.txn({ then: steps.splice(0, 500) });
   }
-  const source = { db: store as unknown as RolloutClient, call: { signal: new AbortController().signal } };
+  const requests = countRequests(db);
+  const source = { db, call: { signal: new AbortController().signal } };
   const found: unknown[] = [];
   for await (const { kind, prefixes } of scanKeys(source))
     for (const [prefix, versions] of prefixes)
@@ -38,5 +41,5 @@ test('scanKeys merges the pages of each prefix, and requests no further pages of
     ['rollout', 'a/', 2_000, 'promoted'],
     ['rollout', 'b/', 2_000, 'promoted'],
   ]);
-  expect(store.requests).toBe(9);
+  expect(requests()).toBe(9);
 });
