@@ -9,7 +9,7 @@ import { createTestDirectory, removeTestDirectory } from '../../../../../test/su
 import { CacheFile } from './cache-file.ts';
 import type { ConfigProblem } from './config-types.ts';
 import { bindConfig } from './config.ts';
-import { FakeStore } from '../testing/fake-store.ts';
+import { Scene } from '../testing/scene.ts';
 
 const directory = createTestDirectory('config');
 afterAll(() => removeTestDirectory(directory));
@@ -17,16 +17,16 @@ const unreachable = (): Promise<never> => Promise.reject(new SkerryError({ code:
 const schema = z.object({ port: z.number() });
 
 test('a configuration with {region} in its prefix starts from the cache of its own region, but not from the cache of another region', async () => {
-  const store = new FakeStore();
-  store.set('default/port', '1');
-  store.set('region-1/port', '2');
+  const scene = await Scene.start({ hasSouth: true });
+  await scene.set('default/port', '1');
+  await scene.set('north/port', '2');
   const options = { prefix: ['default/', '{region}/'], schema, cache: join(directory, 'regional') };
-  await (await bindConfig(store.client, options)).close();
+  await (await bindConfig(scene.client, options)).close();
   const offline = await bindConfig(unreachable, { ...options, startTimeoutMs: 1 });
   await offline.close();
   expect([offline.origin, offline.value]).toEqual(['cache', { port: 2 }]);
-  store.home = 'region-2';
-  store.silent = true;
+  scene.client.setHome('south');
+  scene.disconnect();
   vi.spyOn(CacheFile.prototype, 'read').mockImplementationOnce(async () => {
     // On a slow disk, the first read of the cache outlasts the start timeout.
     await delay(100);
@@ -34,10 +34,10 @@ test('a configuration with {region} in its prefix starts from the cache of its o
   });
   const problems: ConfigProblem[] = [];
   const onProblem = (problem: ConfigProblem): number => problems.push(problem);
-  await expect(bindConfig(store.client, { ...options, startTimeoutMs: 1, onProblem })).rejects.toThrow(
+  await expect(bindConfig(scene.client, { ...options, startTimeoutMs: 1, onProblem })).rejects.toThrow(
     'did not respond',
   );
-  expect(problems.at(-1)?.message).toContain('caches the configuration of another region than region-2');
+  expect(problems.at(-1)?.message).toContain('caches the configuration of another region than south');
 });
 
 test('a cache file of version 0.2 is read', async () => {

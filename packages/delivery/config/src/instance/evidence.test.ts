@@ -1,14 +1,16 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { noticeLeaseMs, readStopNotice, timeOfVersion, type StopNotice } from '@skerry/delivery-records';
+import { proxyOf } from '@skerry/testing/internal';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { bindConfig } from '../binding/config.ts';
 import { followPrefix } from '../binding/follow-prefix.ts';
 import type { FollowPrefixOptions, PrefixFollower, PrefixVersion } from '../instance-types.ts';
-import { bakeMs, FakeRollouts, keys, ordersOf, type Write } from '../testing/fake-rollouts.ts';
+import { bakeMs, RolloutScene, keys, ordersOf } from '../testing/rollout-scene.ts';
+import type { SceneOptions, Write } from '../testing/scene.ts';
 
-const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => void cluster.runtime.setTimer(ms, resolve));
+const pass = (ms: number): Promise<unknown> => scene.cluster.advance(ms);
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => void scene.client.runtime.setTimer(ms, resolve));
 const abort: Write = [keys.abort('r1'), '{}'];
 const promotion: Write = [keys.promotion('r1'), '{}'];
 const foreignFailure: Write = [
@@ -17,7 +19,7 @@ const foreignFailure: Write = [
 ];
 const call = (nonce: string, controller = 'c1'): Write => [keys.rollCall('r1', controller), JSON.stringify({ nonce })];
 
-let cluster: FakeRollouts;
+let scene: RolloutScene;
 let follower: PrefixFollower;
 /** The value of `a` that the application runs. */
 let running: string | null;
@@ -25,9 +27,9 @@ let health: () => boolean | Promise<boolean>;
 /** Runs inside the check and the activation of a value of `a`. */
 let onStep: (step: 'check' | 'activate', a: string) => void | Promise<void>;
 
-async function follow(options: Partial<FollowPrefixOptions> = {}): Promise<void> {
+async function follow(options: Partial<FollowPrefixOptions> = {}, client = scene.client): Promise<void> {
   const aOf = ({ values }: PrefixVersion): string => utf8Decode(values.get('a') ?? utf8Encode('')) ?? '';
-  follower = followPrefix(cluster.client, {
+  follower = followPrefix(client, {
     prefix: 'shop/',
     layers: ['default', '{region}'],
     instance: 'web-1',
@@ -41,7 +43,7 @@ async function follow(options: Partial<FollowPrefixOptions> = {}): Promise<void>
 }
 
 function start(values: Record<string, string | null> = { 'shop/default/a': '2' }, settings = {}): Promise<void> {
-  return cluster.deliver(...cluster.starting(values, 'r1', settings));
+  return scene.startRollout(values, settings);
 }
 
 /** Makes one step on one value throw, or take 10 s. */
@@ -52,86 +54,88 @@ function disturb(step: 'check' | 'activate', a: string, how: 'throw' | 'hang'): 
   };
 }
 
-function notices(): (StopNotice | null)[] {
-  const entries = [...cluster.entries.values()].filter(({ key }) => key.startsWith(keys.stopped('')));
-  return entries.map(({ value }) => readStopNotice(value));
+async function notices(): Promise<(StopNotice | null)[]> {
+  return (await scene.records(keys.stopped(''))).map(({ value }) => readStopNotice(value));
 }
 
 async function writesDuring(action: () => Promise<unknown>): Promise<number> {
-  const before = cluster.writes.length;
+  const before = scene.spy.writes.length;
   await action();
-  return cluster.writes.length - before;
+  return scene.spy.writes.length - before;
 }
 
-function reset(): void {
-  cluster = new FakeRollouts();
-  cluster.set('shop/default/a', '1');
-  cluster.set('shop/default/b', '1');
+async function reset(options?: SceneOptions): Promise<void> {
+  scene = await RolloutScene.start(options);
+  await scene.set('shop/default/a', '1');
+  await scene.set('shop/default/b', '1');
+  if (options?.hasSouth) await scene.cluster.converged();
   [running, health, onStep] = [null, () => true, () => {}];
 }
 
-beforeEach(() => {
-  vi.useFakeTimers();
-  reset();
+beforeEach(async () => {
+  await reset();
 });
 
 afterEach(async () => {
   await Promise.all([follower.close(), pass(20_000)]);
-  expect([vi.getTimerCount(), cluster.watches.size]).toEqual([0, 0]);
-  vi.useRealTimers();
+  expect([scene.spy.timers.size, scene.spy.watches.size]).toEqual([0, 0]);
 });
 
 describe('the status report of an instance', () => {
   test('states whether the instance has a health check, and after a lost lease carries the time of the first report', async () => {
     await follow({ health: undefined });
-    const first = cluster.entries.get(keys.report(cluster.report?.process ?? ''))?.version ?? '';
+    const first = (await scene.records(keys.report('')))[0]?.version ?? '';
     await pass(10_000);
-    expect([cluster.reports.length, cluster.report?.hasCheck, cluster.report?.sinceMs]).toEqual([1, false, undefined]);
-    cluster.loseLease();
+    expect([scene.reports.length, (await scene.report())?.hasCheck, (await scene.report())?.sinceMs]).toEqual([
+      1,
+      false,
+      undefined,
+    ]);
+    await scene.loseLease();
     await pass(2_000);
-    expect(cluster.report?.sinceMs).toBe(timeOfVersion(first));
+    expect((await scene.report())?.sinceMs).toBe(timeOfVersion(first));
   });
 
   test('lists the changed keys that affect the instance, starting with the first report about the rollout', async () => {
-    cluster.set('shop/north/a', '7');
+    await scene.set('shop/north/a', '7');
     await follow();
     await start({ 'shop/default/a': '2', 'shop/south/b': '2', 'shop/default/b': '2' });
     await pass(bakeMs + 1_000);
-    const named = cluster.reports.filter(({ rollout }) => rollout === 'r1');
+    const named = scene.reports.filter(({ rollout }) => rollout === 'r1');
     expect(named.map(({ state, runs }) => `${state} ${runs}`)).toEqual(['baking 4', 'healthy 4']);
   });
 
   test('lists no changed keys if the rollout does not affect the instance', async () => {
-    cluster.set('shop/north/a', '7');
+    await scene.set('shop/north/a', '7');
     await follow();
     await start();
-    expect(cluster.report).toMatchObject({ rollout: 'r1', runs: '' });
+    expect(await scene.report()).toMatchObject({ rollout: 'r1', runs: '' });
   });
 
   test('tracks overrides that hide a changed key, and the bake time restarts when such an override is deleted', async () => {
     await follow();
     await start({ 'shop/default/a': '2', 'shop/default/b': '2' });
     await pass(bakeMs + 1_000);
-    await cluster.deliver(['shop/north/a', '7']);
-    expect(cluster.report).toMatchObject({ state: 'healthy', runs: '2' });
-    await cluster.deliver(['shop/north/a', null], call('n1'));
+    await scene.deliver(['shop/north/a', '7']);
+    expect(await scene.report()).toMatchObject({ state: 'healthy', runs: '2' });
+    await scene.deliver(['shop/north/a', null], call('n1'));
     await pass(bakeMs - 100);
-    expect([cluster.report?.state, cluster.report?.runs]).toEqual(['baking', undefined]);
+    expect([(await scene.report())?.state, (await scene.report())?.runs]).toEqual(['baking', undefined]);
     await pass(1_100);
-    expect(cluster.report).toMatchObject({ state: 'healthy', confirms: ['n1'] });
+    expect(await scene.report()).toMatchObject({ state: 'healthy', confirms: ['n1'] });
   });
 
   test('is written once for a promotion, in whatever order the promoted keys and the promotion record arrive', async () => {
     const changes = { 'shop/default/a': '2', 'shop/default/b': null, 'shop/south/a': '2' };
     for (const order of ordersOf<Write>([...Object.entries(changes), promotion])) {
       await follower?.close();
-      reset();
+      await reset();
       await follow();
       await start(changes);
       await pass(bakeMs + 1_000);
-      await cluster.deliver(call('n1'));
-      expect(await writesDuring(() => cluster.deliver(...order).then(() => pass(2_000)))).toBe(1);
-      expect([cluster.report?.rollout, cluster.report?.declines]).toEqual([null, undefined]);
+      await scene.deliver(call('n1'));
+      expect(await writesDuring(() => scene.deliver(...order).then(() => pass(2_000)))).toBe(1);
+      expect([(await scene.report())?.rollout, (await scene.report())?.declines]).toEqual([null, undefined]);
     }
   });
 
@@ -140,7 +144,7 @@ describe('the status report of an instance', () => {
     disturb('activate', '2', 'hang');
     await start();
     await pass(1_100);
-    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'baking' });
+    expect(await scene.report()).toMatchObject({ rollout: 'r1', state: 'baking' });
     expect(await writesDuring(() => pass(10_000))).toBe(0);
   });
 
@@ -153,9 +157,9 @@ describe('the status report of an instance', () => {
     await start();
     await pass(bakeMs + 1_000);
     breakReturn();
-    await cluster.deliver(abort);
+    await scene.deliver(abort);
     await pass(5_000);
-    const since = cluster.reports.filter(({ declines }) => declines === 'r1').map((report) => report.state);
+    const since = scene.reports.filter(({ declines }) => declines === 'r1').map((report) => report.state);
     expect([since.includes('healthy'), since.at(-1)]).toEqual([false, state]);
   });
 
@@ -166,13 +170,13 @@ describe('the status report of an instance', () => {
   ])('declines a rollout after %s, whether or not the candidate has begun', async (_, write) => {
     for (const hasBegun of [true, false]) {
       await follower?.close();
-      reset();
+      await reset();
       await follow();
-      const records = cluster.starting({ 'shop/default/a': '2' });
-      await cluster.deliver(...(hasBegun ? [...records, write] : [write, ...records]));
+      const records = await scene.starting({ 'shop/default/a': '2' });
+      await scene.deliver(...(hasBegun ? [...records, write] : [write, ...records]));
       await pass(10);
-      expect(cluster.report).toMatchObject({ declines: 'r1', rollout: null, state: 'healthy' });
-      expect([running === '2', cluster.failure()]).toEqual([false, null]);
+      expect(await scene.report()).toMatchObject({ declines: 'r1', rollout: null, state: 'healthy' });
+      expect([running === '2', await scene.failure()]).toEqual([false, null]);
     }
   });
 
@@ -182,10 +186,10 @@ describe('the status report of an instance', () => {
     await pass(2_000);
     onStep = (step, a) =>
       step === 'activate' ? sleep(3_000) : a === '2' ? Promise.reject(new Error('no')) : undefined;
-    await cluster.deliver(['shop/default/b', '2']);
-    const failedAfterMs = cluster.failure()?.afterMs;
+    await scene.deliver(['shop/default/b', '2']);
+    const failedAfterMs = (await scene.failure())?.afterMs;
     expect(failedAfterMs).toBeCloseTo(2_000, -1);
-    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'unhealthy', reason: 'no', failedAfterMs });
+    expect(await scene.report()).toMatchObject({ rollout: 'r1', state: 'unhealthy', reason: 'no', failedAfterMs });
   });
 
   test('does not blame the candidate for a health check that fails after the abort', async () => {
@@ -194,9 +198,9 @@ describe('the status report of an instance', () => {
     health = () => sleep(500).then(() => false);
     await pass(1_100);
     disturb('activate', '1', 'hang');
-    await cluster.deliver(abort);
+    await scene.deliver(abort);
     await pass(2_000);
-    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'baking', declines: 'r1' });
+    expect(await scene.report()).toMatchObject({ rollout: 'r1', state: 'baking', declines: 'r1' });
   });
 });
 
@@ -206,8 +210,8 @@ describe("a controller's roll call (request for a fresh health check)", () => {
     await start();
     await pass(60_010);
     for (const nonce of ['n1', 'n2']) {
-      expect(await writesDuring(() => cluster.deliver(call(nonce)))).toBe(1);
-      expect(cluster.report?.confirms).toEqual([nonce]);
+      expect(await writesDuring(() => scene.deliver(call(nonce)))).toBe(1);
+      expect((await scene.report())?.confirms).toEqual([nonce]);
     }
   });
 
@@ -218,10 +222,10 @@ describe("a controller's roll call (request for a fresh health check)", () => {
     health = () => sleep(400).then(() => true);
     await pass(600);
     health = () => false;
-    expect(await writesDuring(() => cluster.deliver(call('n1')).then(() => pass(1_000)))).toBe(0);
+    expect(await writesDuring(() => scene.deliver(call('n1')).then(() => pass(1_000)))).toBe(0);
     health = () => true;
     await pass(1_000);
-    expect(cluster.report?.confirms).toEqual(['n1']);
+    expect((await scene.report())?.confirms).toEqual(['n1']);
   });
 
   test('that arrives during the bake time is confirmed in the next healthy report, for at most the latest 8 controllers', async () => {
@@ -229,8 +233,8 @@ describe("a controller's roll call (request for a fresh health check)", () => {
     await start();
     const nonces = Array.from({ length: 10 }, (_, at) => `n${9 - at}`);
     const calls = nonces.map((nonce) => call(nonce, nonce));
-    expect(await writesDuring(() => cluster.deliver(...calls).then(() => pass(2 * bakeMs)))).toBe(1);
-    expect(cluster.report).toMatchObject({ state: 'healthy', confirms: nonces.slice(2) });
+    expect(await writesDuring(() => scene.deliver(...calls).then(() => pass(2 * bakeMs)))).toBe(1);
+    expect(await scene.report()).toMatchObject({ state: 'healthy', confirms: nonces.slice(2) });
   });
 });
 
@@ -238,15 +242,18 @@ describe('a failure that another instance reports in a rollout', () => {
   test('makes this instance stop watching for further failures', async () => {
     await follow();
     await start();
-    await cluster.deliver(['shop/default/a', '2'], foreignFailure);
-    expect([...cluster.watches].some(({ covers }) => covers(foreignFailure[0]))).toBe(false);
+    const isWatched = (): boolean =>
+      [...scene.spy.watches].flat().some((target) => foreignFailure[0].startsWith(target));
+    expect(isWatched()).toBe(true);
+    await scene.deliver(['shop/default/a', '2'], foreignFailure);
+    expect(isWatched()).toBe(false);
   });
 
   test('does not revert a promoted candidate while the promoted values have not arrived yet', async () => {
     await follow();
     await start();
-    await cluster.deliver(promotion, foreignFailure);
-    expect([running, cluster.report?.declines]).toEqual(['2', undefined]);
+    await scene.deliver(promotion, foreignFailure);
+    expect([running, (await scene.report())?.declines]).toEqual(['2', undefined]);
   });
 });
 
@@ -255,10 +262,16 @@ describe('stopping an instance', () => {
 
   test('outside a rollout stores a stop notice on a separate lease, which is not renewed', async () => {
     await follow();
-    const process = cluster.report?.process ?? '';
+    const process = (await scene.report())?.process ?? '';
     await stop();
-    expect([notices(), cluster.report]).toEqual([[{ name: 'web-1', process, region: 'north', rollout: null }], null]);
-    expect(cluster.leases.get(keys.stopped(process))).toMatchObject({ ttlMs: noticeLeaseMs, isRenewed: false });
+    expect([await notices(), await scene.report()]).toEqual([
+      [{ name: 'web-1', process, region: 'north', rollout: null }],
+      null,
+    ]);
+    await pass(noticeLeaseMs - 1_000);
+    expect(await notices()).toHaveLength(1);
+    await pass(2_000);
+    expect(await notices()).toEqual([]);
   });
 
   test.each<[string, () => void]>([
@@ -270,9 +283,9 @@ describe('stopping an instance', () => {
     prepare();
     await start();
     await stop();
-    expect([notices(), cluster.report]).toMatchObject([[{ rollout: 'r1' }], null]);
+    expect([await notices(), await scene.report()]).toMatchObject([[{ rollout: 'r1' }], null]);
     await pass(20_000);
-    expect([cluster.leases.size, cluster.failure(), running]).toEqual([1, null, '1']);
+    expect([scene.spy.leases.length, await scene.failure(), running]).toEqual([1, null, '1']);
   });
 
   test('stores no stop notice if its candidate has just failed a health check, unless the instance uses bindConfig', async () => {
@@ -281,16 +294,16 @@ describe('stopping an instance', () => {
     health = () => false;
     await pass(1_000);
     await stop();
-    expect([notices(), cluster.report, cluster.failure()]).toMatchObject([[], null, { name: 'web-1' }]);
-    reset();
+    expect([await notices(), await scene.report(), await scene.failure()]).toMatchObject([[], null, { name: 'web-1' }]);
+    await reset();
     const rollout = { prefix: 'shop/', instance: 'web-1', health: () => health() };
-    const config = await bindConfig(cluster.client, { prefix: 'shop/default/', schema: z.any(), rollout });
+    const config = await bindConfig(scene.client, { prefix: 'shop/default/', schema: z.any(), rollout });
     await pass(10);
     await start();
     health = () => false;
     await pass(1_000);
     await config.close();
-    expect(notices()).toMatchObject([{ rollout: 'r1' }]);
+    expect(await notices()).toMatchObject([{ rollout: 'r1' }]);
   });
 
   test.each<[string, () => boolean | Promise<boolean>]>([
@@ -304,8 +317,8 @@ describe('stopping an instance', () => {
       await pass(100);
       health = () => (running === '2' ? check() : true);
       await stop(1_100);
-      expect([notices(), cluster.report, running]).toEqual([[], null, '1']);
-      expect(cluster.failure()?.reason).toMatch(/^the last health check before a stop failed: health check/);
+      expect([await notices(), await scene.report(), running]).toEqual([[], null, '1']);
+      expect((await scene.failure())?.reason).toMatch(/^the last health check before a stop failed: health check/);
     },
   );
 
@@ -322,8 +335,8 @@ describe('stopping an instance', () => {
       };
       await start();
       await stop(2_100);
-      expect([notices().length, cluster.report, running]).toEqual([comesBack ? 1 : 0, null, '1']);
-      expect(cluster.failure() === null).toBe(comesBack);
+      expect([(await notices()).length, await scene.report(), running]).toEqual([comesBack ? 1 : 0, null, '1']);
+      expect((await scene.failure()) === null).toBe(comesBack);
     },
   );
 
@@ -332,21 +345,26 @@ describe('stopping an instance', () => {
     const check = vi.fn<() => boolean>(() => false);
     health = check;
     await stop();
-    expect([notices().length, check.mock.calls.length]).toEqual([1, 0]);
+    expect([(await notices()).length, check.mock.calls.length]).toEqual([1, 0]);
   });
 
   test('keeps its status report until a slow region has stored the stop notice', async () => {
-    await follow();
-    cluster.latencyMs = 1_500;
+    let latencyMs = 0;
+    const slow = proxyOf(scene.client, {
+      lease: (...args) => sleep(latencyMs).then(() => scene.client.lease(...args)),
+      set: (...args) => sleep(latencyMs).then(() => scene.client.set(...args)),
+    });
+    await follow({}, slow);
+    latencyMs = 1_500;
     await stop(2_900);
-    expect([notices().length, cluster.report?.name]).toEqual([0, 'web-1']);
+    expect([(await notices()).length, (await scene.report())?.name]).toEqual([0, 'web-1']);
     await pass(2_000);
-    expect([notices().length, cluster.report]).toEqual([1, null]);
+    expect([(await notices()).length, await scene.report()]).toEqual([1, null]);
   });
 
   test('takes about a second while Skerry is unreachable', async () => {
     await follow();
-    cluster.down.add('north');
+    scene.cluster.stop('north');
     const closed = vi.fn<() => void>();
     void follower.close().then(closed);
     await pass(1_010);
@@ -357,60 +375,73 @@ describe('stopping an instance', () => {
     await follow();
     const processes = [];
     for (let count = 0; count < 6; count++) {
-      processes.push(cluster.report?.process);
-      cluster.loseLease();
+      processes.push((await scene.report())?.process);
+      await scene.loseLease();
       await pass(21_000);
     }
-    expect([notices(), cluster.report?.earlier]).toEqual([[], processes.slice(2)]);
+    expect([await notices(), (await scene.report())?.earlier]).toEqual([[], processes.slice(2)]);
   });
 });
 
 describe('after a failover', () => {
-  function failOver(): Promise<unknown> {
-    cluster.down.add('north');
-    cluster.serving = 'south';
-    return pass(1_100);
+  beforeEach(() => reset({ hasSouth: true }));
+
+  async function failOver(): Promise<void> {
+    await scene.cluster.converged();
+    await scene.failOver();
+    await pass(1_100);
   }
 
   test('an instance drops its candidate, and registers through the serving region', async () => {
     await follow({ healthIntervalMs: 60_000 });
-    const earlier = [cluster.report?.process];
+    const earlier = [(await scene.report())?.process];
     await start();
     await failOver();
-    expect(cluster.report).toMatchObject({ region: 'north', via: 'south', earlier, declines: 'r1' });
-    expect(cluster.leases.get(keys.report(cluster.report?.process ?? ''))?.region).toBe('south');
-    expect([running, notices()]).toEqual(['1', []]);
+    expect(await scene.report()).toMatchObject({ region: 'north', via: 'south', earlier, declines: 'r1' });
+    const key = keys.report((await scene.report())?.process ?? '');
+    expect(scene.spy.leases.find(({ lease }) => lease.key === key)?.region).toBe('south');
+    expect([running, await notices()]).toEqual(['1', []]);
   });
 
   test('an instance without a good version stops waiting for a lease in its home region', async () => {
-    cluster.down.add('north');
+    const client = proxyOf(scene.client, {
+      lease: (...args) => {
+        scene.cluster.stop('north');
+        return scene.client.lease(...args);
+      },
+    });
     disturb('check', '1', 'throw');
-    await follow();
-    await failOver();
-    expect(cluster.report).toMatchObject({ via: 'south', state: 'unhealthy', version: null });
-    expect(cluster.report?.earlier).toBeUndefined();
+    await follow({}, client);
+    await scene.untilServedBy('south');
+    await pass(1_100);
+    expect(await scene.report()).toMatchObject({ via: 'south', state: 'unhealthy', version: null });
+    expect((await scene.report())?.earlier).toBeUndefined();
   });
 
   test('an instance whose client has `failover: false` does not register again', async () => {
-    cluster.failover = false;
+    await reset({ hasSouth: true, failover: false });
     await follow();
     await failOver();
-    expect(cluster.leases.size).toBe(1);
+    expect(scene.spy.leases.length).toBe(1);
   });
 
   test('an instance stores a stop notice and moves back to its home region, but not while a rollout has selected the instance', async () => {
     await failOver();
     await follow();
-    const process = cluster.report?.process;
+    const process = (await scene.report())?.process;
     await start();
-    cluster.down.clear();
-    cluster.serving = 'north';
+    await scene.cluster.restart('north');
+    await scene.untilServedBy('north');
     await pass(2 * bakeMs);
-    expect(cluster.report).toMatchObject({ process, via: 'south', state: 'healthy', rollout: 'r1' });
-    await cluster.deliver(promotion, ['shop/default/a', '2']);
+    expect(await scene.report()).toMatchObject({ process, via: 'south', state: 'healthy', rollout: 'r1' });
+    await scene.deliver(promotion, ['shop/default/a', '2']);
     await pass(1_000);
-    expect(notices()).toMatchObject([{ process, rollout: null }]);
-    expect([cluster.report?.via, cluster.report?.earlier, running]).toEqual([undefined, undefined, '2']);
+    expect(await notices()).toMatchObject([{ process, rollout: null }]);
+    expect([(await scene.report())?.via, (await scene.report())?.earlier, running]).toEqual([
+      undefined,
+      undefined,
+      '2',
+    ]);
   });
 });
 
@@ -423,15 +454,15 @@ describe('in a rollout that includes unhealthy instances', () => {
     await pass(3_000);
     await startFix();
     await pass(20_000);
-    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'baking', recovering: true });
+    expect(await scene.report()).toMatchObject({ rollout: 'r1', state: 'baking', recovering: true });
     health = () => true;
     await pass(bakeMs);
-    expect([cluster.report?.state, cluster.report?.recovering]).toEqual(['baking', undefined]);
+    expect([(await scene.report())?.state, (await scene.report())?.recovering]).toEqual(['baking', undefined]);
     await pass(2_000);
-    expect(cluster.report?.state).toBe('healthy');
+    expect((await scene.report())?.state).toBe('healthy');
     health = () => false;
     await pass(3_000);
-    expect(cluster.failure()?.reason).toBe('health check returned false');
+    expect((await scene.failure())?.reason).toBe('health check returned false');
   });
 
   test('a healthy instance fails as usual', async () => {
@@ -439,7 +470,7 @@ describe('in a rollout that includes unhealthy instances', () => {
     health = () => running === '1';
     await startFix();
     await pass(3_000);
-    expect(cluster.failure()?.reason).toBe('health check returned false');
+    expect((await scene.failure())?.reason).toBe('health check returned false');
   });
 
   test('an instance that stops before it has become healthy stores no stop notice', async () => {
@@ -448,11 +479,11 @@ describe('in a rollout that includes unhealthy instances', () => {
     await pass(4_000);
     await startFix();
     await Promise.all([follower.close(), pass(10)]);
-    expect(notices()).toEqual([]);
+    expect(await notices()).toEqual([]);
   });
 
   test.each<[string, () => unknown]>([
-    ['an abort', () => cluster.deliver(abort)],
+    ['an abort', () => scene.deliver(abort)],
     ['a failure', () => (health = () => false)],
     ['a stop', () => follower.close()],
   ])('an instance without a good version runs the candidate, and withdraws it after %s', async (_, end) => {
@@ -460,7 +491,7 @@ describe('in a rollout that includes unhealthy instances', () => {
     await follow();
     await startFix();
     await pass(bakeMs + 1_000);
-    expect([running, cluster.report?.state]).toEqual(['2', 'healthy']);
+    expect([running, (await scene.report())?.state]).toEqual(['2', 'healthy']);
     await end();
     await pass(4_000);
     expect(running).toBeNull();
@@ -471,26 +502,33 @@ describe('in a rollout that includes unhealthy instances', () => {
     onStep = (step, a) => (step === 'check' && a === '2' ? undefined : Promise.reject(new Error(`${step} ${a}`)));
     await follow();
     await startFix();
-    expect([cluster.failure()?.reason, running, cluster.report?.state]).toEqual(['activate 2', null, 'unhealthy']);
+    expect([(await scene.failure())?.reason, running, (await scene.report())?.state]).toEqual([
+      'activate 2',
+      null,
+      'unhealthy',
+    ]);
   });
 
   test('an instance whose stored values are bad is healthy on a candidate that fixes them, and unhealthy again after an abort', async () => {
     await follow();
     disturb('check', '3', 'throw');
-    await cluster.deliver(['shop/default/a', '3']);
+    await scene.deliver(['shop/default/a', '3']);
     await start({ 'shop/default/a': '1' }, { includeUnhealthy: true });
     await pass(bakeMs + 1_100);
-    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'healthy' });
-    await cluster.deliver(abort);
-    expect(cluster.report).toMatchObject({ rollout: null, state: 'unhealthy', reason: 'check 3 failed' });
+    expect(await scene.report()).toMatchObject({ rollout: 'r1', state: 'healthy' });
+    await scene.deliver(abort);
+    expect(await scene.report()).toMatchObject({ rollout: null, state: 'unhealthy', reason: 'check 3 failed' });
   });
 
   test('an instance that the candidate does not affect reports no rollout failure when its stored values fail their check', async () => {
-    cluster.set('shop/north/a', '7');
+    await scene.set('shop/north/a', '7');
     disturb('check', '7', 'throw');
     await follow();
     await startFix();
     await pass(2 * bakeMs);
-    expect([cluster.report, cluster.failure()]).toMatchObject([{ rollout: 'r1', state: 'baking', runs: '' }, null]);
+    expect([await scene.report(), await scene.failure()]).toMatchObject([
+      { rollout: 'r1', state: 'baking', runs: '' },
+      null,
+    ]);
   });
 });

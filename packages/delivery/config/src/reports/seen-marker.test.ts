@@ -1,40 +1,39 @@
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { reportLeaseMs } from '@skerry/delivery-records';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { followPrefix } from '../binding/follow-prefix.ts';
-import { FakeRollouts, keys } from '../testing/fake-rollouts.ts';
+import { RolloutScene, keys } from '../testing/rollout-scene.ts';
 
-let cluster: FakeRollouts;
+let scene: RolloutScene;
 
-beforeEach(() => {
-  vi.useFakeTimers();
-  cluster = new FakeRollouts();
-  cluster.set('shop/a', '1');
-  cluster.latencyMs = 10;
+beforeEach(async () => {
+  scene = await RolloutScene.start();
+  await scene.set('shop/a', '1');
 });
-afterEach(() => void vi.useRealTimers());
 
 function startInstances(count: number): void {
   const followers = Array.from({ length: count }, (_, at) =>
-    followPrefix(cluster.client, { prefix: 'shop/', instance: `web-${at}`, activate: () => {} }),
+    followPrefix(scene.client, { prefix: 'shop/', instance: `web-${at}`, activate: () => {} }),
   );
-  onTestFinished(() => void followers.map((follower) => follower.close()));
+  onTestFinished(async () => void (await Promise.all(followers.map((follower) => follower.close()))));
 }
 
-const marks = (): number => cluster.writes.filter((key) => key === keys.seen).length;
+const marks = (): number => scene.spy.writes.filter(({ key }) => key === keys.seen).length;
 
 test('a fleet that starts all at once records with one write that an instance has been seen', async () => {
   startInstances(50);
-  await vi.advanceTimersByTimeAsync(100);
+  await scene.cluster.advance(100);
   expect(marks()).toBe(1);
   startInstances(5);
-  await vi.advanceTimersByTimeAsync(15_000);
+  await scene.cluster.advance(15_000);
   expect(marks()).toBe(1);
 });
 
 test('an instance writes the record after a delay if the instance with the first report does not', async () => {
-  cluster.setUnseen(keys.report('0'), '{}');
+  const lease = await scene.operator.lease(reportLeaseMs, { key: keys.report('0') });
+  await scene.operator.set(lease.key, '{}', { lease: lease.id });
   startInstances(1);
-  await vi.advanceTimersByTimeAsync(1_000);
+  await scene.cluster.advance(1_000);
   expect(marks()).toBe(0);
-  await vi.advanceTimersByTimeAsync(12_000);
+  await scene.cluster.advance(12_000);
   expect(marks()).toBe(1);
 });

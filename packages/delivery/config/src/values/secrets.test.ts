@@ -2,23 +2,23 @@ import { inspect } from 'node:util';
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { effectiveChanges } from '@skerry/delivery-records';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import type { ConfigError, ConfigOptions, ConfigProblem } from '../binding/config-types.ts';
 import { bindConfig, type Config } from '../binding/config.ts';
 import { followPrefix } from '../binding/follow-prefix.ts';
 import type { FollowPrefixOptions, PrefixVersion } from '../instance-types.ts';
 import type { Decrypt } from './secrets.ts';
-import { FakeRollouts, keys } from '../testing/fake-rollouts.ts';
+import { RolloutScene, keys } from '../testing/rollout-scene.ts';
 import { entriesOf, versionOf } from './version.ts';
 
-const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+const pass = (ms: number): Promise<unknown> => scene.cluster.advance(ms);
 const reversed = (text: string): string => text.split('').toReversed().join('');
 /** The ciphertext is a nonce, a colon, and the plaintext backwards. */
 const sealed = (plaintext: string, nonce = 1): string => `${nonce}:${reversed(plaintext)}`;
 const rollout = { prefix: 'shop/', instance: 'web-1' };
 
-let cluster: FakeRollouts;
+let scene: RolloutScene;
 let calls: string[];
 let service: 'up' | 'down' | 'slow' | 'hanging';
 let problems: ConfigProblem[];
@@ -28,36 +28,37 @@ let closables: { close(): Promise<void> }[];
 const decrypt: Decrypt = async (ciphertext, { name }) => {
   calls.push(name);
   if (service === 'hanging') await new Promise(() => {});
-  if (service === 'slow') await new Promise<void>((resolve) => void cluster.runtime.setTimer(5_000, resolve));
+  if (service === 'slow') await new Promise<void>((resolve) => void scene.client.runtime.setTimer(5_000, resolve));
   if (service === 'down') throw new Error('the key hunter9 was refused');
   return reversed((utf8Decode(ciphertext) ?? '').replace(/^\d+:/, ''));
 };
 
 async function bind(options: Partial<ConfigOptions<unknown>> = {}): Promise<Config<unknown>> {
-  const config = await bindConfig(cluster.client, {
-    ...(options.key === undefined && { prefix: ['shop/default/', 'shop/{region}/'] }),
-    schema: z.unknown(),
-    decrypt,
-    onProblem: (problem) => problems.push(problem),
-    ...options,
-  });
+  const config = await scene.cluster.finish(
+    bindConfig(scene.client, {
+      ...(options.key === undefined && { prefix: ['shop/default/', 'shop/{region}/'] }),
+      schema: z.unknown(),
+      decrypt,
+      onProblem: (problem) => problems.push(problem),
+      ...options,
+    }),
+  );
   config.onChange((value) => changes.push(value));
   closables.push(config);
   await pass(1);
   return config;
 }
 
-beforeEach(() => {
-  vi.useFakeTimers();
+beforeEach(async () => {
   [calls, problems, changes, closables, service] = [[], [], [], [], 'up'];
-  cluster = new FakeRollouts();
-  cluster.set('shop/default/db.json.age', sealed('"hunter1"'));
+  scene = await RolloutScene.start();
+  scene.replaceSystemTimers();
+  await scene.set('shop/default/db.json.age', sealed('"hunter1"'));
 });
 
 afterEach(async () => {
   await Promise.all(closables.map((one) => one.close()));
-  expect([vi.getTimerCount(), cluster.watches.size]).toEqual([0, 0]);
-  vi.useRealTimers();
+  expect([scene.spy.timers.size, scene.spy.watches.size]).toEqual([0, 0]);
 });
 
 describe.each([
@@ -65,25 +66,25 @@ describe.each([
   ['a binding that is an instance', { rollout }],
 ])('%s with a decrypt function', (_, options) => {
   test('a binding merges layers by file name without the encryption extension, and never decrypts an overridden value', async () => {
-    cluster.set('shop/north/db.sops.json', sealed('"hunter2"'));
-    cluster.set('shop/default/port.age', sealed('1'));
-    cluster.set('shop/north/port', '2');
+    await scene.set('shop/north/db.sops.json', sealed('"hunter2"'));
+    await scene.set('shop/default/port.age', sealed('1'));
+    await scene.set('shop/north/port', '2');
     expect((await bind(options)).value).toEqual({ 'db.json': 'hunter2', port: 2 });
     expect(calls).toEqual(['db.sops.json']);
   });
 
   test('a binding decrypts only changed values, and reports no change if the plaintext is the same', async () => {
     await bind(options);
-    await cluster.deliver(['shop/default/port', '1']);
+    await scene.deliver(['shop/default/port', '1']);
     expect([calls.length, changes.length]).toEqual([1, 1]);
-    await cluster.deliver(['shop/default/db.json.age', sealed('"hunter1"', 2)]);
+    await scene.deliver(['shop/default/db.json.age', sealed('"hunter1"', 2)]);
     expect([calls.length, changes.length]).toEqual([2, 1]);
   });
 
   test('a binding refuses two keys that have the same name after decryption, even in a layer that is overridden', async () => {
-    cluster.set('shop/north/db.json', '"own"');
+    await scene.set('shop/north/db.json', '"own"');
     const config = await bind(options);
-    await cluster.deliver(['shop/default/db.json', '"twin"']);
+    await scene.deliver(['shop/default/db.json', '"twin"']);
     expect(config.problem?.message).toContain('both "shop/default/db.json" and "shop/default/db.json.age"');
     expect(config.value).toEqual({ 'db.json': 'own' });
   });
@@ -91,7 +92,7 @@ describe.each([
   test('a binding keeps the whole old version while decryption fails, and retries the decryption', async () => {
     const config = await bind(options);
     service = 'down';
-    await cluster.deliver(['shop/default/db.json.age', sealed('"hunter2"')], ['shop/default/port', '1']);
+    await scene.deliver(['shop/default/db.json.age', sealed('"hunter2"')], ['shop/default/port', '1']);
     await pass(20_000);
     expect(changes).toEqual([]);
     expect(problems.map(({ message }) => message)).toEqual([
@@ -106,7 +107,7 @@ describe.each([
   test('a binding times out a decrypt call that hangs, and closes without waiting for such a call', async () => {
     const config = await bind({ ...options, decryptTimeoutMs: 2_000 });
     service = 'hanging';
-    await cluster.deliver(['shop/default/db.json.age', sealed('"hunter2"')]);
+    await scene.deliver(['shop/default/db.json.age', sealed('"hunter2"')]);
     await pass(3_000);
     expect(config.problem?.message).toContain('cannot decrypt "db.json.age": it took longer than 2000 ms');
     expect(calls).toHaveLength(3);
@@ -115,7 +116,7 @@ describe.each([
 
   test('a binding starts even if decryption takes longer than the start timeout', async () => {
     service = 'slow';
-    const [config] = await Promise.all([bind(options), pass(5_100)]);
+    const config = await bind(options);
     expect([config.value, problems]).toEqual([{ 'db.json': 'hunter1' }, []]);
   });
 });
@@ -126,7 +127,7 @@ test('a binding of one key decrypts it if its name has the extension of an encry
 });
 
 test('without a decrypt function, an encrypted key is an ordinary one', async () => {
-  const config = await bindConfig(cluster.client, { prefix: 'shop/default/', schema: z.unknown(), format: 'text' });
+  const config = await bindConfig(scene.client, { prefix: 'shop/default/', schema: z.unknown(), format: 'text' });
   closables.push(config);
   expect(config.value).toEqual({ 'db.json.age': sealed('"hunter1"') });
 });
@@ -137,20 +138,20 @@ describe('no plaintext leaves a binding', () => {
     const path = ['db.json', value['db.json']];
     if (value['db.json'] !== 'hunter1') context.addIssue({ code: 'custom', message: value['db.json'], path });
   });
-  const everythingShown = (): string =>
-    inspect([problems, cluster.reports, cluster.failure()], { depth: null, maxArrayLength: null });
+  const everythingShown = async (): Promise<string> =>
+    inspect([problems, scene.reports, await scene.failure()], { depth: null, maxArrayLength: null });
 
   test.each([
     ['a parser', 'hunter2', schema],
     ['a schema', '"hunter2"', quoting],
   ])('through the text of %s', async (_, plaintext, given) => {
     await bind({ rollout, schema: given });
-    await cluster.deliver(...cluster.starting({ 'shop/default/db.json.age': sealed(plaintext) }));
-    expect(cluster.failure()?.reason).toBe('the configuration is invalid: db.json: failed validation');
+    await scene.startRollout({ 'shop/default/db.json.age': sealed(plaintext) });
+    expect((await scene.failure())?.reason).toBe('the configuration is invalid: db.json: failed validation');
     expect(JSON.stringify(problems.at(-1)?.revealIssues?.())).toContain('hunter2');
-    await cluster.deliver(['shop/default/db.json.age', sealed(plaintext)]);
-    expect(cluster.report?.state).toBe('unhealthy');
-    expect(everythingShown()).not.toContain('hunter');
+    await scene.deliver(['shop/default/db.json.age', sealed(plaintext)]);
+    expect((await scene.report())?.state).toBe('unhealthy');
+    expect(await everythingShown()).not.toContain('hunter');
     const error = (await bind({ schema: given }).catch((thrown: unknown) => thrown)) as ConfigError;
     expect(inspect(error, { depth: null })).not.toContain('hunter');
     expect(JSON.stringify(error.revealIssues?.())).toContain('hunter2');
@@ -159,30 +160,30 @@ describe('no plaintext leaves a binding', () => {
   test('through the error of a health check', async () => {
     await bind({ rollout: { ...rollout, health: () => Promise.reject(new Error('postgres://shop:hunter1@db')) } });
     await pass(5_000);
-    expect(cluster.report).toMatchObject({ state: 'unhealthy', reason: 'health check failed' });
+    expect(await scene.report()).toMatchObject({ state: 'unhealthy', reason: 'health check failed' });
   });
 
   test('through the digest in its report', async () => {
     await bind({ rollout });
     const entries = new Map([['db.json.age', { kind: 'register', bytes: utf8Encode(sealed('"hunter1"')) } as const]]);
-    expect(cluster.report?.version).toBe(versionOf(entries).digest);
+    expect((await scene.report())?.version).toBe(versionOf(entries).digest);
   });
 });
 
 test('an instance reverts from a candidate without decrypting again', async () => {
   const config = await bind({ rollout });
-  await cluster.deliver(...cluster.starting({ 'shop/north/db.sops.json': sealed('"hunter2"') }));
+  await scene.startRollout({ 'shop/north/db.sops.json': sealed('"hunter2"') });
   expect(config.value).toEqual({ 'db.json': 'hunter2' });
   service = 'down';
-  await cluster.deliver([keys.abort('r1'), '{}']);
+  await scene.deliver([keys.abort('r1'), '{}']);
   expect([config.value, calls]).toEqual([{ 'db.json': 'hunter1' }, ['db.json.age', 'db.sops.json']]);
 });
 
 test('a rollout of an encrypted default does not affect an instance whose regional layer overrides that key', async () => {
-  cluster.set('shop/north/db.json', '"own"');
+  await scene.set('shop/north/db.json', '"own"');
   await bind({ rollout });
-  await cluster.deliver(...cluster.starting({ 'shop/default/db.json.age': sealed('"hunter2"') }));
-  expect([cluster.report?.runs, calls]).toEqual(['', []]);
+  await scene.startRollout({ 'shop/default/db.json.age': sealed('"hunter2"') });
+  expect([(await scene.report())?.runs, calls]).toEqual(['', []]);
 });
 
 test('the predicted effect of a candidate agrees with the version that a decrypting instance runs', () => {
@@ -224,7 +225,7 @@ describe('followPrefix', () => {
     const active: PrefixVersion[] = [];
     const activate = (version: PrefixVersion): void => void active.push(version);
     const layers = ['default', '{region}'];
-    closables.push(followPrefix(cluster.client, { ...rollout, layers, decrypt, activate, ...options }));
+    closables.push(followPrefix(scene.client, { ...rollout, layers, decrypt, activate, ...options }));
     await pass(1);
     return active;
   }
@@ -232,21 +233,21 @@ describe('followPrefix', () => {
     Object.fromEntries([...(files ?? [])].map(([name, bytes]) => [name, utf8Decode(bytes)]));
 
   test('decrypts only the given formats, and keeps the ciphertext apart from the plaintext', async () => {
-    cluster.set('shop/default/a.sops.env', 'as it is');
+    await scene.set('shop/default/a.sops.env', 'as it is');
     const [version] = await follow({ decryptFormats: ['age'] });
     expect(texts(version?.values)).toEqual({ 'db.json.age': sealed('"hunter1"'), 'a.sops.env': 'as it is' });
     expect(texts(version?.decrypted)).toEqual({ 'db.json': '"hunter1"', 'a.sops.env': 'as it is' });
   });
 
   test('restarts from its saved values, and decrypts only the values whose plaintext it lacks', async () => {
-    cluster.set('shop/north/db.sops.json', sealed('north'));
-    cluster.set('shop/north/lost.age', sealed('lost'));
+    await scene.set('shop/north/db.sops.json', sealed('north'));
+    await scene.set('shop/north/lost.age', sealed('lost'));
     const [first] = await follow();
     await closables[0]?.close();
     calls = [];
     const initialPlaintext = new Map([['db.sops.json', utf8Encode('north')]]);
     const active = await follow({ initial: first?.values, memory: first?.memory, initialPlaintext });
     expect(active.map(({ decrypted }) => texts(decrypted))).toEqual([{ 'db.json': 'north', lost: 'lost' }]);
-    expect([calls, cluster.report?.version]).toEqual([['lost.age'], first?.digest]);
+    expect([calls, (await scene.report())?.version]).toEqual([['lost.age'], first?.digest]);
   });
 });

@@ -1,9 +1,10 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import type { WatchBatch } from '@skerry/client';
 import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { bindConfig } from '../binding/config.ts';
+import { clientKinds, Scene } from '../testing/scene.ts';
 import { plainFeed } from './feed.ts';
-import type { StandardSchema } from './schema.ts';
 import { StoreState } from './store-state.ts';
 
 type Batch = WatchBatch<Uint8Array>;
@@ -86,40 +87,28 @@ describe('the local copy of the watched keys (StoreState)', () => {
   });
 });
 
-describe('a bound configuration', () => {
+describe.each(clientKinds)('a configuration that is bound with %s', (_, narrow) => {
   it('keeps its value and reports `behind` while the failover region returns older values', async () => {
-    const batches = [
-      state('r1', { k: ['3', '5'] }),
-      state('r2', { k: ['0', '1'] }, true),
-      state('r2', { k: ['3', '5'] }),
-    ];
-    let next: () => void = () => {};
-    const client = {
-      watch: async function* () {
-        for (const batch of batches) {
-          const released = new Promise<void>((resolve) => (next = resolve));
-          yield batch;
-          await released;
-        }
-      } as never,
-      close: () => Promise.resolve(),
-    };
-    const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } };
+    const scene = await Scene.start({ hasSouth: true });
+    const { cluster } = scene;
+    await scene.set('k', '0');
+    await cluster.converged();
+    cluster.cut('north', 'south');
+    await scene.set('k', '3');
     const problems: string[] = [];
-    const config = await bindConfig(client, {
+    const config = await bindConfig(narrow(scene.client), {
       key: 'k',
-      schema: schema as StandardSchema<unknown>,
+      schema: z.number(),
       onProblem: ({ kind }) => problems.push(kind),
     });
     expect([config.value, config.problem]).toEqual([3, null]);
-    next();
-    await expect.poll(() => config.problem?.kind).toBe('behind');
-    expect([config.value, config.problem?.message]).toEqual([3, expect.stringMatching(/^r2 returned older values/)]);
-    next();
-    await expect.poll(() => config.problem).toBeNull();
-    expect([config.value, problems]).toEqual([3, ['behind']]);
-    const closing = config.close();
-    next();
-    await closing;
+    await scene.failOver();
+    await cluster.advance(3_000);
+    expect([config.value, config.problem?.message]).toEqual([3, expect.stringMatching(/^south returned older values/)]);
+    await cluster.restart('north');
+    await cluster.converged();
+    await cluster.advance(1_000);
+    expect([config.value, config.problem, problems]).toEqual([3, null, ['behind']]);
+    await config.close();
   });
 });
