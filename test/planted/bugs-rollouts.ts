@@ -15,7 +15,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: '    if (this.current !== null) this.select(this.current, nowMs);\n    this.#begin(stored);',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-5024'),
   },
   {
     name: 'rollout-runs-part',
@@ -27,7 +27,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: '...(this.trial?.changes.slice(1) ?? [])];',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-101019'),
   },
   {
     name: 'rollout-start-writes-keys',
@@ -40,7 +40,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
           '    ...changes.flatMap(({ key, value }) => (value ? [{ set: key, value }] : [])),\n    { set: keys.undo(id), value: JSON.stringify(undo) },',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-5024'),
   },
   {
     name: 'rollout-trusts-any-health',
@@ -66,7 +66,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     name: 'rollout-skips-bake',
     what: 'An instance reports healthy on a candidate before the bake time has passed.',
     edits: [{ file: candidates, find: 'bakeMs: start.bakeMs,', replace: 'bakeMs: 0,' }],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-5024'),
   },
   {
     name: 'rollout-ignores-abort',
@@ -84,7 +84,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     name: 'rollout-returns-after-promotion',
     what: 'An instance drops a promoted candidate before its keys have arrived.',
     edits: [{ file: candidates, find: '    this.#promoted.push(trial);\n', replace: '' }],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-101019'),
   },
   {
     name: 'rollout-keeps-promoted',
@@ -108,7 +108,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: '.some((stack) => takesEffect(key, stack) || stack.length > 0)',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-5024'),
   },
   {
     name: 'rollout-credits-hidden-keys',
@@ -157,7 +157,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'return client.home;',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-101007'),
   },
   {
     name: 'rollout-omits-longer-prefix',
@@ -189,7 +189,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'if (this.isRecovering) this.#bakedMs = (this.#appliedMs ?? nowMs) + this.trial.bakeMs;',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-101007'),
   },
   {
     name: 'rollout-fails-on-clean-stop',
@@ -201,7 +201,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'selection?.stopped === true;',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-101019'),
   },
   {
     name: 'rollout-reports-sick-as-back',
@@ -252,7 +252,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (kind === 'stopped') return null;",
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-101019'),
   },
   {
     name: 'rollout-undoes-before-apply',

@@ -59,7 +59,7 @@ export const ruleBugs: readonly PlantedBug[] = [
         replace: "reader.firstUnder(keys.failure(id, 'nobody'))",
       },
     ],
-    caughtBy: plan('guards'),
+    caughtBy: plan('guards-3033'),
   },
   {
     name: 'schema-skips-else-branch',
@@ -71,7 +71,7 @@ export const ruleBugs: readonly PlantedBug[] = [
         replace: 'operation.then.filter(',
       },
     ],
-    caughtBy: plan('guards'),
+    caughtBy: plan('guards-3033'),
   },
   {
     name: 'purge-keeps-replaced-values',
@@ -83,7 +83,7 @@ export const ruleBugs: readonly PlantedBug[] = [
         replace: 'if (value === null || kept.length > 0) continue;',
       },
     ],
-    caughtBy: plan('guards'),
+    caughtBy: plan('guards-3033'),
   },
   {
     name: 'purge-spares-partitioned-region',

@@ -35,6 +35,8 @@ export class Supervisor {
       patienceMs: plan.patienceMs,
       secretMin: () => this.secretMin,
       onSwitch: (server, next) => {
+        // An eviction can free a slot between two periodic samples.
+        checker.contacts.sample(this.servers);
         checker.switching(server, next);
         if (checker.isRestarting(server)) this.#trigger(server);
       },
