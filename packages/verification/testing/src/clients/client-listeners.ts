@@ -148,7 +148,7 @@ export class ClientListeners {
     };
     const arrive = (): void => {
       if (this.#dark.has(machine)) return queue.after(synRetryMs, retry);
-      if (!machine.isUp) return refuse('nobody listens there');
+      if (!machine.isUp) return refuse('the node is stopped');
       const accept = (gateway: ClientGateway, client: ConnectingClient): void => {
         if (isAbandoned) return;
         const refusal = gateway.refusalOf(client);

@@ -12,6 +12,8 @@ export interface ClusterOptions {
   readonly partitions?: number;
   /** Whether the regions record the history of keys. The default is true, as on a server. */
   readonly history?: boolean;
+  /** The cluster's name, which a client's option `cluster` must match. The default is `test`. */
+  readonly name?: string;
 }
 
 /** The options of the client's `connect`, except those that describe a real network. */
@@ -37,7 +39,7 @@ export interface Cluster extends AsyncDisposable {
    * and their region has its leaders if a majority of its nodes is running.
    */
   restart(nodeOrRegion: string): Promise<void>;
-  /** Loses a region for good, with the writes that it has not replicated yet. Its clients fail over to another region. */
+  /** Loses a region for good, with the writes that it has not replicated yet. Its cuts end, and its clients fail over to another region. */
   destroy(region: string): void;
   /** Moves the wall clock of one region's nodes, or of all nodes. A negative number moves it back. */
   moveClock(byMs: number, region?: string): void;

@@ -7,8 +7,6 @@ import type { ClusterOptions } from './api.ts';
 /** The further options that Skerry's own tests have. */
 export interface VirtualClusterOptions
   extends ClusterOptions, Pick<MachineSettings, 'timing' | 'limits' | 'clientLimits' | 'bootstrapToken'> {
-  /** The cluster's name. The default is `test`. */
-  readonly name?: string;
   /** The cluster version until an upgrade is finalized. The default is the current release. */
   readonly release?: Release;
   /** What the wall clocks read once the cluster has started. The default is the real time. */
@@ -18,8 +16,8 @@ export interface VirtualClusterOptions
 
 export const defaultRegions: Readonly<Record<string, number>> = { local: 1 };
 
-const countsMax = { regions: 16, nodes: 9, partitions: 64 };
-const optionNames: readonly string[] = ['regions', 'partitions', 'history'] satisfies (keyof ClusterOptions)[];
+const countsMax = { regions: 8, nodes: 9, partitions: 64, replicas: 128 };
+const optionNames: readonly string[] = ['regions', 'partitions', 'history', 'name'] satisfies (keyof ClusterOptions)[];
 
 export function nodeNamesOf(region: string, count: number): string[] {
   return Array.from({ length: count }, (_, at) => `${region}-${at + 1}`);
@@ -28,10 +26,12 @@ export function nodeNamesOf(region: string, count: number): string[] {
 /** Throws if the options of an application, which may have no type checker, describe no cluster. */
 export function checkOptions(options: ClusterOptions): void {
   if (!isRecord(options)) throw new TypeError('startCluster takes an object, such as { regions: { eu: 3, us: 1 } }');
-  const unknown = Object.keys(options).find((name) => !optionNames.includes(name));
+  const unknown = Object.keys(options).find((key) => !optionNames.includes(key));
   if (unknown !== undefined)
     throw new TypeError(`startCluster has no option "${unknown}"; its options are ${optionNames.join(', ')}`);
-  const { regions = defaultRegions, partitions = 1, history = true } = options;
+  const { regions = defaultRegions, partitions = 1, history = true, name } = options;
+  if (name !== undefined && (typeof name !== 'string' || !isName(name)))
+    throw new TypeError(`${inspect(name)} cannot name a cluster; use letters, digits and hyphens`);
   if (!isRecord(regions))
     throw new TypeError('regions must give the number of nodes by name, such as { eu: 3, us: 1 }');
   if (typeof history !== 'boolean') throw new TypeError(`history must be true or false, not ${inspect(history)}`);
@@ -48,6 +48,9 @@ export function checkOptions(options: ClusterOptions): void {
     if (clash !== undefined)
       throw new TypeError(`"${clash}" names both a region and a node of "${region}"; rename one region`);
   }
+  // All replicas share one thread, which must keep up with real time.
+  const nodeCount = Object.values(regions).reduce((sum, count) => sum + count);
+  checkCount('the number of all nodes times the partitions', nodeCount * partitions, countsMax.replicas);
 }
 
 function isRecord(value: unknown): boolean {

@@ -32,7 +32,7 @@ test('a test that blocks the process for longer than an election timeout causes 
 });
 
 test('the fake timers of a test do not stop the cluster', async () => {
-  vi.useFakeTimers();
+  vi.useFakeTimers({ now: 0 });
   const { cluster, db } = await start({ regions: { eu: 3 } });
   await db.set('k', 'v');
   await cluster.restart('eu');
@@ -43,12 +43,14 @@ test.each<[unknown, string]>([
   [null, 'takes an object'],
   [{ eu: 3 }, 'has no option "eu"'],
   [{ regions: ['eu'] }, 'number of nodes by name'],
-  [{ regions: {} }, 'the number of regions must be an integer from 1 to 16, not 0'],
+  [{ regions: {} }, 'the number of regions must be an integer from 1 to 8, not 0'],
   [{ regions: { eu: '3' } }, `nodes in "eu" must be an integer from 1 to 9, not '3'`],
   [{ regions: { eu: 1e9 } }, 'from 1 to 9'],
   [{ regions: { 'eu west': 1 } }, 'cannot name a region'],
   [{ regions: { eu: 1, 'eu-1': 1 } }, 'both a region and a node'],
   [{ partitions: 1.5 }, 'partitions must be an integer'],
+  [{ regions: { eu: 3 }, partitions: 64 }, 'from 1 to 128, not 192'],
+  [{ name: '' }, 'cannot name a cluster'],
   [{ history: 'no' }, 'true or false'],
 ])('the options %j are refused', async (options, message) => {
   await expect(startCluster(options as ClusterOptions)).rejects.toThrow(message);

@@ -1,6 +1,7 @@
 import type { Cluster, ClusterOptions } from './api.ts';
 import { checkOptions } from './options.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
+import { requireRealTimers } from '../time/real-time.ts';
 
 /**
  * Starts a cluster of real nodes inside this process, and resolves when all regions are ready. It runs in real time, and
@@ -8,5 +9,6 @@ import { VirtualCluster } from './virtual-cluster.ts';
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   checkOptions(options);
+  requireRealTimers();
   return new VirtualCluster(options).start({ isRealTime: true });
 }

@@ -87,7 +87,6 @@ test('a destroyed region loses what it has not replicated, and its clients fail 
   cluster.cut('eu');
   await eu.set('lost', '2');
   cluster.destroy('eu');
-  cluster.heal();
   await cluster.converged();
   expect((await us.list('')).entries.map(({ key }) => key)).toEqual(['kept']);
   expect(await cluster.finish(eu.get('kept'))).toMatchObject({ region: 'us', value: '1' });
@@ -117,6 +116,15 @@ test.each([
   cluster.heal();
   await cluster.converged();
   expect((await us.get('k')).value).toBe(winner);
+});
+
+test('the timestamps of a region of several nodes follow its clock from the start, and right after each move', async () => {
+  const { cluster, eu } = await twoRegions();
+  for (const byMs of [0, 3_600_000, 3_600_000]) {
+    cluster.moveClock(byMs);
+    expect((await eu.set('k', 'v')).stamp?.wallMs).toBe(cluster.wallMs);
+    await cluster.advance(1_100);
+  }
 });
 
 test('nodes enforce schemas with the real validator, also after a restart', async () => {

@@ -21,6 +21,7 @@ interface Credentials {
 
 const noTime = { min: 0, max: 0 };
 const startMsMax = 30_000;
+const wallMsMax = Date.UTC(3_000);
 const convergeMsDefault = 10_000;
 
 /**
@@ -62,13 +63,15 @@ export class VirtualCluster implements Cluster {
   /** Starts all nodes, and runs their elections and first exchanges in virtual time. */
   async start({ isRealTime }: { readonly isRealTime: boolean }): Promise<this> {
     const { release = currentRelease, wallMs } = this.#options;
+    // A faked date can be 0.
+    const readWallMs = (): number => Math.max(wallMs ?? Date.now(), startMsMax);
     // The clocks begin in the past, so that no timestamp of the start lies in the future afterwards.
-    this.moveClock((wallMs ?? Date.now()) - startMsMax - this.wallMs);
+    this.moveClock(readWallMs() - startMsMax - this.wallMs);
     for (const region of this.regions) for (const machine of region.machines.values()) region.start(machine);
     await this.#require('the cluster did not start', () => obstacleToFounding(this.regions, release), startMsMax);
     // Whole milliseconds keep the arithmetic of tests exact.
     await this.advance(Math.ceil(this.nowMs) - this.nowMs);
-    this.moveClock((wallMs ?? Date.now()) - this.wallMs);
+    this.moveClock(readWallMs() - this.wallMs);
     if (isRealTime) this.#driver.followRealTime();
     return this;
   }
@@ -78,7 +81,11 @@ export class VirtualCluster implements Cluster {
     { accessToken, ...options }: ClusterConnectOptions & Credentials = {},
   ): Promise<Client> {
     const home = region ?? assertPresent(this.regions[0], 'a region').region;
-    if (this.#region(home).isGone) throw new Error(`the region "${home}" was destroyed; connect to another region`);
+    if (this.#region(home).isGone)
+      throw new Error(
+        `the region "${home}" was destroyed; connect to another region, with { region: '${home}' } to keep it as the home`,
+      );
+    if (options.region !== undefined) this.#region(options.region);
     const host = this.host(home, { accessToken });
     const client = await this.finish(connectWith(host, { ...options, endpoints: this.endpoints(home) }), Infinity);
     this.#clients.set(client, host);
@@ -140,6 +147,8 @@ export class VirtualCluster implements Cluster {
   destroy(region: string): void {
     this.#region(region).isGone = true;
     this.stop(region);
+    // Its clients outlive it, and must reach the other regions.
+    this.heal(region);
   }
 
   moveClock(byMs: number, region?: string): void {
@@ -147,12 +156,14 @@ export class VirtualCluster implements Cluster {
     if (!Number.isFinite(byMs))
       throw new TypeError(`moveClock takes a number of milliseconds first, not ${inspect(byMs)}`);
     const machines = region === undefined ? this.#machines : [...this.#region(region).machines.values()];
-    if (machines.some(({ clock }) => !(clock.wallMs + byMs >= 0 && clock.wallMs + byMs < Date.UTC(3_000))))
+    if (machines.some(({ clock }) => !(clock.wallMs + byMs >= 0 && clock.wallMs + byMs < wallMsMax)))
       throw new RangeError(`cannot move a clock by ${byMs} ms, because it must stay between the years 1970 and 3000`);
     for (const { clock } of machines) clock.jump(byMs);
   }
 
-  async converged({ timeoutMs = convergeMsDefault }: { readonly timeoutMs?: number } = {}): Promise<void> {
+  async converged(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    if (typeof options !== 'object') throw new TypeError(`converged takes { timeoutMs }, not ${inspect(options)}`);
+    const { timeoutMs = convergeMsDefault } = options;
     if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
       throw new RangeError(`timeoutMs must be a number of at least 0, not ${inspect(timeoutMs)}`);
     await this.#require('the cluster did not converge', () => obstacleToConvergence(this.regions), timeoutMs);
@@ -204,6 +215,8 @@ export class VirtualCluster implements Cluster {
       settingsOf: () => ({
         ...this.#options,
         cluster: name,
+        // The clocks of a region move together. A node would otherwise prefer its old samples of its peers' clocks for a second.
+        timing: { maxClockSkewMs: wallMsMax, ...this.#options.timing },
         regions: this.regions.map((other) => other.region).filter((other) => other !== region),
         partitionCount: partitions,
         history,
@@ -247,7 +260,7 @@ export class VirtualCluster implements Cluster {
     if (await this.#driver.until(() => obstacle() === null, msMax)) return;
     const cuts = this.links.pairs.filter(([one, other]) => one < other && !this.links.works(one, other));
     const causes = [
-      ...cuts.map(([one, other]) => `${one} is cut off from ${other}, which heal() ends`),
+      ...cuts.map(([one, other]) => `${one} is cut off from ${other} until you call heal()`),
       ...this.regions.filter((one) => !one.isGone && !hasQuorum(one)).map(({ region }) => `${region} has no quorum`),
     ];
     throw new Error(`${failure} within ${msMax} ms: ${[obstacle(), ...causes].join('; ')}`);

@@ -1,8 +1,5 @@
 import type { EventQueue } from './event-queue.ts';
-
-/** Taken at import, so that the fake timers of a test framework do not stop the cluster. */
-const { setTimeout, clearTimeout } = globalThis;
-const realMs = performance.now.bind(performance);
+import { realTime } from './real-time.ts';
 
 interface Waiter {
   readonly isDone: () => boolean;
@@ -34,11 +31,11 @@ export class Driver {
 
   /** The time for the code outside the cluster. The queue's time can lag behind it. */
   get nowMs(): number {
-    return this.#offsetMs === null ? this.#queue.nowMs : realMs() - this.#offsetMs;
+    return this.#offsetMs === null ? this.#queue.nowMs : realTime.nowMs() - this.#offsetMs;
   }
 
   followRealTime(): void {
-    this.#offsetMs = realMs() - this.#queue.nowMs;
+    this.#offsetMs = realTime.nowMs() - this.#queue.nowMs;
     this.#wake();
   }
 
@@ -60,7 +57,7 @@ export class Driver {
   stop(reason: unknown): void {
     this.#state = 'stopped';
     this.#reason ??= reason;
-    clearTimeout(this.#timer);
+    realTime.clearTimeout(this.#timer);
     for (const { reject } of this.#waiters) reject(reason);
     this.#waiters.clear();
   }
@@ -68,7 +65,7 @@ export class Driver {
   #wake(): void {
     if (this.#state !== 'idle') return;
     this.#state = 'running';
-    clearTimeout(this.#timer);
+    realTime.clearTimeout(this.#timer);
     void this.#run().catch((error: unknown) => {
       const isAwaited = this.#waiters.size > 0;
       this.stop(error);
@@ -86,7 +83,7 @@ export class Driver {
     }
     this.#state = 'idle';
     if (this.#offsetMs !== null)
-      this.#timer = setTimeout(() => this.#wake(), Math.max(1, Math.min(1_000, queue.nextMs - this.nowMs)));
+      this.#timer = realTime.setTimeout(() => this.#wake(), Math.max(1, Math.min(1_000, queue.nextMs - this.nowMs)));
   }
 
   /** Returns the instant whose events run next, or null if it is not due yet. */

@@ -1,6 +1,5 @@
-/** Taken at import, so that the fake timers of a test framework do not stop the cluster. */
-const { setImmediate } = globalThis;
-const nextTick = process.nextTick.bind(process);
+import { realTime } from './real-time.ts';
+
 /** Waiting for promises alone never lets the process handle I/O, so every so many waits take a whole turn of its event loop. */
 const waitsPerTurn = 1_024;
 
@@ -68,8 +67,8 @@ export class EventQueue {
     do {
       if (!this.#owesPromises) continue;
       this.#owesPromises = false;
-      await new Promise((resolve) =>
-        ++this.#waitCount % waitsPerTurn === 0 ? setImmediate(resolve) : nextTick(resolve),
+      await new Promise<void>((resolve) =>
+        ++this.#waitCount % waitsPerTurn === 0 ? realTime.setImmediate(resolve) : realTime.nextTick(resolve),
       );
     } while (this.step(endMs) || this.#owesPromises);
   }
