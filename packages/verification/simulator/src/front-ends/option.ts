@@ -84,7 +84,9 @@ function draw(plan: Plan, drawing: Drawing): Plan {
     outages: randomChance(random, 0.15) ? 1 : 0,
     losses: randomPick(random, [0, 0, 1, 2]),
   });
+  // Reading every revision takes quadratic time, and other workloads add revisions of their own.
+  const thinkMsMax = randomPick(random, [60, 120]) * (isAlone ? 1 : count);
   // A compaction also removes the history of other workloads' keys.
-  const section = { ...changes, thinkMsMax: randomPick(random, [60, 120]), compacts: isAlone };
+  const section = { ...changes, thinkMsMax, compacts: isAlone };
   return { ...plan, frontEnds: section };
 }
