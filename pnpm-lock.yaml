@@ -258,6 +258,9 @@ importers:
         specifier: 'catalog:'
         version: 2.9.1
     devDependencies:
+      '@skerry/testing':
+        specifier: workspace:*
+        version: link:../../verification/testing
       markdown-it:
         specifier: 'catalog:'
         version: 15.0.3

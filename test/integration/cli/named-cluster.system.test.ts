@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectDatabase } from '../../../packages/apps/cli/src/client/client-database.ts';
+import { connectClient } from '../../../packages/apps/cli/src/client/connect.ts';
 import { until } from '../../../packages/apps/server/src/testing/until.ts';
 import { temporaryDirectory } from '../../support/harness/cleanup.ts';
 import { endpointOf, skerry, startRegion } from '../../support/harness/in-process.ts';
@@ -65,7 +65,7 @@ test('a command behind a tunnel does not move to the loopback address that its n
   const endpoint = endpointOf(region, 'a');
   await untilAnnounced(endpoint);
   const { signal } = new AbortController();
-  const db = await connectDatabase([endpoint], signal);
+  const db = await connectClient([endpoint], signal);
   onTestFinished(() => db.close());
   await region.kill('a');
   await db.set('k', Buffer.from('v'), { consistent: true, blocking: false, timeoutMs: 500, signal }).catch(() => {});

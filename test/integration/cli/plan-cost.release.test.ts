@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connectDatabase } from '../../../packages/apps/cli/src/client/client-database.ts';
+import { connectClient } from '../../../packages/apps/cli/src/client/connect.ts';
 import { runCli } from '../../../packages/apps/cli/src/program.ts';
 import { testTerminal } from '../../../packages/apps/cli/src/testing/test-terminal.ts';
 import { HttpRegion } from '../../../packages/apps/server/src/testing/http-region.ts';
@@ -38,7 +38,7 @@ class LockStep {
         if (typeof member !== 'function') return member;
         return (...args: unknown[]): unknown => {
           const result: unknown = Reflect.apply(member, target, args);
-          return result instanceof Promise ? this.#withhold(String(name), result) : result;
+          return result instanceof Promise && name !== 'close' ? this.#withhold(String(name), result) : result;
         };
       },
     });
@@ -63,10 +63,9 @@ async function costOf(checkout: Checkout, line: string): Promise<LockStep> {
   const link = new LockStep();
   const env = { SKERRY_ENDPOINTS: region.secure.server.clientUrl, SKERRY_ACCESS_TOKEN: bootstrapToken };
   const terminal = testTerminal({ env });
-  const code = await runCli([...line.split(' '), '--file', checkout.manifest], terminal, async (...args) => {
-    const db = await connectDatabase(...args);
-    return Object.defineProperty(db, 'client', { value: db.client && link.wrap(db.client) });
-  });
+  const code = await runCli([...line.split(' '), '--file', checkout.manifest], terminal, async (...args) =>
+    link.wrap(await connectClient(...args)),
+  );
   expect(code, terminal.errors()).toBe(0);
   return link;
 }

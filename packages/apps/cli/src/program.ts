@@ -276,8 +276,8 @@ function insertFlagsAfterCommand(program: Command, words: readonly string[], set
 }
 
 const connectToNodes: CliContext['connect'] = async (endpoints, signal, options) => {
-  const { connectDatabase } = await import('./client/client-database.ts');
-  return connectDatabase(endpoints, signal, options);
+  const { connectClient } = await import('./client/connect.ts');
+  return connectClient(endpoints, signal, options);
 };
 
 async function report(error: unknown, terminal: Terminal): Promise<ExitCode> {

@@ -1,17 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { runCli } from '../program.ts';
 import { listCommands } from '../testing/command-tree.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
-import { testTerminal } from '../testing/test-terminal.ts';
+import { runOnce, startCli } from '../testing/test-cli.ts';
 import { expandShortcut } from './shortcuts.ts';
 
 const commands = await listCommands();
-
-async function skerry(db: MemoryDatabase, line: string): Promise<{ code: number; out: string; err: string }> {
-  const terminal = testTerminal();
-  const code = await runCli(line.split(' '), terminal, db.connect);
-  return { code, out: terminal.printed(), err: terminal.errors() };
-}
 
 test('every command with a name such as del, remove or revoke has the alias rm', () => {
   const verb = /^(?:del|delete|remove|revoke|drop|destroy)\b/;
@@ -22,35 +14,35 @@ test('every command with a name such as del, remove or revoke has the alias rm',
 });
 
 test('member --help shows both aliases of remove', async () => {
-  expect((await skerry(new MemoryDatabase(), 'member --help')).out).toContain('  remove|drain|rm [options] <node>');
+  expect((await runOnce(['member', '--help'])).printed()).toContain('  remove|drain|rm [options] <node>');
 });
 
 test.each(['kv rm', 'rm', 'kv del'])('skerry %s deletes a key', async (words) => {
-  const db = new MemoryDatabase();
-  db.values.set('app/mode', Buffer.from('fast'));
-  expect(await skerry(db, `${words} app/mode`)).toEqual({ code: 0, out: 'deleted\n', err: '' });
-  expect(db.values.size).toBe(0);
+  const cli = await startCli();
+  await cli.db.set('app/mode', 'fast');
+  expect(await cli.line(`${words} app/mode`)).toEqual({ code: 0, out: 'deleted\n', err: '' });
+  expect(await cli.keys()).toHaveLength(0);
 });
 
 test('a common flag before the command also applies to an alias', async () => {
-  const db = new MemoryDatabase();
-  expect((await skerry(db, '--endpoint ws://127.0.0.1:1 kv rm app/mode')).code).toBe(0);
-  expect(db.calls[0]).toEqual(['connect', ['ws://127.0.0.1:1']]);
+  const cli = await startCli();
+  expect((await cli.line('--endpoint ws://127.0.0.1:1 kv rm app/mode')).code).toBe(0);
+  expect(cli.connections).toMatchObject([{ endpoints: ['ws://127.0.0.1:1'] }]);
 });
 
 describe('skerry set rm', () => {
   test('with a key and an element removes the element, without a warning', async () => {
-    const db = new MemoryDatabase();
-    await skerry(db, 'set add tags red');
-    await skerry(db, 'set add tags blue');
-    expect(await skerry(db, 'set rm tags red')).toMatchObject({ code: 0, err: '' });
-    expect((await skerry(db, 'set values tags')).out).toBe('blue\n');
+    const cli = await startCli();
+    await cli.line('set add tags red');
+    await cli.line('set add tags blue');
+    expect(await cli.line('set rm tags red')).toMatchObject({ code: 0, err: '' });
+    expect((await cli.line('set values tags')).out).toBe('blue\n');
   });
 
   test('with one value writes the key "rm" as in earlier releases, and warns', async () => {
-    const db = new MemoryDatabase();
-    const { code, err } = await skerry(db, 'set rm tags');
-    expect([code, db.values.get('rm')?.toString()]).toEqual([0, 'tags']);
+    const cli = await startCli();
+    const { code, err } = await cli.line('set rm tags');
+    expect([code, await cli.text('rm')]).toEqual([0, 'tags']);
     expect(err).toContain('Warning: this writes the key "rm"');
   });
 

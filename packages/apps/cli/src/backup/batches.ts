@@ -1,6 +1,7 @@
 import { partitionOf } from '@skerry/protocol';
 import { isTypedError } from '../base/typed-error.ts';
-import type { Database } from '../cluster/database.ts';
+import { createTogether } from '../cluster/conditional-writes.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import type { BackupKey } from './read.ts';
 
@@ -42,12 +43,16 @@ export async function* batchesOf(
  * Creates all keys in one transaction. Returns false if one exists: nothing was written, and each key must be handled
  * separately.
  */
-export async function writeTogether(db: Database, keys: readonly BackupKey[], call: ApplyOptions): Promise<boolean> {
+export async function writeTogether(
+  session: ClientSession,
+  keys: readonly BackupKey[],
+  call: ApplyOptions,
+): Promise<boolean> {
   const values = keys.flatMap(({ key, stored }) =>
     stored.type === 'register' ? [{ key, value: stored.value, flags: stored.flags }] : [],
   );
   try {
-    return (await db.createTogether(values, call)).valid;
+    return (await createTogether(session, values, call)).valid;
   } catch (error) {
     // One key can fail the whole transaction, for example if it now has another type.
     if (isTypedError(error) && error.definite) return false;

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { proxyOf } from '@skerry/testing/internal';
 import { expect, test } from 'vitest';
 import { temporaryFolder } from '../testing/fake-node.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
+import { startCli, type TestCli } from '../testing/test-cli.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { backupInput } from './input.ts';
 import { restore, type RestoreCounts, type RestoreMode } from './restore.ts';
@@ -14,12 +15,12 @@ const counter = { key: 'k', value: null, view: { type: 'counter', total: '3' }, 
 async function restored(
   lines: readonly object[],
   {
-    db,
+    cli,
     mode = 'merge',
     isNew = false,
     signal = new AbortController().signal,
   }: {
-    readonly db: MemoryDatabase;
+    readonly cli: TestCli;
     readonly mode?: RestoreMode;
     readonly isNew?: boolean;
     readonly signal?: AbortSignal;
@@ -32,39 +33,45 @@ async function restored(
   const end = { skerry: 'end', sha256: createHash('sha256').update(text).digest('hex') };
   writeFileSync(file, `${text}${JSON.stringify(end)}\n`);
   const terminal = { ...testTerminal({}), interrupted: signal };
-  return await restore(
-    backupInput(file, terminal),
-    { db, terminal },
-    { mode, prefix: '', isNew, keys: lines.length, call: { blocking: true, consistent: true, signal } },
-  );
+  return await restore(backupInput(file, terminal), await cli.session(terminal), {
+    mode,
+    prefix: '',
+    isNew,
+    keys: lines.length,
+    call: { blocking: true, consistent: true, signal },
+  });
 }
 
 /** Runs `happens` after the restore has read the key, and before it writes anything. */
-function meanwhile(db: MemoryDatabase, happens: () => void): void {
-  const read = db.read.bind(db);
-  db.read = async (...call) => {
-    const answer = await read(...call);
-    happens();
-    return answer;
-  };
+function meanwhile(cli: TestCli, happens: () => Promise<unknown>): void {
+  cli.script = (db) => ({
+    counter: (key) =>
+      proxyOf(db.counter(key), {
+        get: async (options) => {
+          const response = await db.counter(key).get(options);
+          await happens();
+          return response;
+        },
+      }),
+  });
 }
 
 test('a merge restore keeps a key that another client concurrently creates with a different type', async () => {
-  const db = new MemoryDatabase();
-  meanwhile(db, () => db.values.set('k', Buffer.from('theirs')));
-  expect(await restored([counter], { db })).toEqual({ written: 0, kept: 1, held: 0, deleted: 0 });
-  expect(db.values.get('k')?.toString()).toBe('theirs');
+  const cli = await startCli();
+  meanwhile(cli, () => cli.db.set('k', 'theirs'));
+  expect(await restored([counter], { cli })).toEqual({ written: 0, kept: 1, held: 0, deleted: 0 });
+  expect(await cli.text('k')).toBe('theirs');
 });
 
 test('a merge restore adds nothing to a counter that a concurrent restore creates', async () => {
-  const db = new MemoryDatabase();
-  meanwhile(db, () => db.views.set('k', { type: 'counter', total: 3n }));
-  expect(await restored([counter], { db })).toMatchObject({ written: 0, kept: 1 });
-  expect(db.views.get('k')).toEqual({ type: 'counter', total: 3n });
+  const cli = await startCli();
+  meanwhile(cli, () => cli.db.counter('k').add(3n));
+  expect(await restored([counter], { cli })).toMatchObject({ written: 0, kept: 1 });
+  expect((await cli.db.counter('k').get()).value).toBe(3n);
 });
 
 test('an interrupted restore completes the sets that it has started, and starts no others', async () => {
-  const db = new MemoryDatabase();
+  const cli = await startCli();
   const abort = new AbortController();
   const elements = Array.from({ length: 20 }, (_, index) => String(index).padStart(3, '0'));
   const sets = Array.from({ length: 300 }, (_, index) => ({
@@ -73,70 +80,67 @@ test('an interrupted restore completes the sets that it has started, and starts 
     view: { type: 'set', elements },
     version: '1',
   }));
-  const update = db.update.bind(db);
-  db.update = async (key, change, options) => {
-    abort.abort();
-    options.signal.throwIfAborted();
-    return update(key, change, options);
-  };
-  await expect(restored(sets, { db, signal: abort.signal })).rejects.toThrow('aborted');
-  const made = [...db.views.values()];
+  cli.script = (db) => ({
+    setOf: (key, form) =>
+      proxyOf(db.setOf(key, form), {
+        add: (element, options) => {
+          abort.abort();
+          return db.setOf(key, form).add(element, options);
+        },
+      }),
+  });
+  await expect(restored(sets, { cli, signal: abort.signal })).rejects.toThrow('aborted');
+  const made = (await cli.entries()).map(({ view }) => view);
   expect(made.length).toBeGreaterThan(0);
   expect(made.length).toBeLessThan(sets.length);
   for (const view of made) expect(view).toMatchObject({ elements: { length: elements.length } });
 });
 
 test('a rewind restore writes only the keys that changed since the backup, and deletes newer keys', async () => {
-  const db = new MemoryDatabase();
-  for (const [key, version] of [
-    ['same', '1'],
-    ['changed', '2'],
-    ['later', '3'],
-  ] as const) {
-    db.values.set(key, Buffer.from('now'));
-    db.versions.set(key, version);
-  }
-  const lines = ['same', 'changed', 'gone'].map((key) => ({ key, value: 'then', version: '1' }));
-  expect(await restored(lines, { db, mode: 'rewind' })).toEqual({ written: 2, kept: 1, held: 0, deleted: 1 });
-  expect([...db.values].map(([key, value]) => `${key} ${value.toString()}`)).toEqual([
-    'same now',
-    'changed then',
-    'gone then',
-  ]);
+  const cli = await startCli();
+  const lines = [];
+  for (const key of ['same', 'changed', 'gone'])
+    lines.push({ key, value: 'then', version: (await cli.db.set(key, 'then')).version });
+  for (const key of ['changed', 'later']) await cli.db.set(key, 'now');
+  await cli.db.delete('gone');
+  expect(await restored(lines, { cli, mode: 'rewind' })).toEqual({ written: 2, kept: 1, held: 0, deleted: 1 });
+  expect(await cli.pairs()).toEqual(['changed=then', 'gone=then', 'same=then']);
+  expect(await cli.version('same')).toBe(lines[0]?.version);
 });
 
 test('a restore into a new region creates plain keys in one batch, and falls back to single writes if another client creates one of the keys', async () => {
   const lines = ['a', 'b', 'c'].map((key) => ({ key, value: 'then', version: '1' }));
-  const db = new MemoryDatabase();
-  expect(await restored([...lines, counter], { db, isNew: true })).toMatchObject({ written: 4 });
-  expect(db.calls).toContainEqual(['createTogether', 3]);
+  const cli = await startCli();
+  expect(await restored([...lines, counter], { cli, isNew: true })).toMatchObject({ written: 4 });
+  expect(cli.calls.argumentsOf('txn')).toMatchObject([[{ then: [{ set: 'a' }, { set: 'b' }, { set: 'c' }] }, {}]]);
 
-  const raced = new MemoryDatabase();
-  const create = raced.createTogether.bind(raced);
-  raced.createTogether = (values) => {
-    raced.values.set('b', Buffer.from('theirs'));
-    return create(values);
-  };
-  expect(await restored(lines, { db: raced, isNew: true })).toMatchObject({ written: 2, kept: 1 });
-  expect([...raced.values].map(([key, value]) => `${key} ${value.toString()}`).toSorted()).toEqual([
-    'a then',
-    'b theirs',
-    'c then',
-  ]);
+  const raced = await startCli();
+  raced.script = (db) => ({
+    list: async (prefix, options) => {
+      const page = await db.list(prefix, options);
+      await raced.db.set('b', 'theirs');
+      return page;
+    },
+  });
+  expect(await restored(lines, { cli: raced, isNew: true })).toMatchObject({ written: 2, kept: 1 });
+  expect(await raced.pairs()).toEqual(['a=then', 'b=theirs', 'c=then']);
 });
 
 test.each([{ mode: 'merge' }, { mode: 'rewind' }, { isNew: true }] as const)(
   'Consul flags are restored with %o',
   async (how) => {
-    const db = new MemoryDatabase();
+    const cli = await startCli();
     const flags = '18446744073709551615';
     await restored(
       [
         { key: 'a', value: 'v', version: '1', flags },
         { key: 'b', value: 'v', version: '1' },
       ],
-      { db, ...how },
+      { cli, ...how },
     );
-    expect([db.values.size, [...db.flags]]).toEqual([2, [['a', flags]]]);
+    expect((await cli.entries()).map((entry) => [entry.key, entry.flags])).toEqual([
+      ['a', flags],
+      ['b', undefined],
+    ]);
   },
 );

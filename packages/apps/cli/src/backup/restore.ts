@@ -1,9 +1,11 @@
 import { setMaxListeners } from 'node:events';
 import { forEachLimited } from '@skerry/base';
+import type { Page } from '@skerry/client';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
 import type { Terminal } from '../base/terminal.ts';
-import type { Database } from '../cluster/database.ts';
+import { deleteKey, createTogether } from '../cluster/conditional-writes.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
 import { applyStored, elementGate, type ApplyOptions } from '../files/apply-record.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
 import { countOf, visible } from '../output/format.ts';
@@ -60,9 +62,10 @@ const pageLimit = 1_000;
  */
 export async function restore(
   input: BackupInput,
-  { db, terminal }: { readonly db: Database; readonly terminal: Terminal },
+  session: ClientSession & { readonly terminal: Terminal },
   { mode, prefix, isNew, keys, call, hasSchemas = false }: RestoreOptions,
 ): Promise<RestoreCounts> {
+  const { db, terminal } = session;
   const restored: RestoreCounts = { written: 0, kept: 0, held: 0, deleted: 0 };
   const spinner = new Spinner(terminal);
   const signal = terminal.interrupted;
@@ -95,19 +98,19 @@ export async function restore(
     }
   }
   const write = async (batch: readonly BackupKey[]): Promise<void> => {
-    const isWhole = batch.length > 1 && (await writeTogether(db, batch, context.call));
+    const isWhole = batch.length > 1 && (await writeTogether(session, batch, context.call));
     const writeOne = mode === 'merge' ? addMissing : overwriteKey;
     for (const { key, stored } of batch)
-      restored[isWhole || (await writeOne(db, { key, stored }, context)) ? 'written' : 'kept']++;
+      restored[isWhole || (await writeOne(session, { key, stored }, context)) ? 'written' : 'kept']++;
   };
   try {
-    present = await versionsBelow(db, { prefix, call, spinner });
+    present = await versionsBelow(session, { prefix, call, spinner });
     await requireUncovered(db, toChange, call);
     if (hasSchemas && call.skipSchema !== true) await requireValid(db, toValidate(), call);
     const pool = { limit: keysMax, bytesMax, bytesOf, signal };
     const partitionCount = isNew ? (await db.status({ signal })).partitions.length : null;
     await forEachLimited(batchesOf(toWrite(), partitionCount), pool, write);
-    if (mode === 'rewind') restored.deleted = await deleteAll(db, present.keys(), { call, signal });
+    if (mode === 'rewind') restored.deleted = await deleteAll(session, present.keys(), { call, signal });
   } catch (error) {
     throw explainRefusal(explainViolation(error));
   } finally {
@@ -139,12 +142,14 @@ function bytesOf(batch: readonly BackupKey[]): number {
 
 /** Lists the existing keys with their versions. This avoids a read per key, and avoids rewriting unchanged values. */
 async function versionsBelow(
-  db: Database,
+  session: ClientSession,
   { prefix, call, spinner }: { readonly prefix: string; readonly call: ApplyOptions; readonly spinner: Spinner },
 ): Promise<Map<string, string>> {
   const versions = new Map<string, string>();
   for (let after: string | null = ''; after !== null;) {
-    const page = await db.list(prefix, { ...call, after, limit: pageLimit, keysOnly: true });
+    const page: Page = session.checkOrigin(
+      await session.db.list(prefix, { ...call, after, limit: pageLimit, keysOnly: true }),
+    );
     if (page.timeout) throw timedOut();
     for (const { key, version } of page.entries) versions.set(key, version);
     spinner.show(`Comparing: ${countOf(versions.size, 'key')}`);
@@ -171,25 +176,26 @@ function abortedAfter(signal: AbortSignal, ms: number): AbortSignal {
 type Context = Parameters<typeof applyStored>[2];
 
 /** Creates a key if it is missing. Returns false if it exists, with any type. */
-async function addMissing(db: Database, record: ExportedKey, context: Context): Promise<boolean> {
+async function addMissing(session: ClientSession, record: ExportedKey, context: Context): Promise<boolean> {
   const { key, stored } = record;
   try {
     if (stored.type === 'register' && stored.flags !== undefined) {
-      const { timeout, valid } = await db.createTogether([{ key, ...stored }], context.call);
+      const { timeout, valid } = await createTogether(session, [{ key, ...stored }], context.call);
       if (timeout) throw timedOut();
       return valid;
     }
     if (stored.type === 'register') {
-      const { timeout, outcome } = await db.swap(key, { newValue: stored.value, oldValue: null }, context.call);
+      const { timeout, outcome } = session.checkOrigin(await session.db.swap(key, stored.value, null, context.call));
       if (timeout) throw timedOut();
       return outcome === 'applied';
     }
-    const { valid, view } = await db.read(key, stored.type, context.call);
+    const type = await cliType(stored.type);
+    const { valid, view } = session.checkOrigin(await type.read(session.db, key, context.call));
     if (!valid) throw timedOut();
     if (view !== null) return false;
     if (stored.type === 'counter' || stored.type === 'boundedCounter')
-      return await addCounter(db, record, context.call);
-    if (!(await applyStored(db, record, context)))
+      return await addCounter(session, record, context.call);
+    if (!(await applyStored(session, record, context)))
       throw new CliError(
         `timeout: ${visible(key)} may be only partly restored. To complete it, restore with --mode rewind and ` +
           'that key as --prefix',
@@ -207,33 +213,33 @@ async function addMissing(db: Database, record: ExportedKey, context: Context): 
  * Creates a counter. If another client, such as a second restore, created it since the check, undoes the increment and
  * returns false. Otherwise the two totals would add up.
  */
-async function addCounter(db: Database, { key, stored }: ExportedKey, call: ApplyOptions): Promise<boolean> {
+async function addCounter(session: ClientSession, { key, stored }: ExportedKey, call: ApplyOptions): Promise<boolean> {
   const type = await cliType(stored.type as 'counter');
   let total = 0n;
   for (const change of type.changesTo(stored, null)) {
     const amount = 'amount' in change ? change.amount : 0n;
-    const { valid, view } = await db.update(key, change, call);
+    const { valid, view } = session.checkOrigin(await type.update(session.db, { key, change }, call));
     if (!valid) throw timedOut();
     const isFirst = total === 0n;
     total += amount;
     if (!isFirst || view?.type !== 'counter' || view.total === amount) continue;
     for (const back of type.changesTo({ ...stored, total: view.total - amount } as typeof stored, view))
-      await db.update(key, back, call);
+      session.checkOrigin(await type.update(session.db, { key, change: back }, call));
     return false;
   }
   return true;
 }
 
-async function overwriteKey(db: Database, record: ExportedKey, context: Context): Promise<true> {
+async function overwriteKey(session: ClientSession, record: ExportedKey, context: Context): Promise<true> {
   const apply = async (): Promise<void> => {
-    if (!(await applyStored(db, record, context))) throw timedOut();
+    if (!(await applyStored(session, record, context))) throw timedOut();
   };
   try {
     await apply();
   } catch (error) {
     if (!isWrongType(error)) throw error;
     // The key has changed its type since the backup.
-    await db.delete(record.key, context.call);
+    await deleteKey(session, record.key, context.call);
     await apply();
   }
   return true;
@@ -241,14 +247,14 @@ async function overwriteKey(db: Database, record: ExportedKey, context: Context)
 
 /** Deletes the keys, except for locks and similar keys, which only their owners may write. */
 async function deleteAll(
-  db: Database,
+  session: ClientSession,
   keys: Iterable<string>,
   { call, signal }: { readonly call: ApplyOptions; readonly signal: AbortSignal },
 ): Promise<number> {
   let deleted = 0;
   await forEachLimited(keys, { limit: keysMax, signal }, async (key) => {
     if (lockKeySkipReason(key) !== null) return;
-    if ((await db.delete(key, call)).timeout) throw timedOut();
+    if ((await deleteKey(session, key, call)).timeout) throw timedOut();
     deleted++;
   });
   return deleted;

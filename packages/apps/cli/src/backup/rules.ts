@@ -1,15 +1,15 @@
+import type { Client } from '@skerry/client';
 import { coverText } from '@skerry/delivery';
 import { isInForce, isRuleRefusal, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
-import type { Database } from '../cluster/database.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { visible } from '../output/format.ts';
 import { RuleRefusal } from '../session/direct-write.ts';
 
 /** Refuses a restore that a protection or a freeze would stop halfway. `changedKeys` yields the keys that it would write or delete. */
 export async function requireUncovered(
-  db: Database,
+  db: Client,
   changedKeys: () => AsyncIterable<string>,
   call: ApplyOptions,
 ): Promise<void> {
@@ -27,7 +27,7 @@ export async function requireUncovered(
   }
 }
 
-export function readRules(db: Database, { blocking, timeoutMs, signal }: ApplyOptions): Promise<ChangeRule[]> {
+export function readRules(db: Client, { blocking, timeoutMs, signal }: ApplyOptions): Promise<ChangeRule[]> {
   return db.changeRules({ blocking, signal, ...(timeoutMs !== undefined && { timeoutMs }) });
 }
 

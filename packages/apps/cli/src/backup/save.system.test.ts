@@ -3,8 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { NodeStatus } from '@skerry/protocol';
 import { expect, it } from 'vitest';
-import type { Database } from '../cluster/database.ts';
-import { testTerminal } from '../testing/test-terminal.ts';
+import { startCli } from '../testing/test-cli.ts';
 import { backupChunks, nextPart } from './save.ts';
 
 /** `voters` lists the voters of each partition. */
@@ -37,13 +36,14 @@ it('a backup skips unreachable nodes, and names a partition that has no reachabl
 });
 
 /** Returns the parts that a local backup requests from nodes that respond with `statuses` in order. */
-async function askedOf(statuses: readonly number[], voters: readonly string[][][]): Promise<string[]> {
+async function askedOf(statuses: readonly number[]): Promise<string[]> {
   const asked: string[] = [];
   const server = createServer(({ url = '', headers }, response) => {
     const { pathname, searchParams } = new URL(url, 'http://n');
-    const [, node, path] = /^\/(\w+)(.*)/.exec(pathname) ?? [];
+    const [, node, path] = /^\/([\w-]+)(.*)/.exec(pathname) ?? [];
     const adminUrl = `http://${headers.host}/${node}`;
-    if (path === '/status') return void response.end(JSON.stringify({ cluster: 'c', region: 'r', node, adminUrl }));
+    if (path === '/status')
+      return void response.end(JSON.stringify({ cluster: 'test', region: 'region-1', node, adminUrl }));
     if (path !== '/admin/backup') return void response.writeHead(404).end();
     asked.push(searchParams.get('partitions') ?? 'all');
     response.statusCode = statuses[asked.length - 1] ?? 200;
@@ -52,16 +52,19 @@ async function askedOf(statuses: readonly number[], voters: readonly string[][][
   await once(server, 'listening');
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   let looks = 0;
-  const db = {
-    cluster: () => 'c',
-    region: () => 'r',
-    endpoint: () => null,
-    status: () => Promise.resolve(status(voters[Math.min(looks++, voters.length - 1)] ?? [])),
-    members: () =>
-      Promise.resolve(['n1', 'n2'].map((node) => ({ node, clientUrl: '', adminUrl: `${origin}/${node}` }))),
-  } as unknown as Database;
+  const cli = await startCli({ nodes: [2], partitions: 2 });
+  for (const node of cli.cluster.nodes('region-1')) cli.adminUrls.set(node, `${origin}/${node}`);
+  // From the second look on, the connected node reports that partition 1 has moved.
+  cli.script = (db) => ({
+    status: async (options) => {
+      const real = await db.status(options);
+      if (looks++ === 0) return real;
+      const moved = { role: 'elsewhere', voters: real.peers } as const;
+      return { ...real, partitions: real.partitions.map((one) => (one.partition === 1 ? { ...one, ...moved } : one)) };
+    },
+  });
   try {
-    const session = { db, terminal: testTerminal({}), output: 'table', home: null } as const;
+    const session = await cli.session();
     for await (const piece of backupChunks(session, { prefix: '', local: true }, undefined))
       expect(Buffer.from(piece).toString()).toBe('x');
     return asked;
@@ -71,11 +74,9 @@ async function askedOf(statuses: readonly number[], voters: readonly string[][][
 }
 
 it('a backup retries if a partition has just moved or a node has just started', async () => {
-  const before = [['n1'], ['n1']];
-  const after = [['n1'], ['n2']];
-  expect(await askedOf([400, 507], [before, after])).toEqual(['all', '0', '0', '1']);
+  expect(await askedOf([400, 507])).toEqual(['all', '0', '0', '1']);
 });
 
 it('a backup does not retry after HTTP 403', async () => {
-  await expect(askedOf([403], [[['n1']]])).rejects.toThrow('n1 returned HTTP 403: because');
+  await expect(askedOf([403])).rejects.toThrow(/^region-1-\d returned HTTP 403: because$/);
 });

@@ -3,6 +3,7 @@ import type { NodeId } from '@skerry/base';
 import { consistentCut, type CutPoint, type NodeStatus, type PartitionHistory } from '@skerry/protocol';
 import { CliError } from '@skerry/processes';
 import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
+import { connectedMembers } from '../cluster/client-session.ts';
 import type { Session } from '../session/command.ts';
 
 interface BackupScope {
@@ -94,14 +95,15 @@ async function* attempt(
   }
 }
 
-async function findSources({ db }: Session, connection: AdminConnection): Promise<Source[]> {
+async function findSources(session: Session, connection: AdminConnection): Promise<Source[]> {
+  const { db } = session;
   const status = await db.status({ signal: connection.signal });
-  const members = await db.members();
+  const members = connectedMembers(session);
   const sources: Source[] = [];
   for (const saved = new Set<number>(); saved.size < status.partitions.length;) {
     const part = nextPart(status, saved);
     const member = members.find(({ node }) => node === part.node) ?? { node: part.node, clientUrl: '', adminUrl: '' };
-    const located = await locate({ ...member, region: db.region() ?? '' }, connection);
+    const located = await locate({ ...member, region: db.connection?.region ?? '' }, connection);
     if ('problem' in located) throw new CliError(`cannot back up from ${part.node}: ${located.problem}`);
     sources.push({ ...part, url: located.url, id: null });
     for (const partition of part.partitions) saved.add(partition);

@@ -1,7 +1,7 @@
+import type { Client } from '@skerry/client';
 import { validateEntriesMax, violationText } from '@skerry/protocol';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
-import type { Database } from '../cluster/database.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, visible } from '../output/format.ts';
 import type { BackupKey } from './read.ts';
@@ -11,7 +11,7 @@ const batchBytesMax = 4 * 1_024 * 1_024;
 const skipAdvice = 'add --skip-schema, which needs the right to operate';
 
 /** Refuses a restore that the cluster's schemas would stop halfway. `keys` are those that it is about to write. */
-export async function requireValid(db: Database, keys: AsyncIterable<BackupKey>, call: ApplyOptions): Promise<void> {
+export async function requireValid(db: Client, keys: AsyncIterable<BackupKey>, call: ApplyOptions): Promise<void> {
   const listed: string[] = [];
   let count = 0;
   for await (const batch of validationBatches(keys)) {
@@ -48,7 +48,7 @@ async function* validationBatches(keys: AsyncIterable<BackupKey>): AsyncGenerato
 
 /** The first violation of each key that has one. */
 async function violationsOf(
-  db: Database,
+  db: Client,
   batch: readonly BackupKey[],
   { consistent: _, ...call }: ApplyOptions,
 ): Promise<string[]> {

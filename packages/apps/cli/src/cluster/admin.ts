@@ -1,11 +1,11 @@
+import type { Client } from '@skerry/client';
 import { locateNode, request, type KnownNode, type Located, type NotLocated } from '@skerry/sockets';
 import { CliError } from '@skerry/processes';
 import type { Credentials } from './credentials.ts';
-import type { Database } from './database.ts';
 
 /** A command's connection, through which it reaches the other nodes of the same cluster. */
 export interface AdminConnection {
-  readonly db: Pick<Database, 'cluster' | 'endpoint'>;
+  readonly db: Pick<Client, 'connection'>;
   readonly signal: AbortSignal;
   readonly credentials: Credentials | undefined;
 }
@@ -20,10 +20,10 @@ export async function locate(
   { region, node, clientUrl, adminUrl, peerUrl = '' }: NodeAddresses,
   { db, signal, credentials }: AdminConnection,
 ): Promise<Located | NotLocated> {
-  const cluster = db.cluster();
-  if (cluster === null) return { problem: 'the connection to the cluster was lost' };
-  const known = { cluster, region, node, clientUrl, adminUrl, peerUrl };
-  return locateNode(known, { ...credentials, via: db.endpoint(), signal });
+  const { connection } = db;
+  if (connection === null) return { problem: 'the connection to the cluster was lost' };
+  const known = { cluster: connection.cluster, region, node, clientUrl, adminUrl, peerUrl };
+  return locateNode(known, { ...credentials, via: connection.url, signal });
 }
 
 /** The body of an error response. A response from a proxy has neither field. */

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { filesOf } from '../certs/files.ts';
 import { makeCertificates } from '../certs/folder.ts';
-import { connectDatabase } from '../client/client-database.ts';
+import { connectClient } from '../client/connect.ts';
 import { readCredentials } from './credentials.ts';
 
 test('a running command presents a replaced certificate on its next connection, and survives a missing file', async () => {
@@ -30,7 +30,7 @@ test('a running command presents a replaced certificate on its next connection, 
   const stop = new AbortController();
   const credentials = readCredentials([{ tlsCa: old.ca, tlsCert: old.cert, tlsKey: old.key }]);
   const endpoint = `wss://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const connecting = connectDatabase([endpoint], stop.signal, credentials).catch(() => {});
+  const connecting = connectClient([endpoint], stop.signal, credentials).catch(() => {});
   const names = [
     await nextName(() => {
       copyFileSync(renewed.cert, old.cert);

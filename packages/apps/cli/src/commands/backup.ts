@@ -304,7 +304,7 @@ async function restoreFrom(
     throw new CliError(
       `${input.name} was saved without --with-access, so it has no roles or tokens. Nothing was changed`,
     );
-  const endpoint = session.db.endpoint();
+  const endpoint = session.db.connection?.url ?? null;
   const api = { endpoints: endpoint === null ? [] : [endpoint], credentials: context.credentials ?? {} };
   const missing = withAccess ? await missingAccess(access, api, context) : [];
   if (mode === 'rewind' && flags.yes !== true) await confirm(terminal, prefix, { head, keys });
@@ -364,15 +364,15 @@ async function requireNew(session: Session): Promise<void> {
     throw new CliError('--as new needs an empty region, but this region has keys. Use --mode merge or --mode rewind');
 }
 
-async function isEmpty({ db, terminal }: Session, call: Pick<ApplyOptions, 'blocking'>): Promise<boolean> {
+async function isEmpty({ db, checkOrigin, terminal }: Session, call: Pick<ApplyOptions, 'blocking'>): Promise<boolean> {
   const page = { after: '', limit: 1, keysOnly: true, consistent: true, signal: terminal.interrupted };
-  const { entries, timeout } = await db.list('', { ...call, ...page });
+  const { entries, timeout } = checkOrigin(await db.list('', { ...call, ...page }));
   return entries.length === 0 && !timeout;
 }
 
 /** Refuses a backup of another cluster, whose keys may have the same names. */
 function requireSameCluster({ db }: Session, file: string, { cluster }: BackupHeader): void {
-  const here = db.cluster();
+  const here = db.connection?.cluster ?? null;
   if (here !== null && here !== cluster)
     throw new CliError(
       `${file} is a backup of cluster ${visible(cluster)}, but this is cluster ${visible(here)}. Nothing was ` +

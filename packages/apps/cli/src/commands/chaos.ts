@@ -1,9 +1,10 @@
 import { nodeId } from '@skerry/base';
+import type { Client } from '@skerry/client';
 import { request } from '@skerry/sockets';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import type { CallOptions } from '../cluster/call-options.ts';
 import { readCredentials, type Credentials } from '../cluster/credentials.ts';
-import type { CallOptions, Database } from '../cluster/database.ts';
 import { readRunningDevState, requireRunningDevState, type DevNodeState, type DevState } from '../cluster/dev-state.ts';
 import { sendControlRequest } from '../dev/control.ts';
 import { devCluster } from '../dev/layout.ts';
@@ -166,7 +167,7 @@ function removeNodeCommand(context: CliContext): Command {
     const region = state.regions.find(({ nodes }) => nodes.some((node) => node.name === name));
     const others = region?.nodes.filter((node) => node.name !== name) ?? [];
     await withRegion(context, others, async (db) => {
-      const members = await db.members();
+      const { members } = db;
       if (!members.some(({ node }) => node === name)) return;
       await db.changeMembers({ add: [], remove: [nodeId(name)], ...untilDone(context) });
     });
@@ -183,7 +184,7 @@ function untilDone({ terminal }: CliContext): CallOptions {
 async function withRegion(
   context: CliContext,
   nodes: readonly DevNodeState[],
-  use: (db: Database) => Promise<void>,
+  use: (db: Client) => Promise<void>,
 ): Promise<void> {
   const endpoints = nodes.filter(isRunning).map(({ client }) => client);
   const db = await context.connect(endpoints, context.terminal.interrupted, { failover: false });

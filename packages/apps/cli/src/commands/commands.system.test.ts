@@ -2,27 +2,16 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nodeId } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import type { Member } from '@skerry/protocol';
 import { openStorage } from '@skerry/storage-lmdb';
+import { proxyOf } from '@skerry/testing/internal';
 import type { Command } from 'commander';
 import { afterEach, describe, expect, test } from 'vitest';
 import { buildProgram, runCli } from '../program.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
-import { MemoryDatabase, type Script } from '../testing/memory-database.ts';
-import { testTerminal, type TestTerminal, type TestTerminalOptions } from '../testing/test-terminal.ts';
-
-async function skerry(
-  args: readonly string[],
-  script: Script = {},
-  env: NonNullable<TestTerminalOptions['env']> = {},
-): Promise<TestTerminal & { code: number; db: MemoryDatabase }> {
-  const terminal = testTerminal({ env });
-  const db = new MemoryDatabase(script);
-  const code = await runCli(args, terminal, db.connect);
-  return Object.assign(terminal, { code, db });
-}
+import { startWithoutQuorum, disconnectCommands } from '../testing/faults.ts';
+import { runOnce, startCli, type Run, type TestCli } from '../testing/test-cli.ts';
+import { testTerminal } from '../testing/test-terminal.ts';
 
 const closing: (() => void)[] = [];
 
@@ -35,9 +24,9 @@ async function admin(status: object): Promise<string> {
   const server = createServer(({ headers }, response) =>
     response.end(
       JSON.stringify({
-        cluster: 'c',
+        cluster: 'test',
         region: 'region-1',
-        node: 'a',
+        node: 'region-1-1',
         clientUrl: 'ws://127.0.0.1:1',
         adminUrl: `http://${headers.host}`,
         ...status,
@@ -49,12 +38,21 @@ async function admin(status: object): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-function member(name: string, adminUrl: string): Member {
-  return { node: nodeId(name), role: 'voter', clientUrl: 'ws://127.0.0.1:1', adminUrl };
+/** Runs `skerry status` in a region whose nodes have these admin ports. */
+async function statusWith(...adminUrls: readonly string[]): Promise<Run> {
+  const cli = await startCli({ nodes: [adminUrls.length] });
+  cli.script = (db) => ({
+    members: db.members.map((member, at) => ({
+      ...member,
+      clientUrl: 'ws://127.0.0.1:1',
+      adminUrl: adminUrls[at] ?? '',
+    })),
+  });
+  return cli.run(['status']);
 }
 
 function partition(quorum: boolean): object {
-  return { partition: 0, role: 'leader', term: 3, leader: 'a', commit: 9, applied: 8, pending: 1, quorum };
+  return { partition: 0, role: 'leader', term: 3, leader: 'region-1-1', commit: 9, applied: 8, pending: 1, quorum };
 }
 
 test('--help succeeds for every command', async () => {
@@ -65,7 +63,7 @@ test('--help succeeds for every command', async () => {
   ];
   const failed: string[] = [];
   for (const words of namesOf(await buildProgram(context), [])) {
-    const { code, errors } = await skerry([...words, '--help']);
+    const { code, errors } = await runOnce([...words, '--help']);
     if (code !== 0) failed.push(`${words.join(' ')}: ${errors()}`);
   }
   expect(failed).toEqual([]);
@@ -88,8 +86,8 @@ test('no command connects without an endpoint or a running dev cluster', async (
   const commands = pathsOf(await buildProgram(context), []).map(withSource);
   expect(commands.length).toBeGreaterThan(30);
   for (const words of commands) {
-    const run = await skerry(words, {}, { SKERRY_ENDPOINTS: undefined });
-    expect([run.code, run.db.calls], words.join(' ')).toEqual([1, []]);
+    const run = await runOnce(words, { env: { SKERRY_ENDPOINTS: undefined } });
+    expect([run.code, run.cli], words.join(' ')).toEqual([1, null]);
     expect(run.errors(), words.join(' ')).toContain(
       'no dev cluster is running in /nonexistent; start one with: skerry dev. Nothing was sent.',
     );
@@ -103,30 +101,31 @@ test.each([
 ])(
   'with %s, a failover causes one warning on standard error, and changes neither the output nor the exit code',
   async (flag, failover, hint) => {
-    const terminal = testTerminal({ env: { SKERRY_FAILOVER: `${!failover}` } });
-    const db = new MemoryDatabase();
-    db.values.set('k', Buffer.from('v'));
-    const told: unknown[] = [];
-    const code = await runCli(['kv', 'get', 'k', '--local', '--home', 'region-1', flag], terminal, (_, __, options) => {
-      told.push(options?.home, options?.failover);
-      options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
-      options?.onAway?.('region-2', 'region-1', ['region-1', 'region-2']);
-      return Promise.resolve(db);
+    // The listing takes two responses.
+    const cli = await startCli({ nodes: [1, 1], limits: { listLimitMax: 1 } });
+    for (const key of ['k', 'l']) await cli.db.set(key, 'v');
+    await cli.cluster.converged();
+    cli.cluster.cut('region-1');
+    cli.region = 'region-2';
+    const err = `Warning: region-1 is unreachable, so this response comes from region-2 (${hint})\n`;
+    const options = { env: { SKERRY_FAILOVER: `${!failover}` } };
+    expect(await cli.line(`kv get k --local --home region-1 ${flag}`, options)).toEqual({ code: 0, out: 'v\n', err });
+    expect(cli.connections).toMatchObject([{ home: 'region-1', failover }]);
+    expect(await cli.line(`kv ls --keys-only --local --home region-1 ${flag}`, options)).toEqual({
+      code: 0,
+      out: 'k\nl\n',
+      err,
     });
-    expect([code, terminal.printed(), told]).toEqual([0, 'v\n', ['region-1', failover]]);
-    expect(terminal.errors()).toBe(
-      `Warning: region-1 is unreachable, so this response comes from region-2 (${hint})\n`,
-    );
   },
 );
 
 describe('status', () => {
   test('prints a row per node and partition, and a row for an unreachable node', async () => {
     const up = await admin({ storageFull: false, partitions: [partition(true)] });
-    const run = await skerry(['status'], { members: [member('a', up), member('b', 'http://127.0.0.1:1')] });
+    const run = await statusWith(up, 'http://127.0.0.1:1');
     expect(run.printed().split('\n').slice(1, 3)).toEqual([
-      expect.stringMatching(/^a +0 +leader +3 +a +9 +8 +1 +ok$/) as string,
-      expect.stringMatching(/^b +- +unreachable \(/) as string,
+      expect.stringMatching(/^region-1-1 +0 +leader +3 +region-1-1 +9 +8 +1 +ok$/) as string,
+      expect.stringMatching(/^region-1-2 +- +unreachable \(/) as string,
     ]);
     expect(run.code).toBe(0);
   });
@@ -135,15 +134,14 @@ describe('status', () => {
     "reports a different server at a member's address if the response has %j",
     async (other) => {
       const url = await admin({ storageFull: false, partitions: [partition(true)], ...other });
-      const run = await skerry(['status'], { members: [member('a', url)] });
+      const run = await statusWith(url);
       expect([run.code, run.printed()]).toEqual([2, expect.stringContaining(`another server responds at ${url}`)]);
     },
   );
 
   test('exits with 2 when no node has a quorum', async () => {
     const alone = await admin({ storageFull: false, partitions: [partition(false)] });
-    expect((await skerry(['status'], { members: [member('a', alone)] })).code).toBe(2);
-    expect((await skerry(['status'], { members: [] })).code).toBe(2);
+    expect((await statusWith(alone)).code).toBe(2);
   });
 });
 
@@ -161,24 +159,28 @@ describe('member', () => {
   test.each([
     [['add', 'c', ...urls], { add: [spec], remove: [] }],
     [['add', 'c', ...urls, '--learner'], { add: [{ ...spec, learner: true }], remove: [] }],
-    [['remove', 'b'], { add: [], remove: ['b'] }],
-    [['remove', 'b', '--force'], { add: [], remove: ['b'], force: true }],
-    [['replace', 'b', 'c', ...urls, '--force'], { add: [spec], remove: ['b'], force: true }],
-    [['replace', 'b', 'c', ...urls], { add: [spec], remove: ['b'] }],
+    [['remove', 'region-1-3'], { add: [], remove: ['region-1-3'] }],
+    [['remove', 'region-1-3', '--force'], { add: [], remove: ['region-1-3'], force: true }],
+    [['replace', 'region-1-3', 'c', ...urls, '--force'], { add: [spec], remove: ['region-1-3'], force: true }],
+    [['replace', 'region-1-3', 'c', ...urls], { add: [spec], remove: ['region-1-3'] }],
   ])('%j requests a single membership change', async (args, change) => {
-    const run = await skerry(['member', ...args]);
+    const cli = await startCli({ nodes: [3] });
+    // The cluster has no spare node that could join.
+    if (change.add.length > 0) cli.script = () => ({ changeMembers: () => Promise.resolve() });
+    const run = await cli.run(['member', ...args]);
     expect([run.code, run.printed()]).toEqual([0, 'done\n']);
-    expect(run.db.calls.at(-1)?.slice(0, 2)).toEqual(['changeMembers', change]);
+    expect(cli.calls.argumentsOf('changeMembers')).toEqual([[{ force: false, blocking: true, ...change }]]);
   });
 
   test('transfer accepts no arguments, a target node, or a target node with --partition', async () => {
-    const calls = [];
-    for (const args of [[], ['b'], ['b', '--partition', '0']])
-      calls.push((await skerry(['member', 'transfer', ...args])).db.calls.at(-1)?.[1]);
-    expect(calls).toEqual([
+    const cli = await startCli({ nodes: [3] });
+    for (const args of [[], ['region-1-3'], ['region-1-3', '--partition', '0']])
+      expect((await cli.run(['member', 'transfer', ...args])).code).toBe(0);
+    expect((await cli.db.status()).partitions).toMatchObject([{ leader: 'region-1-3' }]);
+    expect(cli.calls.argumentsOf('transferLeadership').flat()).toMatchObject([
       { partition: null, to: null },
-      { partition: null, to: 'b' },
-      { partition: 0, to: 'b' },
+      { partition: null, to: 'region-1-3' },
+      { partition: 0, to: 'region-1-3' },
     ]);
   });
 
@@ -187,27 +189,72 @@ describe('member', () => {
     [['remove', 'a/b'], 'a/b is not a valid node name'],
     [['replace', 'c', 'c', ...urls], 'start it with skerry server --rebuild'],
   ])('%j is refused', async (args, message) => {
-    const run = await skerry(['member', ...args]);
+    const run = await runOnce(['member', ...args]);
     expect(run.code).toBe(1);
     expect(run.errors()).toContain(message);
   });
 });
 
 describe('receipt and resolve', () => {
-  test.each([
-    [{ state: 'promoted' as const, version: '7', timeout: false }, 0, 'promoted\tversion 7\n'],
-    [{ state: 'rejected' as const, reason: 'WRONG_TYPE', version: null, timeout: false }, 2, 'rejected\tWRONG_TYPE\n'],
-    [{ state: 'unknown' as const, version: null, timeout: false }, 2, 'unknown\n'],
-    [{ state: 'accepted' as const, version: null, timeout: true }, 3, ''],
-  ])('receipt wait maps the receipt %j to its output and exit code', async (receipt, code, printed) => {
-    const run = await skerry(['receipt', 'wait', 'r1:0:000000000001-1'], { receipt });
-    expect([run.code, run.printed()]).toEqual([code, printed]);
-    expect(run.db.calls.at(-1)).toEqual(['receipt', 'r1:0:000000000001-1', { blocking: true, waitUntilKnown: true }]);
+  const acceptedBy = async (cli: TestCli): Promise<string> =>
+    (await cli.line('set k v --local')).out.replace('accepted\treceipt ', '').trim();
+
+  test('receipt wait waits until the write is promoted, and prints its version', async () => {
+    const cli = await startWithoutQuorum();
+    const receipt = await acceptedBy(cli);
+    cli.script = (db) => {
+      db.runtime.setTimer(2_000, () => void cli.cluster.restart('region-1-2'));
+      return {};
+    };
+    const { code, out } = await cli.line(`receipt wait ${receipt}`);
+    expect([code, out]).toEqual([0, `promoted\tversion ${await cli.cluster.finish(cli.version('k'))}\n`]);
+  });
+
+  test('receipt wait exits with 2 and prints the reason if the write was rejected', async () => {
+    const cli = await startCli();
+    const receipt = await acceptedBy(cli);
+    const rejected = { state: 'rejected', reason: 'SESSION_EXPIRED', version: null } as const;
+    cli.script = (db) => ({
+      receipt: (text) =>
+        proxyOf(db.receipt(text), { wait: async () => ({ ...(await db.receipt(text).wait()), ...rejected }) }),
+    });
+    expect(await cli.line(`receipt wait ${receipt}`)).toMatchObject({ code: 2, out: 'rejected\tSESSION_EXPIRED\n' });
+  });
+
+  test('receipt show exits with 2 if the node has no record of the write, and receipt wait does not call it accepted', async () => {
+    const cli = await startCli();
+    const receipt = 'region-1:0:000000000001-1';
+    expect(await cli.line(`receipt show ${receipt}`)).toEqual({ code: 2, out: 'unknown\n', err: '' });
+    expect(await cli.line(`receipt wait ${receipt} --no-wait`)).toEqual({
+      code: 3,
+      out: '',
+      err: 'timeout; still unknown\n',
+    });
+  });
+
+  test('receipt wait exits with 3 if the write is still waiting for a quorum at the deadline', async () => {
+    const cli = await startWithoutQuorum();
+    expect(await cli.line(`receipt wait ${await acceptedBy(cli)} --no-wait`)).toEqual({
+      code: 3,
+      out: '',
+      err: 'timeout; still accepted\n',
+    });
   });
 
   test('resolve prints the outcome of the write', async () => {
-    const write = { valid: true, timeout: false, value: null, version: '9', outcome: 'applied' as const };
-    expect((await skerry(['resolve', 't1'], { write })).printed()).toBe('applied\tversion 9\n');
+    const cli = await startCli();
+    // The write reaches the node only after its deadline.
+    const reconnect = cli.cluster.disconnect(cli.db);
+    const { ticket } = await cli.cluster.finish(cli.db.set('k', 'v', { blocking: false }));
+    reconnect();
+    await cli.cluster.advance(1_000);
+    expect((await cli.line(`resolve ${ticket}`)).out).toBe(`applied\tversion ${await cli.version('k')}\n`);
+    disconnectCommands(cli);
+    expect(await cli.line(`resolve ${ticket} --no-wait`)).toEqual({
+      code: 3,
+      out: '',
+      err: expect.stringContaining(`run: skerry resolve ${ticket}\n`),
+    });
   });
 });
 
@@ -243,10 +290,10 @@ describe('check history', () => {
     using folder = temporaryFolder();
     const good = historyFile(folder.path, 'good', 'x');
     const bad = historyFile(folder.path, 'bad', '');
-    expect(await skerry(['check', 'history', good])).toMatchObject({ code: 0 });
-    const run = await skerry(['check', 'history', good, bad]);
+    expect(await runOnce(['check', 'history', good])).toMatchObject({ code: 0 });
+    const run = await runOnce(['check', 'history', good, bad]);
     expect([run.code, run.printed()]).toEqual([2, `${good} linearizable\n${bad} violated\n`]);
-    expect((await skerry(['check', 'history', bad, '--explain'])).printed().length).toBeGreaterThan(
+    expect((await runOnce(['check', 'history', bad, '--explain'])).printed().length).toBeGreaterThan(
       run.printed().length,
     );
   });
@@ -265,7 +312,7 @@ describe('check history', () => {
       file('line', `${text}and then?\n`),
       join(folder.path, 'gone'),
     ];
-    const run = await skerry(['check', 'history', ...odd, good]);
+    const run = await runOnce(['check', 'history', ...odd, good]);
     const lines = [...odd.map((path) => `${path} unknown`), `${good} linearizable`];
     expect([run.code, run.printed()]).toEqual([1, `${lines.join('\n')}\n`]);
     expect(run.errors().split('\n')).toEqual([
@@ -276,15 +323,15 @@ describe('check history', () => {
       '',
     ]);
     const crlf = file('crlf', text.replaceAll('\n', '\r\n'));
-    expect((await skerry(['check', 'history', crlf])).printed()).toBe(`${crlf} linearizable\n`);
+    expect((await runOnce(['check', 'history', crlf])).printed()).toBe(`${crlf} linearizable\n`);
     // Decoded as UTF-8, the Latin-1 characters `é` and `è` would become the same value.
     const latin1 = join(folder.path, 'latin1');
     writeFileSync(latin1, Buffer.from(text.replace('"x"', '"\u00e9"'), 'latin1'));
-    expect(await skerry(['check', 'history', latin1])).toMatchObject({ code: 1 });
+    expect(await runOnce(['check', 'history', latin1])).toMatchObject({ code: 1 });
     const utf16 = join(folder.path, 'utf16');
     writeFileSync(utf16, `\uFEFF${text}`, 'utf16le');
-    expect((await skerry(['check', 'history', utf16])).printed()).toBe(`${utf16} linearizable\n`);
-    const asJson = await skerry(['check', 'history', odd[1] as string, '-o', 'json']);
+    expect((await runOnce(['check', 'history', utf16])).printed()).toBe(`${utf16} linearizable\n`);
+    const asJson = await runOnce(['check', 'history', odd[1] as string, '-o', 'json']);
     expect(JSON.parse(asJson.printed())).toEqual({
       file: odd[1],
       verdict: 'unknown',
@@ -297,11 +344,11 @@ describe('log last', () => {
   test('prints new records byte for byte, and holds back an incomplete last line', async () => {
     using folder = temporaryFolder();
     const file = join(folder.path, 'log');
-    const db = new MemoryDatabase();
+    const cli = await startCli();
     const out: Buffer[] = [];
     const last = async (): Promise<void> => {
       const terminal = { ...testTerminal(), out: (data: string | Uint8Array) => void out.push(Buffer.from(data)) };
-      expect(await runCli(['log', 'last', 's', file], terminal, db.connect)).toBe(0);
+      expect(await runCli(['log', 'last', 's', file], terminal, cli.connect)).toBe(0);
     };
     const first = Buffer.from([0x61, 0xff, 0x0a]);
     writeFileSync(file, Buffer.concat([first, Buffer.from('half')]));
@@ -313,11 +360,11 @@ describe('log last', () => {
 
   test('prints the records as JSON, and fails for a missing file', async () => {
     const terminal = testTerminal({ input: 'a\nb\n' });
-    await runCli(['log', 'last', 's', '-', '-o', 'json'], terminal, new MemoryDatabase().connect);
+    await runCli(['log', 'last', 's', '-', '-o', 'json'], terminal, (await startCli()).connect);
     expect(JSON.parse(terminal.printed())).toEqual({ server: 's', records: ['a', 'b'] });
-    expect(await skerry(['log', 'last', 's', '/nonexistent/x'])).toMatchObject({ code: 1 });
+    expect(await runOnce(['log', 'last', 's', '/nonexistent/x'])).toMatchObject({ code: 1 });
     const mixed = testTerminal({ input: Buffer.concat([Buffer.from('ü\n'), Buffer.from('\u00fc\n', 'latin1')]) });
-    await runCli(['log', 'last', 's', '-', '-o', 'json'], mixed, new MemoryDatabase().connect);
+    await runCli(['log', 'last', 's', '-', '-o', 'json'], mixed, (await startCli()).connect);
     expect(JSON.parse(mixed.printed())).toEqual({ server: 's', records: ['ü', { valueBase64: '/A==' }] });
   });
 });
@@ -327,7 +374,7 @@ describe('server', () => {
   afterEach(() => process.channel?.ref());
 
   test('lists every problem of its configuration and exits with 78', async () => {
-    const run = await skerry(['server', '--node', 'a/b', '--client-port', 'x']);
+    const run = await runOnce(['server', '--node', 'a/b', '--client-port', 'x']);
     expect(run.code).toBe(78);
     expect(run.errors()).toContain('  region: is required\n');
     expect(run.errors()).toContain('  clientPort: must be a number');
@@ -337,15 +384,15 @@ describe('server', () => {
     using folder = temporaryFolder();
     const config = join(folder.path, 'node.json');
     writeFileSync(config, Buffer.from('{"dataFolder": "/data/z\u00fcrich"}', 'latin1'));
-    const run = await skerry(['server', '--config', config]);
+    const run = await runOnce(['server', '--config', config]);
     expect([run.code, run.errors()]).toEqual([78, expect.stringContaining('line 1 has the byte 0xFC') as string]);
     writeFileSync(config, '\uFEFF{"region": true}');
-    const marked = await skerry(['server', '--config', config]);
+    const marked = await runOnce(['server', '--config', config]);
     expect([marked.code, marked.errors()]).toEqual([78, expect.stringContaining('  region: Invalid input') as string]);
   });
 
   test('rejects an unknown flag', async () => {
-    const run = await skerry(['server', '--colour', 'red']);
+    const run = await runOnce(['server', '--colour', 'red']);
     expect([run.code, run.errors().split('\n')[0]]).toEqual([1, "error: unknown option '--colour'"]);
   });
 
@@ -353,9 +400,9 @@ describe('server', () => {
     using folder = temporaryFolder();
     const words =
       'server --node a --region region-1 --cluster mine --bootstrap a,b --peers b=ws://127.0.0.1:1 --rebuild';
-    const run = await skerry([...words.split(' '), '--data-folder', join(folder.path, 'a')]);
-    expect(run.errors()).toContain('--via leads to region region-1 of cluster c');
-    expect(run.db.calls.map(([name]) => name)).not.toContain('changeMembers');
+    const run = await runOnce([...words.split(' '), '--data-folder', join(folder.path, 'a')]);
+    expect(run.errors()).toContain('--via leads to region region-1 of cluster test');
+    expect(run.cli?.calls.names).not.toContain('changeMembers');
   });
 
   test('refuses --rebuild for a node without peers, and leaves its data in place', async () => {
@@ -364,14 +411,14 @@ describe('server', () => {
     await (await openStorage({ folder: folder.path, events })).close();
     const before = readdirSync(folder.path);
     const words = 'server --node a --region region-1 --bootstrap a --rebuild --data-folder';
-    const run = await skerry([...words.split(' '), folder.path]);
+    const run = await runOnce([...words.split(' '), folder.path]);
     expect(run.errors()).toContain('cannot rebuild a node that has no peers');
     expect(readdirSync(folder.path)).toEqual(before);
   });
 
   test('refuses --rebuild without the address of a running node', async () => {
     const words = 'server --node a --region r --data-folder /nonexistent/a --bootstrap a --rebuild';
-    const run = await skerry(words.split(' '), {}, { SKERRY_ENDPOINTS: undefined });
+    const run = await runOnce(words.split(' '), { env: { SKERRY_ENDPOINTS: undefined } });
     expect([run.code, run.errors()]).toEqual([
       1,
       'skerry: --rebuild needs the client address of a running node in the region, such as --via ws://host:7110\n',
@@ -383,9 +430,9 @@ test('doc set stops reading a file at its size limit', async () => {
   using folder = temporaryFolder();
   const file = join(folder.path, 'note.json');
   writeFileSync(file, '{"a":1}'.padEnd(5_000_000));
-  const large = await skerry(['doc', 'set', 'k', '--file', file]);
+  const large = await runOnce(['doc', 'set', 'k', '--file', file]);
   expect([large.code, large.errors()]).toEqual([1, expect.stringMatching(/exceeds 4194304 bytes.*--max-bytes/)]);
   writeFileSync(file, '{"a":1}');
-  expect((await skerry(['doc', 'set', 'k', '--file', file, '--max-bytes', '6'])).code).toBe(1);
-  expect((await skerry(['doc', 'set', 'k', '--file', file, '--max-bytes', '7'])).code).toBe(0);
+  expect((await runOnce(['doc', 'set', 'k', '--file', file, '--max-bytes', '6'])).code).toBe(1);
+  expect((await runOnce(['doc', 'set', 'k', '--file', file, '--max-bytes', '7'])).code).toBe(0);
 });

@@ -1,45 +1,71 @@
-import { SkerryError } from '@skerry/client';
+import type { Conflict } from '@skerry/client';
 import { describe, expect, test } from 'vitest';
-import type { ConflictRecord } from '../cluster/database.ts';
-import { runCli } from '../program.ts';
+import { explainConflict } from '../conflicts/explanation.ts';
 import { ciphertextPattern, sopsFile } from '../testing/encrypted-files.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
-import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
+import { writeConcurrently, type Write } from '../testing/faults.ts';
+import { startCli, type Run, type TestCli } from '../testing/test-cli.ts';
 
-async function skerry(db: MemoryDatabase, ...args: readonly string[]): Promise<TestTerminal & { code: number }> {
-  const terminal = testTerminal();
-  const code = await runCli(['conflicts', ...args], terminal, db.connect);
-  return Object.assign(terminal, { code });
+function skerry(cli: TestCli, ...args: readonly string[]): Promise<Run> {
+  return cli.run(['conflicts', ...args]);
 }
 
-const register = (text: string): ConflictRecord['loser'] => ({ type: 'register', value: Buffer.from(text) });
-const stamp = (wallMs: number): ConflictRecord['loserStamp'] => ({ wallMs, counter: 0, replica: 1 as never });
-const region = (name: string): ConflictRecord['loserRegion'] => name as never;
+const set =
+  (key: string, value: string): Write =>
+  (db) =>
+    db.set(key, value);
+const remove =
+  (key: string): Write =>
+  (db) =>
+    db.delete(key);
+const count =
+  (key: string, amount: number): Write =>
+  (db) =>
+    db.counter(key).add(amount);
+const edit =
+  (n: number): Write =>
+  (db) =>
+    db.document('k').change((draft) => {
+      draft['n'] = n;
+    });
+const time = (ms = NaN): string => new Date(ms).toISOString();
 
-const overwrote: Partial<ConflictRecord> = {
-  key: 'a',
-  reason: 'overwrote',
-  timeMs: 3_000,
-  loser: register('old'),
-  loserStamp: stamp(1_000),
-  loserRegion: region('region-1'),
-  winner: register('new'),
-  winnerStamp: stamp(2_500),
-  winnerRegion: region('region-2'),
-};
+/** Starts two regions. The first write of each pair loses to the second. */
+async function startWith(...conflicts: readonly (readonly [Write, Write])[]): Promise<TestCli> {
+  const cli = await startCli({ nodes: [1, 1] });
+  for (const writes of conflicts) await writeConcurrently(cli, writes);
+  return cli;
+}
+
+/** Creates `key`, and lets its deletion lose to a write. */
+async function loseDelete(cli: TestCli, key: string): Promise<TestCli> {
+  await cli.db.set(key, 'first');
+  await writeConcurrently(cli, [remove(key), set(key, 'new')]);
+  return cli;
+}
+
+/** Starts two regions, in which a change of the document `k` has arrived after the document was deleted. */
+async function startWithOrphanedChange(): Promise<TestCli> {
+  const cli = await startWith();
+  await edit(0)(cli.db);
+  await writeConcurrently(cli, [
+    remove('k'),
+    (db) => db.document('k').change((draft) => void Object.assign(draft, { a: 1, b: 2 })),
+  ]);
+  return cli;
+}
+
+async function recordsOf({ db }: TestCli): Promise<Conflict<string>[]> {
+  return (await db.conflicts('')).entries.toReversed();
+}
 
 test.each(['ls', 'explain db.sops.json', 'watch --from-start --count 1', 'restore db.sops.json'])(
   'conflicts %s describes the values of an encrypted key, and does not print them',
   async (line) => {
-    const db = new MemoryDatabase();
-    await runCli(['kv', 'set', 'db.sops.json', 'hunter2'], testTerminal(), db.connect);
-    db.ledger.add({
-      ...overwrote,
-      key: 'db.sops.json',
-      loser: register(sopsFile(['password'], ['age1alice'])),
-      winner: register('hunter2'),
-    });
-    const text = (await skerry(db, ...line.split(' '))).printed();
+    const cli = await startWith([
+      set('db.sops.json', sopsFile(['password'], ['age1alice'])),
+      set('db.sops.json', 'hunter2'),
+    ]);
+    const text = (await skerry(cli, ...line.split(' '))).printed();
     expect(text).toMatch(/\(encrypted with SOPS, \d+ bytes\)/);
     expect(text).not.toMatch(ciphertextPattern);
     expect(text).not.toContain('hunter2');
@@ -48,23 +74,22 @@ test.each(['ls', 'explain db.sops.json', 'watch --from-start --count 1', 'restor
 
 describe('conflicts ls', () => {
   test('shows loser and winner with their regions, the newest first, across pages and up to a limit', async () => {
-    const db = new MemoryDatabase();
-    db.ledger.pageMax = 1;
-    db.ledger.add(overwrote);
-    db.ledger.add({ key: 'b', timeMs: 4_000, loser: { type: 'counter', total: 5n }, reason: 'otherType' });
-    db.ledger.add({ key: 'c', timeMs: 5_000 });
-    const lines = (await skerry(db, 'ls'))
+    const cli = await startWith([set('a', 'old'), set('a', 'new')], [count('b', 5), set('b', 'text')]);
+    await loseDelete(cli, 'c');
+    cli.script = (db) => ({ conflicts: (prefix, options) => db.conflicts(prefix, { ...options, limit: 1 }) });
+    const times = (await recordsOf(cli)).map(({ timeMs }) => time(timeMs));
+    const lines = (await skerry(cli, 'ls'))
       .printed()
       .split('\n')
       .slice(1, -1)
       .map((line) => line.split(/ {2,}/));
     expect(lines).toEqual([
-      ['0:2', '1970-01-01T00:00:05.000Z', 'c', 'superseded', '(no key)', '-', '(no key)', '-'],
-      ['0:1', '1970-01-01T00:00:04.000Z', 'b', 'otherType', '5', '-', '(no key)', '-'],
-      ['0:0', '1970-01-01T00:00:03.000Z', 'a', 'overwrote', 'old', 'region-1', 'new', 'region-2'],
+      ['0:2', times[2], 'c', 'overwrote', '(no key)', 'region-1', 'new', 'region-2'],
+      ['0:1', times[1], 'b', 'otherType', '5', '-', 'text', 'region-2'],
+      ['0:0', times[0], 'a', 'overwrote', 'old', 'region-1', 'new', 'region-2'],
     ]);
-    expect((await skerry(db, 'ls', '--limit', '2')).printed().split('\n')).toHaveLength(4);
-    expect(JSON.parse((await skerry(db, 'ls', '--prefix', 'a', '-o', 'json')).printed())).toMatchObject([
+    expect((await skerry(cli, 'ls', '--limit', '2')).printed().split('\n')).toHaveLength(4);
+    expect(JSON.parse((await skerry(cli, 'ls', '--prefix', 'a', '-o', 'json')).printed())).toMatchObject([
       { id: '0:0', loser: { type: 'register', value: 'old' }, winner: { value: 'new' }, winnerRegion: 'region-2' },
     ]);
   });
@@ -72,53 +97,73 @@ describe('conflicts ls', () => {
 
 describe('conflicts explain', () => {
   test('prints each discarded write, the winning write, their regions and times, and the reason, oldest first', async () => {
-    const db = new MemoryDatabase();
-    db.values.set('a', Buffer.from('new'));
-    db.ledger.add(overwrote);
-    db.ledger.add({ key: 'ab' });
-    db.ledger.add({ ...overwrote, reason: 'superseded', loser: null, loserStamp: stamp(2_500) });
-    const run = await skerry(db, 'explain', 'a');
-    expect(run.printed()).toBe(`0:0, recorded 1970-01-01T00:00:03.000Z:
-  lost: the value "old", written 1970-01-01T00:00:01.000Z in region-1 (version 1)
-  to:   the value "new", written 1970-01-01T00:00:02.500Z in region-2 (version 2)
+    const cli = await startWith();
+    await writeConcurrently(cli, [set('a', 'old'), set('a', 'new')], 1_500);
+    await writeConcurrently(cli, [set('ab', 'old'), set('ab', 'new')]);
+    // The earlier writes of region-1 in this millisecond raise its logical counter.
+    const rewrite: Write = async (db) => {
+      for (const key of ['x', 'y', 'a']) await db.set(key, 'new');
+    };
+    await writeConcurrently(cli, [rewrite, remove('a')], 0);
+    const [first, , last] = await recordsOf(cli);
+    const run = await skerry(cli, 'explain', 'a');
+    expect(run.printed()).toBe(`0:0, recorded ${time(first?.timeMs)}:
+  lost: the value "old", written ${time(first?.loserStamp?.wallMs)} in region-1 (version ${first?.loserVersion})
+  to:   the value "new", written ${time(first?.winnerStamp?.wallMs)} in region-2 (version ${first?.winnerVersion})
   why:  overwritten by a concurrent write with a timestamp 1500 ms later (last writer wins)
-0:2, recorded 1970-01-01T00:00:03.000Z:
-  lost: a delete, written 1970-01-01T00:00:02.500Z in region-1 (version 1)
-  to:   the value "new", written 1970-01-01T00:00:02.500Z in region-2 (version 2)
+0:2, recorded ${time(last?.timeMs)}:
+  lost: a delete, written ${time(last?.loserStamp?.wallMs)} in region-2 (version ${last?.loserVersion})
+  to:   the value "new", written ${time(last?.loserStamp?.wallMs)} in region-1 (version ${await cli.version('a')})
   why:  superseded on arrival by a concurrent write in the same millisecond (last writer wins; the logical counter and then the replica ID break the tie)
 Now: new
 `);
     expect(run.code).toBe(0);
-    expect(JSON.parse((await skerry(db, 'explain', 'a', '-o', 'json')).printed())).toMatchObject({
+    expect(JSON.parse((await skerry(cli, 'explain', 'a', '-o', 'json')).printed())).toMatchObject({
       key: 'a',
       losers: [{ id: '0:0', story: { lost: expect.stringContaining('"old"') as string } }, { id: '0:2' }],
       now: { type: 'register', value: 'new' },
     });
   });
 
-  test.each<[Partial<ConflictRecord>, string]>([
+  test.each([
+    ['a change of a deleted document', 'the deletion of the document\n', startWithOrphanedChange],
+    ['a value that lost to a document', "the key's value at that time", () => startWith([set('k', 'x'), edit(1)])],
     [
-      {
-        reason: 'documentDeleted',
-        loser: { type: 'document', chunks: [], operations: 2, read: () => Promise.resolve({}) },
+      'a value that lost to a delete',
+      'a delete, written',
+      async () => {
+        const cli = await startWith();
+        await cli.db.set('k', 'first');
+        await writeConcurrently(cli, [set('k', 'x'), remove('k')]);
+        return cli;
       },
-      'the deletion of the document\n',
     ],
-    [{ reason: 'otherType', loser: register('x') }, "the key's value at that time"],
-    [{ reason: 'rejected', loser: register('x') }, "the key's value at that time"],
-    [{ reason: 'overwrote', loser: register('x'), winnerRegion: region('region-2') }, 'a delete, written'],
-  ])('describes the winner of the conflict %j as %s', async (record, to) => {
-    const db = new MemoryDatabase();
-    db.ledger.add(record);
-    expect((await skerry(db, 'explain', 'k')).printed()).toContain(`  to:   ${to}`);
+  ])('describes the winner over %s as %j', async (_, to, start) => {
+    expect((await skerry(await start(), 'explain', 'k')).printed()).toContain(`  to:   ${to}`);
+  });
+
+  test('describes the winner over a rejected write as the value at that time', async () => {
+    const { to } = await explainConflict({
+      id: '0:0',
+      key: 'k',
+      reason: 'rejected',
+      timeMs: 0,
+      loser: { type: 'register', value: Buffer.from('x') },
+      loserVersion: '1',
+      loserStamp: null,
+      loserRegion: null,
+      winner: null,
+      winnerVersion: '1',
+      winnerStamp: null,
+      winnerRegion: null,
+    });
+    expect(to).toContain("the key's value at that time");
   });
 
   test('describes a discarded document change by its operations, and prints a document that lost to another type in full', async () => {
-    const db = new MemoryDatabase();
-    const loser = { type: 'document' as const, chunks: [], operations: 2, read: () => Promise.resolve({ n: 1 }) };
-    db.ledger.add({ loser, reason: 'documentDeleted' });
-    db.ledger.add({ loser, reason: 'otherType' });
-    const { printed } = await skerry(db, 'explain', 'k');
+    const cli = await startWithOrphanedChange();
+    await writeConcurrently(cli, [edit(1), set('k', 'text')]);
+    const { printed } = await skerry(cli, 'explain', 'k');
     expect(
       printed()
         .split('\n')
@@ -127,119 +172,134 @@ Now: new
       expect.stringMatching(/^ {2}lost: a document change \(2 operations\), written/) as string,
       expect.stringMatching(/^ {2}lost: the document {"n":1}, written/) as string,
     ]);
-    expect((await skerry(db, 'ls')).printed()).toContain('documentDeleted  a document change (2 operations)');
+    expect((await skerry(cli, 'ls')).printed()).toContain('documentDeleted  a document change (2 operations)');
   });
 
   test('exits with 2 if the key has no discarded write', async () => {
-    const db = new MemoryDatabase();
-    db.ledger.add({ key: 'ab' });
-    const run = await skerry(db, 'explain', 'a');
+    const cli = await startWith([set('ab', 'old'), set('ab', 'new')]);
+    const run = await skerry(cli, 'explain', 'a');
     expect([run.code, run.printed()]).toEqual([2, '']);
     expect(run.errors()).toBe('the conflict ledger has no discarded write for a\n');
   });
 });
 
 describe('conflicts restore', () => {
-  test.each<[ConflictRecord['loser'], unknown[]]>([
-    [register('old'), ['set', 'k', { consistent: true, blocking: true }]],
-    [null, ['delete', 'k', { consistent: true, blocking: true }]],
-    [
-      { type: 'multiRegister', values: [Buffer.from('v')], context: 'c' },
-      ['update', 'k', { type: 'multiRegister', value: Buffer.from('v'), context: null }],
-    ],
-    [{ type: 'counter', total: -2n }, ['update', 'k', { type: 'counter', action: 'add', amount: -2n }]],
-    [{ type: 'flag', enabled: false }, ['update', 'k', { type: 'flag', action: 'disable' }]],
-    [
-      { type: 'document', chunks: [Buffer.of(1)], operations: 1, read: () => Promise.resolve({ a: 1 }) },
-      ['update', 'k', { type: 'document', changes: Buffer.of(1) }],
-    ],
-  ])('repeats a discarded write with the operation of its type (case %#)', async (loser, call) => {
-    const db = new MemoryDatabase();
-    db.ledger.add();
-    db.ledger.add({ loser });
-    db.ledger.add();
-    expect(await skerry(db, 'restore', '0:1')).toMatchObject({ code: 0 });
-    expect(db.calls.at(-1)?.slice(0, call.length)).toEqual(call);
+  test.each<[string, Write, string, string]>([
+    ['register', set('k', 'old'), 'kv', 'old\n'],
+    ['multi-value register', (db) => db.multi('k').set('v'), 'multi', 'v\n'],
+    ['counter', count('k', -2), 'counter', '-2\n'],
+    ['flag', (db) => db.flag('k').disable(), 'flag', 'disabled\n'],
+    ['document', edit(1), 'doc', '{\n  "n": 1\n}\n'],
+  ])('repeats the discarded write of a %s', async (...[, write, command, out]) => {
+    const cli = await startWith(
+      [set('a', '1'), set('a', '2')],
+      [write, set('k', 'new')],
+      [set('z', '1'), set('z', '2')],
+    );
+    await cli.db.delete('k');
+    const { code, out: json } = await cli.line('conflicts restore 0:1 -o json');
+    expect([code, JSON.parse(json)]).toMatchObject([0, { id: '0:1', key: 'k', outcome: 'applied' }]);
+    expect(JSON.parse(json)).not.toHaveProperty('receipt');
+    expect(await cli.line(`${command} get k`)).toMatchObject({ code: 0, out });
+  });
+
+  test('repeats a discarded delete', async () => {
+    const cli = await loseDelete(await startWith(), 'k');
+    expect(await cli.line('conflicts restore 0:0')).toMatchObject({ code: 0, out: 'restored\tk\t(deleted)\n' });
+    expect(await cli.keys()).toEqual([]);
   });
 
   test('given a key, restores its newest discarded write', async () => {
-    const db = new MemoryDatabase();
-    for (const [key, text] of [
-      ['k', 'older'],
-      ['k', 'newer'],
-      ['k/other', 'another'],
-    ] as const)
-      db.ledger.add({ key, loser: register(text) });
-    expect((await skerry(db, 'restore', 'k')).printed()).toBe('restored\tk\tnewer\n');
+    const cli = await startWith(
+      [set('k', 'older'), set('k', '1')],
+      [set('k', 'newer'), set('k', '2')],
+      [set('k/other', 'another'), set('k/other', '3')],
+    );
+    expect((await skerry(cli, 'restore', 'k')).printed()).toBe('restored\tk\tnewer\n');
+    expect(cli.calls.argumentsOf('set').map((call) => call[2])).toEqual([{ consistent: true, blocking: true }]);
   });
 
   test('adds each element of a discarded set, and honors --local and --as', async () => {
-    const db = new MemoryDatabase();
-    db.ledger.add({ loser: { type: 'set', elements: [Buffer.from('a'), Buffer.from('b')] } });
-    const run = await skerry(db, 'restore', '0:0', '--as', 'other', '--local');
-    expect(run.printed()).toBe('restored\tother\t{"a", "b"}\n');
-    expect(db.views.get('other')).toEqual({ type: 'set', elements: [Buffer.from('a'), Buffer.from('b')] });
-    expect(db.calls.at(-1)?.at(-1)).toEqual({ consistent: false, blocking: true });
-  });
-
-  test.each<[Partial<ConflictRecord>, readonly string[], number, string]>([
-    [
-      { key: 'skerry/lock/b', loser: { type: 'register', value: Buffer.from('x') } },
-      ['0:0'],
-      2,
-      'cannot be restored: it is a lock or election key',
-    ],
-    [{ loser: { type: 'set', elements: [] } }, ['0:0'], 2, 'cannot be restored: it was a removal'],
-    [{ loser: { type: 'counter', total: 0n } }, ['0:0'], 2, 'cannot be restored: it was a reset'],
-    [{ loser: null }, ['0:0', '--as', 'x'], 2, 'is a delete and cannot be restored'],
-    [{ loser: { type: 'flag', enabled: true }, key: 'typed' }, ['0:0'], 2, 'is no longer a flag'],
-    [{}, ['0:1'], 2, 'the conflict ledger of region-1 has no record 0:1'],
-    [{}, ['17'], 2, 'has no record for key 17'],
-  ])('explains why a record cannot be restored (case %#)', async (record, args, code, why) => {
-    const db = new MemoryDatabase();
-    db.views.set('typed', { type: 'counter', total: 1n });
-    db.ledger.add(record);
-    const run = await skerry(db, 'restore', ...args);
-    expect([run.code, run.printed()]).toEqual([code, '']);
-    expect(run.errors()).toContain(why);
-  });
-
-  test('refuses a document change that depends on deleted changes', async () => {
-    const db = new MemoryDatabase();
-    db.ledger.add({
-      loser: { type: 'document', chunks: [Buffer.of(1)], operations: 1, read: () => Promise.resolve({}) },
-    });
-    db.update = () => Promise.reject(new SkerryError({ code: 'BAD_REQUEST' }));
-    const run = await skerry(db, 'restore', '0:0');
-    expect([run.code, run.errors()]).toEqual([
-      2,
-      expect.stringContaining('depends on changes that were deleted with the document') as string,
+    const cli = await startWith([
+      (db) => Promise.all(['a', 'b'].map((one) => db.setOf('k').add(one))),
+      set('k', 'new'),
     ]);
+    const run = await skerry(cli, 'restore', '0:0', '--as', 'other', '--local');
+    expect(run.printed()).toBe('restored\tother\t{"a", "b"}\n');
+    await cli.cluster.converged();
+    expect((await cli.db.setOf('other').values()).value).toEqual(['a', 'b']);
+    expect(cli.calls.argumentsOf('setOf.add').at(-1)?.at(-1)).toEqual({ consistent: false, blocking: true });
+  });
+
+  const losing =
+    (write: Write, key = 'k') =>
+    (): Promise<TestCli> =>
+      startWith([write, set(key, 'new')]);
+
+  test.each([
+    ['0:0', 'cannot be restored: it is a lock or election key', losing(set('skerry/lock/b', 'x'), 'skerry/lock/b')],
+    [
+      '0:0',
+      'cannot be restored: it was a removal',
+      losing((db) =>
+        db
+          .setOf('k')
+          .add('a')
+          .then(() => db.setOf('k').remove('a')),
+      ),
+    ],
+    [
+      '0:0',
+      'cannot be restored: it was a reset',
+      losing((db) =>
+        db
+          .counter('k')
+          .add(1)
+          .then(() => db.counter('k').reset()),
+      ),
+    ],
+    ['0:0 --as x', 'is a delete and cannot be restored', async () => loseDelete(await startWith(), 'k')],
+    ['0:0', 'is no longer a flag', losing((db) => db.flag('k').enable())],
+    ['0:1', 'the conflict ledger of region-1 has no record 0:1', losing(set('k', 'old'))],
+    ['17', 'has no record for key 17', losing(set('k', 'old'))],
+    ['0:0', 'depends on changes that were deleted with the document', startWithOrphanedChange],
+  ])('refuses %s with the explanation "%s"', async (args, why, start) => {
+    const cli = await start();
+    expect(await cli.line(`conflicts restore ${args}`)).toEqual({
+      code: 2,
+      out: '',
+      err: expect.stringContaining(why),
+    });
   });
 
   test('exits with 3 after a timeout', async () => {
-    const db = new MemoryDatabase({
-      write: { valid: false, timeout: true, value: null, version: null, outcome: 'notApplied' },
+    const cli = await startWith([set('k', 'old'), set('k', 'new')]);
+    cli.script = (db) => ({
+      set: (...write) => {
+        cli.cluster.disconnect(db);
+        return db.set(...write);
+      },
     });
-    db.ledger.add({ loser: register('x') });
-    expect(await skerry(db, 'restore', '0:0', '--no-wait')).toMatchObject({ code: 3 });
+    expect(await skerry(cli, 'restore', '0:0', '--no-wait')).toMatchObject({ code: 3 });
   });
 });
 
 describe('conflicts watch', () => {
   test('prints new conflicts, and with --from-start the existing ones first', async () => {
-    const db = new MemoryDatabase();
-    db.ledger.add(overwrote);
+    const cli = await startWith([set('a', 'old'), set('a', 'new')]);
     let pages = 0;
-    db.ledger.afterPage = () => {
-      if (++pages === 3) db.ledger.add({ key: 'b' });
-    };
+    cli.script = (db) => ({
+      conflicts: async (prefix, options) => {
+        if (++pages === 4) await writeConcurrently(cli, [count('b', 5), set('b', 'text')]);
+        return db.conflicts(prefix, options);
+      },
+    });
     const line = '0:0\ta\toverwrote\told (region-1)\tto new (region-2)\n';
-    const other = '0:1\tb\tsuperseded\t(no key) (-)\tto (no key) (-)\n';
-    expect((await skerry(db, 'watch', '--count', '1', '--interval', '1')).printed()).toBe(other);
-    expect((await skerry(db, 'watch', '--count', '2', '--from-start')).printed()).toBe(line + other);
+    const other = '0:1\tb\totherType\t5 (-)\tto text (region-2)\n';
+    expect((await skerry(cli, 'watch', '--count', '1', '--interval', '1')).printed()).toBe(other);
+    expect((await skerry(cli, 'watch', '--count', '2', '--from-start')).printed()).toBe(line + other);
     expect(
-      JSON.parse((await skerry(db, 'watch', 'a', '--count', '1', '--from-start', '-o', 'json')).printed()),
+      JSON.parse((await skerry(cli, 'watch', 'a', '--count', '1', '--from-start', '-o', 'json')).printed()),
     ).toMatchObject({ id: '0:0' });
   });
 });

@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
+import { pause } from '../base/pause.ts';
 import { isTypedError } from '../base/typed-error.ts';
-import type { ConflictRecord } from '../cluster/database.ts';
+import type { ConflictRecord } from '../cluster/results.ts';
 import { changeText, explainConflict, valueText } from '../conflicts/explanation.ts';
 import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';
 import { restorationOf, restore } from '../conflicts/restore.ts';
@@ -55,8 +55,11 @@ function listCommand(context: CliContext): Command {
     context,
     command,
     async (session, flags, [prefix]) => {
-      const { db, terminal, output } = session;
-      const records = firstOf(ledgerOf(db, prefix ?? flags.prefix ?? '', callOptions(flags, terminal)), flags.limit);
+      const { terminal, output } = session;
+      const records = firstOf(
+        ledgerOf(session, prefix ?? flags.prefix ?? '', callOptions(flags, terminal)),
+        flags.limit,
+      );
       const parts = output === 'json' ? jsonParts(records, conflictJson) : tableParts(rowsOf(records), columns);
       await printListing(terminal, parts);
       return exitCode.valid;
@@ -93,10 +96,10 @@ function explainCommand(context: CliContext): Command {
     .description('show each discarded write of a key, the write that won, and why; exit code 2 if there is none')
     .argument('<key>');
   return onLongSession<CallFlags>(context, command, async (session, flags, [key = '']) => {
-    const { db, terminal, output } = session;
+    const { terminal, output } = session;
     const options = callOptions(flags, terminal);
     const records: ConflictRecord[] = [];
-    for await (const record of ledgerOf(db, key, options)) if (record.key === key) records.push(record);
+    for await (const record of ledgerOf(session, key, options)) if (record.key === key) records.push(record);
     records.reverse();
     const now = await presentValue(session, key, options);
     if (output === 'json') {
@@ -120,11 +123,13 @@ async function storyText(record: ConflictRecord): Promise<string> {
 
 /** Reads the key's current value with a local read, which needs no quorum. */
 async function presentValue(
-  { db }: Session,
+  { db, checkOrigin }: Session,
   key: string,
   options: ReturnType<typeof callOptions>,
 ): Promise<Shown | null> {
-  const { entries } = await db.list(key, { ...options, consistent: false, after: '', limit: 1, keysOnly: false });
+  const { entries } = checkOrigin(
+    await db.list(key, { ...options, consistent: false, after: '', limit: 1, as: 'bytes' }),
+  );
   const [entry] = entries;
   return entry === undefined || entry.key !== key ? null : shownOf(entry);
 }
@@ -146,10 +151,10 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
     directWrite(async (session, flags, [which = '']) => {
       const { db, terminal, output } = session;
       const isId = /^\d+:\d+$/.test(which);
-      const record = await (isId ? recordOf : newestOf)(db, which, callOptions(flags, terminal));
+      const record = await (isId ? recordOf : newestOf)(session, which, callOptions(flags, terminal));
       if (record === null) {
         const what = isId ? `record ${which}` : `record for key ${visible(which)}`;
-        const where = `the conflict ledger of ${db.region() ?? 'the region'}`;
+        const where = `the conflict ledger of ${db.connection?.region ?? 'the region'}`;
         throw new CliError(`${where} has no ${what}`, exitCode.refused);
       }
       const { id } = record;
@@ -161,9 +166,11 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
         throw new CliError(`${id} is a delete and cannot be restored to another key`, exitCode.refused);
       const hold = restoration.kind === 'delete' ? null : lockKeySkipReason(key);
       if (hold !== null) throw new CliError(`${id} cannot be restored: it is ${hold}`, exitCode.refused);
-      const result = await restore(db, { key, restoration }, writeOptions(flags, session)).catch((error: unknown) => {
-        throw explainRestoreError(error, { id, key, record });
-      });
+      const result = await restore(session, { key, restoration }, writeOptions(flags, session)).catch(
+        (error: unknown) => {
+          throw explainRestoreError(error, { id, key, record });
+        },
+      );
       const failed = describeFailure(result);
       if (output === 'json') {
         const { view: _, ...rest } = result;
@@ -211,7 +218,7 @@ function watchCommand(context: CliContext): Command {
   return onLongSession<WatchFlags>(context, command, async (session, flags, [prefix = '']) => {
     const { db, terminal } = session;
     const options = { blocking: true, signal: terminal.interrupted };
-    const follower = new LedgerFollower(db, prefix);
+    const follower = new LedgerFollower(session, prefix);
     let left = flags.count ?? Infinity;
     try {
       if (flags.fromStart !== true) await follower.skip(options);
@@ -221,7 +228,7 @@ function watchCommand(context: CliContext): Command {
           terminal.err(`switched to the conflict ledger of ${movedTo}; showing new conflicts only\n`);
         for (const record of records.slice(0, left)) await printLine(session, record);
         left -= records.length;
-        if (left > 0) await sleep(flags.interval, undefined, { signal: terminal.interrupted });
+        if (left > 0) await pause(db.runtime, flags.interval, terminal.interrupted);
       }
     } catch (error) {
       if (!terminal.interrupted.aborted) throw error;

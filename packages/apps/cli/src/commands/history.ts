@@ -1,6 +1,6 @@
+import type { HistoryStatus } from '@skerry/client';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
-import type { HistoryCalls } from '../cluster/database.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { formatJson, formatTable } from '../output/format.ts';
 import type { CallFlags } from '../session/call-flags.ts';
@@ -36,7 +36,7 @@ function statusCommand(context: CliContext): Command {
   const command = subcommand('status', 'show whether history is on, how far back it goes, and its size');
   return onSession<CallFlags>(context, command, async (session, flags) => {
     reportIfHomeIsDown(session);
-    return printStatus(session, await session.db.history.status(callOptions(flags, session.terminal)));
+    return printStatus(session, await session.db.historyStatus(callOptions(flags, session.terminal)));
   });
 }
 
@@ -44,7 +44,7 @@ function enableCommand(context: CliContext): Command {
   const command = subcommand('enable', 'start recording history');
   return onSession<CallFlags>(context, command, async (session, flags) => {
     reportIfHomeIsDown(session);
-    return printStatus(session, await session.db.history.setEnabled(true, callOptions(flags, session.terminal)));
+    return printStatus(session, await session.db.setHistory(true, callOptions(flags, session.terminal)));
   });
 }
 
@@ -56,18 +56,18 @@ function disableCommand(context: CliContext): Command {
   return onSession<CallFlags & { yes?: boolean }>(context, command, async (session, flags) => {
     const { db, terminal } = session;
     reportIfHomeIsDown(session);
-    const reply = flags.yes === true ? 'yes' : await terminal.ask(`Drop all history of ${db.home()}? [y/N] `);
+    const reply = flags.yes === true ? 'yes' : await terminal.ask(`Drop all history of ${db.home}? [y/N] `);
     if (reply === null)
-      throw new CliError(`refused: this drops all history of ${db.home()}. To do that, add --yes`, exitCode.refused);
+      throw new CliError(`refused: this drops all history of ${db.home}. To do that, add --yes`, exitCode.refused);
     if (!/^\s*y(es)?\s*$/i.test(reply)) throw new CliError('refused: nothing was changed', exitCode.refused);
-    return printStatus(session, await db.history.setEnabled(false, callOptions(flags, terminal)));
+    return printStatus(session, await db.setHistory(false, callOptions(flags, terminal)));
   });
 }
 
-function printStatus({ db, terminal, output }: Session, status: Awaited<ReturnType<HistoryCalls['status']>>): ExitCode {
+function printStatus({ db, terminal, output }: Session, status: HistoryStatus): ExitCode {
   const { enabled, partitions } = status;
   if (output === 'json') {
-    terminal.out(formatJson({ region: db.home(), enabled, partitions }));
+    terminal.out(formatJson({ region: db.home, enabled, partitions }));
     return exitCode.valid;
   }
   const recording = partitions.filter((partition) => partition.enabled);
@@ -76,7 +76,7 @@ function printStatus({ db, terminal, output }: Session, status: Awaited<ReturnTy
     : recording.length === 0
       ? 'disabled'
       : `enabled in ${recording.length} of ${partitions.length} partitions`;
-  terminal.out(`history is ${state} in ${db.home()}\n`);
+  terminal.out(`history is ${state} in ${db.home}\n`);
   if (recording.length > 0)
     terminal.out(
       formatTable(recording, [

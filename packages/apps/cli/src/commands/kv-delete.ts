@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { prefixHint } from '../arguments/suggestions.ts';
+import { deleteKey } from '../cluster/conditional-writes.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { isLocal, withMessage, withWriteFlags, writeOptions, type WriteFlags } from '../session/call-flags.ts';
@@ -46,7 +47,7 @@ Examples:
     directWrite(async (session, flags, [key = '']) => {
       if (flags.prefix === true) return deletePrefix(session, flags, key);
       if (flags.all === true || flags.yes === true) throw new CliError('--all and --yes require --prefix');
-      const result = await session.db.delete(key, writeOptions(flags, session));
+      const result = await deleteKey(session, key, writeOptions(flags, session));
       const code = printDelete(session, result);
       const hint = result.existed === true ? '' : prefixHint(key);
       if (hint !== '') session.terminal.err(`${visible(hint)}\n`);
@@ -56,7 +57,7 @@ Examples:
 }
 
 async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string): Promise<ExitCode> {
-  const { db, terminal, output } = session;
+  const { db, checkOrigin, terminal, output } = session;
   // An unset shell variable yields an empty prefix: `kv del "$OLD" --prefix`.
   if (prefix === '' && flags.all !== true)
     throw new CliError("an empty prefix would delete every key. To do that, run: skerry kv del '' --prefix --all");
@@ -67,9 +68,13 @@ async function deletePrefix(session: Session, flags: DeleteFlags, prefix: string
   }
   const options = {
     ...writeOptions(flags, session),
+    all: true,
     onProgress: (deleted: number) => spinner.show(`Deleted ${deleted} keys`),
   };
-  const result = await db.deletePrefix(prefix, options).finally(() => spinner.end());
+  const result = await db
+    .deletePrefix(prefix, options)
+    .then(checkOrigin)
+    .finally(() => spinner.end());
   const { deleted, timeout } = result;
   if (output === 'json') terminal.out(formatJson(result));
   else if (!timeout) terminal.out(`deleted ${countOf(deleted)}\n`);
@@ -83,11 +88,11 @@ async function confirm(
   flags: DeleteFlags,
   { prefix, spinner }: { readonly prefix: string; readonly spinner: Spinner },
 ): Promise<string | null> {
-  const { db, terminal } = session;
+  const { terminal } = session;
   const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly: true, limit: pageLimit };
   let count = 0;
   try {
-    for await (const { entries } of pages(db, prefix, options)) {
+    for await (const { entries } of pages(session, prefix, options)) {
       count += entries.length;
       spinner.show(`Counting: ${count} keys`);
     }

@@ -117,10 +117,11 @@ async function exportToFolder(session: Session, flags: ExportFlags, target: stri
 }
 
 /** The keys without their prefix, or null if the listing may be incomplete. */
-async function allPaths({ db, terminal }: Session, flags: ExportFlags): Promise<ReadonlySet<string> | null> {
+async function allPaths(session: Session, flags: ExportFlags): Promise<ReadonlySet<string> | null> {
+  const { terminal } = session;
   const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly: true, limit: 1_000 };
   const paths = new Set<string>();
-  for await (const { entries, behind } of pages(db, flags.prefix, options)) {
+  for await (const { entries, behind } of pages(session, flags.prefix, options)) {
     if (behind === true) return null;
     for (const { key } of entries) paths.add(key.slice(flags.prefix.length));
   }
@@ -161,15 +162,16 @@ async function exportLines(session: Session, flags: ExportFlags, target: string)
 type Entry = Parameters<typeof storedOf>[0];
 
 async function eachKey(
-  { db, terminal }: Session,
+  session: Session,
   flags: ExportFlags,
   copy: TransferReport,
   take: (entry: Entry) => Promise<void>,
 ): Promise<void> {
+  const { terminal } = session;
   const spinner = new Spinner(terminal);
   const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly: false, limit: pageLimit };
   try {
-    for await (const { entries } of pages(db, flags.prefix, options)) {
+    for await (const { entries } of pages(session, flags.prefix, options)) {
       for (const entry of entries) await take(entry);
       spinner.show(`Exporting: ${countOf(copy.keys, 'key')}, ${copy.bytes} bytes`);
     }

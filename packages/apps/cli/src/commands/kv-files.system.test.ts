@@ -1,19 +1,25 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { forEachLimited, readProblem, pathProblem } from '@skerry/base';
+import { proxyOf } from '@skerry/testing/internal';
 import { describe, expect, test } from 'vitest';
 import { runCli } from '../program.ts';
-import { temporaryFolder } from '../testing/fake-node.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
+import { temporaryFolder, until } from '../testing/fake-node.ts';
+import { startWithoutQuorum } from '../testing/faults.ts';
+import { startCli, type TestCli } from '../testing/test-cli.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 
 async function importFolder(
-  db: MemoryDatabase,
+  cli: TestCli,
   folder: string,
   ...flags: string[]
 ): Promise<{ code: number; imported: number; skipped: Record<string, string> }> {
   const terminal = testTerminal();
-  const code = await runCli(['kv', 'import', folder, '--prefix', 'etc/', '-o', 'json', ...flags], terminal, db.connect);
+  const code = await runCli(
+    ['kv', 'import', folder, '--prefix', 'etc/', '-o', 'json', ...flags],
+    terminal,
+    cli.connect,
+  );
   const report = JSON.parse(terminal.printed()) as { imported: number; skipped: { name: string; reason: string }[] };
   const skipped = Object.fromEntries(report.skipped.map(({ name, reason }) => [name.slice(folder.length + 1), reason]));
   return { code, imported: report.imported, skipped };
@@ -29,8 +35,8 @@ describe('kv import', () => {
     writeFileSync(join(folder.path, 'large'), 'x'.repeat(100));
     symlinkSync('/etc/hostname', join(folder.path, 'link'));
     writeFileSync(Buffer.concat([Buffer.from(`${folder.path}/bad`), Buffer.of(0xff)]), 'x');
-    const db = new MemoryDatabase();
-    expect(await importFolder(db, folder.path, '--max-bytes', '99')).toEqual({
+    const cli = await startCli();
+    expect(await importFolder(cli, folder.path, '--max-bytes', '99')).toEqual({
       code: 4,
       imported: 2,
       skipped: {
@@ -40,9 +46,9 @@ describe('kv import', () => {
         link: 'a symbolic link that points outside the directory',
       },
     });
-    expect([...db.values.keys()].toSorted()).toEqual(['etc/hosts', 'etc/sub/empty']);
-    expect((await importFolder(db, folder.path, '--bytes')).imported).toBe(4);
-    expect(db.values.get('etc/image')).toEqual(Buffer.of(0xff, 0xfe));
+    expect(await cli.keys()).toEqual(['etc/hosts', 'etc/sub/empty']);
+    expect((await importFolder(cli, folder.path, '--bytes')).imported).toBe(4);
+    expect([...((await cli.entry('etc/image'))?.value ?? [])]).toEqual([0xff, 0xfe]);
   });
 
   test('exits with 0 if it skipped only broken links, links that leave the directory, or files larger than an explicit --max-bytes', async () => {
@@ -51,28 +57,28 @@ describe('kv import', () => {
     symlinkSync('/etc/hostname', join(folder.path, 'out'));
     symlinkSync('nowhere', join(folder.path, 'dangling'));
     symlinkSync('itself', join(folder.path, 'itself'));
-    expect(await importFolder(new MemoryDatabase(), folder.path, '--max-bytes', '99')).toMatchObject({
+    expect(await importFolder(await startCli(), folder.path, '--max-bytes', '99')).toMatchObject({
       code: 0,
       imported: 0,
       skipped: { large: expect.any(String), out: expect.any(String), dangling: expect.any(String) },
     });
     writeFileSync(join(folder.path, 'larger'), 'x'.repeat(512 * 1_024 + 1));
-    expect(await importFolder(new MemoryDatabase(), folder.path)).toMatchObject({ code: 4, imported: 1 });
+    expect(await importFolder(await startCli(), folder.path)).toMatchObject({ code: 4, imported: 1 });
   });
 
   test('warns if the prefix is joined to the file names without a separator, as does kv export', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'app.yaml'), 'x');
-    const db = new MemoryDatabase();
+    const cli = await startCli();
     for (const words of [
       ['import', folder.path],
       ['export', join(folder.path, 'copy')],
     ]) {
       const terminal = testTerminal();
-      expect(await runCli(['kv', ...words, '--prefix', 'cfg/tmp'], terminal, db.connect)).toBe(0);
+      expect(await runCli(['kv', ...words, '--prefix', 'cfg/tmp'], terminal, cli.connect)).toBe(0);
       expect(terminal.errors()).toMatch(/^Warning: .* cfg\/tmpapp.yaml\. .* use --prefix cfg\/tmp\/\n$/);
     }
-    expect([...db.values.keys()]).toEqual(['cfg/tmpapp.yaml']);
+    expect(await cli.keys()).toEqual(['cfg/tmpapp.yaml']);
   });
 
   test('warns that the mode of an executable file is not stored', async () => {
@@ -80,7 +86,7 @@ describe('kv import', () => {
     writeFileSync(join(folder.path, 'app.yaml'), 'x');
     for (const name of ['start.sh', 'stop.sh']) writeFileSync(join(folder.path, name), 'x', { mode: 0o755 });
     const terminal = testTerminal();
-    expect(await runCli(['kv', 'import', folder.path], terminal, new MemoryDatabase().connect)).toBe(0);
+    expect(await runCli(['kv', 'import', folder.path], terminal, (await startCli()).connect)).toBe(0);
     expect(terminal.errors()).toMatch(/^Warning: start.sh and 1 other file are executable, .* --executable/);
   });
 
@@ -89,7 +95,7 @@ describe('kv import', () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'secret'), 'x');
     chmodSync(join(folder.path, 'secret'), 0);
-    expect((await importFolder(new MemoryDatabase(), folder.path)).skipped).toEqual({
+    expect((await importFolder(await startCli(), folder.path)).skipped).toEqual({
       secret: 'unreadable (permission denied)',
     });
   });
@@ -102,24 +108,33 @@ describe('kv import', () => {
   test('writes files concurrently, up to --concurrency', async () => {
     using folder = temporaryFolder();
     for (let i = 0; i < 20; i++) writeFileSync(join(folder.path, `f${i}`), 'x');
-    const db = new MemoryDatabase();
-    await importFolder(db, folder.path, '--concurrency', '4');
-    expect(db.openMax).toBeGreaterThan(1);
-    expect(db.openMax).toBeLessThanOrEqual(4);
+    const { db } = await startCli();
+    let [open, openMax] = [0, 0];
+    // A write takes less time than reading the next file, so the first writes wait for each other.
+    const slow = proxyOf(db, {
+      set: async (...write) => {
+        openMax = Math.max(openMax, ++open);
+        await until(() => openMax >= 4);
+        await new Promise((resolve) => setImmediate(resolve));
+        return db.set(...write).finally(() => open--);
+      },
+    });
+    const code = await runCli(['kv', 'import', folder.path, '--concurrency', '4'], testTerminal(), () =>
+      Promise.resolve(slow),
+    );
+    expect([code, openMax]).toEqual([0, 4]);
   });
 
   test('exits with 3 after a timeout, and with 1 if the directory does not exist', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'a'), 'x');
-    const db = new MemoryDatabase({
-      write: { valid: false, timeout: true, value: null, version: null, outcome: 'notApplied' },
-    });
+    const cli = await startWithoutQuorum();
     const terminal = testTerminal();
-    expect(await runCli(['kv', 'import', folder.path], terminal, db.connect)).toBe(3);
+    expect(await runCli(['kv', 'import', folder.path, '--no-wait'], terminal, cli.connect)).toBe(3);
     expect(terminal.errors()).toBe(
       '1 key may have been written: a\nskerry: timeout at a after 0 keys; it is safe to run the import again\n',
     );
-    expect(await runCli(['kv', 'import', join(folder.path, 'gone')], terminal, db.connect)).toBe(1);
+    expect(await runCli(['kv', 'import', join(folder.path, 'gone')], terminal, cli.connect)).toBe(1);
   });
 });
 
@@ -127,11 +142,10 @@ describe('kv export', () => {
   test('writes a file for each key under the prefix, but never outside the directory or over an existing file', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'kept'), 'old');
-    const db = new MemoryDatabase();
-    for (const key of ['p/kept', 'p/sub/a', 'p/../../out', 'p/sub', 'p/', 'other'])
-      db.values.set(key, Buffer.from(key));
+    const cli = await startCli();
+    for (const key of ['p/kept', 'p/sub/a', 'p/../../out', 'p/sub', 'p/', 'other']) await cli.db.set(key, key);
     const terminal = testTerminal();
-    expect(await runCli(['kv', 'export', folder.path, '--prefix', 'p/', '-v'], terminal, db.connect)).toBe(4);
+    expect(await runCli(['kv', 'export', folder.path, '--prefix', 'p/', '-v'], terminal, cli.connect)).toBe(4);
     expect(readFileSync(join(folder.path, 'kept'), 'utf8')).toBe('old');
     expect(readFileSync(join(folder.path, 'sub'), 'utf8')).toBe('p/sub');
     expect(terminal.errors().trimEnd().split('\n')).toEqual([

@@ -1,5 +1,5 @@
 import { equalBytes } from '@skerry/base';
-import type { Change } from '@skerry/client';
+import type { Change, HistoryPage } from '@skerry/client';
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { differenceJson } from '../history/difference-json.ts';
@@ -68,13 +68,13 @@ Examples:
       ...leadingColumns.filter(({ heading }) => heading !== 'KEY' || flags.prefix === true),
       { heading: 'VALUE', cell: (row: Row) => valueCell(row, row.isHidden === true) },
     ];
-    const toJson = (change: Row): object => changeJson(change, db.home());
+    const toJson = (change: Row): object => changeJson(change, db.home);
     await printListing(terminal, output === 'json' ? jsonParts(rows, toJson) : tableParts(rows, columns));
     if (flags.since !== undefined && !isLocal(flags)) await warnIfOlderThanHistory(session, flags, flags.since);
     if (seen.hasConflicts)
       terminal.err(`Other writes to this key lost a merge. To list them, run: skerry conflicts ls ${visible(key)}\n`);
     if (seen.count > 0 && output !== 'json' && !terminal.outClosed)
-      terminal.err(`These are the revisions of ${db.home()}. Other regions number the same changes differently\n`);
+      terminal.err(`These are the revisions of ${db.home}. Other regions number the same changes differently\n`);
     if (seen.count > 0 || flags.prefix === true || flags.since !== undefined) return exitCode.valid;
     terminal.err(`${noHistoryText(key)}\n`);
     return exitCode.refused;
@@ -83,7 +83,7 @@ Examples:
 
 async function warnIfOlderThanHistory({ db, terminal }: Session, flags: HistoryFlags, since: Date): Promise<void> {
   if (terminal.outClosed) return;
-  const { partitions } = await db.history.status(callOptions(flags, terminal));
+  const { partitions } = await db.historyStatus(callOptions(flags, terminal));
   const [shortest] = partitions.toSorted((a, b) => b.oldestMs - a.oldestMs);
   if (shortest === undefined || shortest.oldestMs <= since.getTime()) return;
   const start = new Date(shortest.oldestMs).toISOString();
@@ -97,7 +97,7 @@ async function* changesOf(
   { key, flags }: { readonly key: string; readonly flags: HistoryFlags },
   seen: { count: number; hasConflicts: boolean },
 ): AsyncGenerator<Row> {
-  const { db, terminal } = session;
+  const { db, checkOrigin, terminal } = session;
   const options = {
     ...callOptions(flags, terminal),
     prefix: flags.prefix === true,
@@ -106,7 +106,9 @@ async function* changesOf(
   };
   let before: string | null = null;
   do {
-    const page = await db.history.list(key, before === null ? options : { ...options, before });
+    const page: HistoryPage<Uint8Array> = checkOrigin(
+      await db.history(key, { ...options, as: 'bytes', ...(before !== null && { before }) }),
+    );
     // The node refuses a `since` that is older than its history, so this command filters the list itself.
     const entries = page.entries.filter(({ time }) => flags.since === undefined || time >= flags.since);
     seen.count += entries.length;
@@ -171,15 +173,18 @@ Examples:
   skerry kv diff app/ --prefix --since 2h`,
     );
   return onLongSession<DiffFlags>(context, command, async (session, flags, [key = '']) => {
-    const { db, terminal, output } = session;
+    const { db, checkOrigin, terminal, output } = session;
     reportIfHomeIsDown(session);
     const given = flags.revision === undefined ? flags.since : { revision: flags.revision };
     const point = given ?? (await beforeLastChange(session, flags, key));
-    const { changes } = await db.history.diff(key, {
-      ...callOptions(flags, terminal),
-      ...point,
-      prefix: flags.prefix === true,
-    });
+    const { changes } = checkOrigin(
+      await db.diff(key, {
+        as: 'bytes',
+        ...callOptions(flags, terminal),
+        ...point,
+        prefix: flags.prefix === true,
+      }),
+    );
     if (changes.length === 0 && flags.prefix !== true) await requireHistory(session, flags, key);
     if (output === 'json') terminal.out(formatJson(changes.map(differenceJson)));
     else if (changes.length === 0) terminal.err(`no differences since ${pointText(point)}\n`);
@@ -193,13 +198,13 @@ Examples:
  */
 async function beforeLastChange(session: Session, flags: DiffFlags, key: string): Promise<Point> {
   if (flags.prefix === true) throw new CliError('--prefix needs --since or --revision, as in --since 2h');
-  const { db, terminal } = session;
+  const { db, checkOrigin, terminal } = session;
   /** The first of the latest writes that all have the current value. */
   let last: Row | undefined;
   let before: string | null = null;
   do {
     const range: { limit: number; before?: string } = before === null ? { limit: 2 } : { limit: pageLimit, before };
-    const page = await db.history.list(key, { ...callOptions(flags, terminal), ...range });
+    const page = checkOrigin(await db.history(key, { ...callOptions(flags, terminal), ...range, as: 'bytes' }));
     for (const entry of page.entries) {
       if (last !== undefined && !isSameValue(last, entry))
         return { revision: entry.baseline ? last.revision - 1 : entry.revision };

@@ -111,7 +111,7 @@ Examples:
     context,
     command,
     directWrite(async (session, flags, [source = '']) => {
-      const { db, terminal, output } = session;
+      const { db, checkOrigin, terminal, output } = session;
       const verbose = flags.verbose === true;
       const copy = new TransferReport('imported', { keepsAllNames: verbose });
       try {
@@ -122,7 +122,7 @@ Examples:
       }
       const code = copy.print(terminal, { output, verbose });
       // An import skips values that it finds unchanged, although an earlier run may not have replicated them.
-      if (flags.waitRegions !== undefined && !(await db.replicated(callOptions(flags, terminal))).valid)
+      if (flags.waitRegions !== undefined && !checkOrigin(await db.replicated(callOptions(flags, terminal))).valid)
         throw new CliError('timeout: the keys are imported, but too few regions have confirmed them', exitCode.timeout);
       return code;
     }),

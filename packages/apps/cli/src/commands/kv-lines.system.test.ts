@@ -3,9 +3,7 @@ import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
-import { runCli } from '../program.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
-import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
+import { startCli, type Run, type TestCli } from '../testing/test-cli.ts';
 
 let folder: string;
 beforeAll(() => {
@@ -13,68 +11,62 @@ beforeAll(() => {
 });
 afterAll(() => removeTestDirectory(folder));
 
-async function kv(
-  db: MemoryDatabase,
-  args: readonly string[],
-  input: string | Uint8Array = '',
-): Promise<TestTerminal & { code: number }> {
-  const terminal = testTerminal({ input });
-  const code = await runCli(['kv', ...args], terminal, db.connect);
-  return Object.assign(terminal, { code });
+function kv(cli: TestCli, args: readonly string[], input: string | Uint8Array = ''): Promise<Run> {
+  return cli.run(['kv', ...args], { input });
 }
 
-function databaseWith(key: string): MemoryDatabase {
-  const db = new MemoryDatabase();
-  db.values.set(key, Buffer.from('x'));
-  return db;
+async function startWith(key: string): Promise<TestCli> {
+  const cli = await startCli();
+  await cli.db.set(key, 'x');
+  return cli;
 }
 
 /** Keys that cannot coexist as files in a directory, binary values, and values of other types. */
-function difficult(): MemoryDatabase {
-  const db = new MemoryDatabase();
-  for (const key of ['a', 'a/b', 'x/', 'a//b', '../up', 'line\nbreak']) db.values.set(key, Buffer.from(`of ${key}`));
-  db.values.set('bytes', Buffer.of(0xff, 0, 0xfe));
-  db.views.set('counter', { type: 'counter', total: -27_021_597_764_222_973n });
-  db.views.set('zero', { type: 'counter', total: 0n });
-  db.views.set('off', { type: 'flag', enabled: false });
-  db.views.set('set', { type: 'set', elements: [Buffer.from('a'), Buffer.of(0xff)] });
-  return db;
+async function difficult(): Promise<TestCli> {
+  const cli = await startCli();
+  for (const key of ['a', 'a/b', 'x/', 'a//b', '../up', 'line\nbreak']) await cli.db.set(key, `of ${key}`);
+  await cli.db.set('bytes', Buffer.of(0xff, 0, 0xfe));
+  for (let i = 0; i < 3; i++) await cli.db.counter('counter').add(Number.MIN_SAFE_INTEGER);
+  await cli.db.counter('zero').add(0n);
+  await cli.db.flag('off').disable();
+  for (const element of ['a', Buffer.of(0xff)]) await cli.db.setOf('set').add(element);
+  return cli;
 }
 
 describe('a JSON Lines export', () => {
   test('restores keys of every type when imported, also over existing values', async () => {
-    const from = difficult();
+    const from = await difficult();
     const dump = await kv(from, ['export', '-']);
     expect([dump.code, dump.errors()]).toEqual([0, 'exported 11 keys, 48 bytes; skipped 0\n']);
-    const to = new MemoryDatabase();
-    to.views.set('counter', { type: 'counter', total: 5n });
-    to.views.set('set', { type: 'set', elements: [Buffer.from('old')] });
+    const to = await startCli();
+    await to.db.counter('counter').add(5n);
+    await to.db.setOf('set').add('old');
     expect(await kv(to, ['import', '-'], dump.printed())).toMatchObject({ code: 0 });
     expect((await kv(to, ['export', '-'])).printed()).toBe(dump.printed());
   });
 
   test('has mode 600, and replaces an existing file only with --overwrite and only when complete', async () => {
     const file = join(folder, 'all.jsonl');
-    expect(await kv(difficult(), ['export', file, '--format', 'jsonl'])).toMatchObject({ code: 0 });
+    expect(await kv(await difficult(), ['export', file, '--format', 'jsonl'])).toMatchObject({ code: 0 });
     expect(statSync(file).mode & 0o777).toBe(0o600);
     const before = readFileSync(file);
-    expect((await kv(difficult(), ['export', file, '--format', 'jsonl'])).errors()).toContain(
+    expect((await kv(await difficult(), ['export', file, '--format', 'jsonl'])).errors()).toContain(
       'use --overwrite to replace it',
     );
-    const failing = difficult();
-    failing.list = () => Promise.reject(new Error('lost'));
+    const failing = await difficult();
+    failing.script = () => ({ list: () => Promise.reject(new Error('lost')) });
     expect((await kv(failing, ['export', file, '--format', 'jsonl', '--overwrite'])).code).toBe(1);
     expect(readFileSync(file)).toEqual(before);
-    const to = new MemoryDatabase();
+    const to = await startCli();
     expect(await kv(to, ['import', file, '--prefix', 'copy/'])).toMatchObject({ code: 0 });
-    expect(to.values.get('copy/a//b')?.toString()).toBe('of a//b');
+    expect(await to.text('copy/a//b')).toBe('of a//b');
   });
 
   test('names the given path and the cause if it cannot be written', async () => {
     const file = join(folder, 'a-file');
     writeFileSync(file, '');
     const errorsOf = async (...args: string[]): Promise<string> =>
-      (await kv(databaseWith('k'), ['export', ...args])).errors().trimEnd();
+      (await kv(await startWith('k'), ['export', ...args])).errors().trimEnd();
     expect(await errorsOf(file)).toBe(
       `skerry: ${file} is a file, but this export needs a directory; use --format jsonl to write a file`,
     );
@@ -88,7 +80,7 @@ describe('a JSON Lines export', () => {
 
   test("needs --format jsonl, even if the target's name ends in .jsonl", async () => {
     const target = join(folder, 'named.jsonl');
-    const run = await kv(databaseWith('k'), ['export', target]);
+    const run = await kv(await startWith('k'), ['export', target]);
     expect([run.code, run.errors()]).toEqual([
       0,
       `${target} is a directory with one file per key; use --format jsonl to write a single file\n`,
@@ -97,47 +89,47 @@ describe('a JSON Lines export', () => {
   });
 
   test('is imported with concurrent but bounded writes for the elements of a large set', async () => {
-    const db = new MemoryDatabase();
+    const cli = await startCli();
     const elements = Array.from({ length: 700 }, (_, i) => String(10_000 + i));
     const line = JSON.stringify({ key: 's', type: 'set', elements });
-    expect(await kv(db, ['import', '-'], line)).toMatchObject({ code: 0 });
-    expect(db.views.get('s')).toEqual({ type: 'set', elements: elements.map((each) => Buffer.from(each)) });
-    expect(db.openMax).toBeGreaterThan(100);
-    expect(db.openMax).toBeLessThanOrEqual(512);
+    expect(await kv(cli, ['import', '-'], line)).toMatchObject({ code: 0 });
+    expect((await cli.db.setOf('s').values()).value).toEqual(elements);
+    expect(cli.calls.openMax('setOf.add')).toBeGreaterThan(100);
+    expect(cli.calls.openMax('setOf.add')).toBeLessThanOrEqual(512);
   });
 
   test('is imported without its lock and election keys, which no client would release', async () => {
-    const from = databaseWith('skerry/lock/backup');
-    for (const key of ['skerry/election/main', 'skerry/last-log/web']) from.values.set(key, Buffer.from('x'));
+    const from = await startWith('skerry/lock/backup');
+    for (const key of ['skerry/election/main', 'skerry/last-log/web']) await from.db.set(key, 'x');
     const target = join(folder, 'holds');
     for (const args of [[target], [`${target}.jsonl`, '--format', 'jsonl']]) {
       expect(await kv(from, ['export', ...args])).toMatchObject({ code: 0 });
-      const to = new MemoryDatabase();
+      const to = await startCli();
       const run = await kv(to, ['import', args[0] ?? '']);
-      expect([run.code, [...to.values.keys()]]).toEqual([0, ['skerry/last-log/web']]);
+      expect([run.code, await to.keys()]).toEqual([0, ['skerry/last-log/web']]);
       expect(run.errors()).toContain('left out 2: a lock or election key');
     }
   });
 
   test('is imported with the last value if several lines have the same key', async () => {
     const lines = Array.from({ length: 200 }, (_, i) => `{"key":"k","value":"${i}"}`).join('\n');
-    const db = new MemoryDatabase();
-    expect(await kv(db, ['import', '-'], lines)).toMatchObject({ code: 0 });
-    expect(db.values.get('k')?.toString()).toBe('199');
+    const cli = await startCli();
+    expect(await kv(cli, ['import', '-'], lines)).toMatchObject({ code: 0 });
+    expect(await cli.text('k')).toBe('199');
   });
 
   test('fails to import if it is truncated, malformed or empty, and the error says where', async () => {
-    const whole = (await kv(difficult(), ['export', '-'])).printed();
+    const whole = (await kv(await difficult(), ['export', '-'])).printed();
     const cut = whole.split('\n').slice(0, 4).join('\n');
-    const run = await kv(new MemoryDatabase(), ['import', '-'], cut);
+    const run = await kv(await startCli(), ['import', '-'], cut);
     expect([run.code, run.errors()]).toEqual([
       1,
       expect.stringMatching(
         /^The import is incomplete\. It imported 3 keys: [^]*\nskerry: line 4: the export is truncated here: its end marker is missing\. Imported 3 keys/,
       ),
     ]);
-    const other = await kv(new MemoryDatabase(), ['import', '-'], '{"key":"a","value":"1"}\nb = 2\n');
-    expect((await kv(new MemoryDatabase(), ['import', '-'], '')).errors()).toBe(
+    const other = await kv(await startCli(), ['import', '-'], '{"key":"a","value":"1"}\nb = 2\n');
+    expect((await kv(await startCli(), ['import', '-'], '')).errors()).toBe(
       'skerry: nothing to import: the input is empty. Check that the export succeeded\n',
     );
     expect(other.errors()).toMatch(/ 1 key: a\nskerry: line 2: .*\. Imported 1 key before the error\n$/);
@@ -147,10 +139,10 @@ describe('a JSON Lines export', () => {
 describe.each(['xz', 'zstd', 'bzip2'])('an export compressed with %s', (program) => {
   const packed = spawnSync(program, { input: '[{"key":"port","flags":0,"value":"ODA4MA=="}]' });
   test.skipIf(packed.status !== 0)('is imported unless it is truncated (skipped without the program)', async () => {
-    const db = new MemoryDatabase();
-    const cut = await kv(db, ['import', '-'], packed.stdout.subarray(0, -3));
+    const cli = await startCli();
+    const cut = await kv(cli, ['import', '-'], packed.stdout.subarray(0, -3));
     expect([cut.code, cut.errors()]).toEqual([1, expect.stringContaining(`the ${program} data is truncated`)]);
-    expect([(await kv(db, ['import', '-'], packed.stdout)).code, String(db.values.get('port'))]).toEqual([0, '8080']);
+    expect([(await kv(cli, ['import', '-'], packed.stdout)).code, await cli.text('port')]).toEqual([0, '8080']);
   });
 });
 
@@ -164,9 +156,9 @@ describe('import and export of a directory', () => {
     mkdirSync(join(mount, 'more'));
     symlinkSync('..', join(mount, 'more', 'loop'));
     symlinkSync('/etc', join(mount, 'more', 'out'));
-    const db = new MemoryDatabase();
-    const run = await kv(db, ['import', mount, '-v']);
-    expect([...db.values.keys()]).toEqual(['mode']);
+    const cli = await startCli();
+    const run = await kv(cli, ['import', mount, '-v']);
+    expect(await cli.keys()).toEqual(['mode']);
     expect(run.code).toBe(0);
     expect(run.errors()).toBe(
       `skipped ${mount}/more/loop: a symbolic link to one of its parent directories\n` +
@@ -182,11 +174,11 @@ describe('import and export of a directory', () => {
       writeFileSync(join(source, name, 'file'), name);
       for (const other of names) if (other !== name) symlinkSync(`../${other}`, join(source, name, other));
     }
-    const db = new MemoryDatabase();
-    expect(await kv(db, ['import', source])).toMatchObject({ code: 0 });
+    const cli = await startCli();
+    expect(await kv(cli, ['import', source])).toMatchObject({ code: 0 });
     // Four direct files, plus three that each of the four directories links to.
-    expect(db.values.size).toBe(16);
-    expect(db.values.get('a/b/file')?.toString()).toBe('b');
+    expect(await cli.keys()).toHaveLength(16);
+    expect(await cli.text('a/b/file')).toBe('b');
   });
 
   test('an import omits version control data and excluded files, and counts skipped files by reason', async () => {
@@ -197,17 +189,17 @@ describe('import and export of a directory', () => {
     // A link with a harmless name still leads to the excluded file.
     symlinkSync('.git/config', join(source, 'settings'));
     for (const name of ['one.png', 'two.png']) writeFileSync(join(source, name), Buffer.of(0xff));
-    const db = new MemoryDatabase();
-    const run = await kv(db, ['import', source, '--exclude', '*.bak', '--exclude', '/cache/']);
-    expect([...db.values.keys()]).toEqual(['a.conf']);
+    const cli = await startCli();
+    const run = await kv(cli, ['import', source, '--exclude', '*.bak', '--exclude', '/cache/']);
+    expect(await cli.keys()).toEqual(['a.conf']);
     expect([run.code, run.printed(), run.errors()]).toEqual([
       4,
       'imported 1 key, 1 byte; skipped 2\n',
       'skipped 2: not UTF-8 (use --bytes to include it)\n' +
         'left out 2: version control data (use --with-history to include it)\nleft out 2: --exclude\nuse -v to list them\n',
     ]);
-    expect((await kv(db, ['import', source, '--with-history', '--exclude', '*.png'])).code).toBe(0);
-    expect(db.values.has('.git/config')).toBe(true);
+    expect((await kv(cli, ['import', source, '--with-history', '--exclude', '*.png'])).code).toBe(0);
+    expect(await cli.keys()).toContain('.git/config');
   });
 
   test('an export creates files that only their owner can read, and never writes through a symbolic link', async () => {
@@ -218,9 +210,9 @@ describe('import and export of a directory', () => {
     writeFileSync(join(elsewhere, 'kept'), 'old');
     symlinkSync(join(elsewhere, 'kept'), join(target, 'k'));
     symlinkSync(elsewhere, join(target, 'sub'));
-    const db = new MemoryDatabase();
-    for (const key of ['k', 'sub/new', 'made/x']) db.values.set(key, Buffer.from('new'));
-    const run = await kv(db, ['export', target, '--overwrite', '-v']);
+    const cli = await startCli();
+    for (const key of ['k', 'sub/new', 'made/x']) await cli.db.set(key, 'new');
+    const run = await kv(cli, ['export', target, '--overwrite', '-v']);
     expect(run.errors()).toBe('skipped sub/new: a symbolic link in its path points outside the directory\n');
     expect(readFileSync(join(elsewhere, 'kept'), 'utf8')).toBe('old');
     expect(readFileSync(join(target, 'k'), 'utf8')).toBe('new');
@@ -231,11 +223,11 @@ describe('import and export of a directory', () => {
 
   test('an export over identical files exits with 0, and over a different file with 4', async () => {
     const target = join(folder, 'again');
-    const db = new MemoryDatabase();
-    db.values.set('k', Buffer.from('same'));
-    expect((await kv(db, ['export', target])).code).toBe(0);
-    expect(await kv(db, ['export', target])).toMatchObject({ code: 0 });
-    db.values.set('k', Buffer.from('other'));
-    expect(await kv(db, ['export', target])).toMatchObject({ code: 4 });
+    const cli = await startCli();
+    await cli.db.set('k', 'same');
+    expect((await kv(cli, ['export', target])).code).toBe(0);
+    expect(await kv(cli, ['export', target])).toMatchObject({ code: 0 });
+    await cli.db.set('k', 'other');
+    expect(await kv(cli, ['export', target])).toMatchObject({ code: 4 });
   });
 });

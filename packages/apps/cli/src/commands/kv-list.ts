@@ -1,6 +1,8 @@
+import type { ListOptions } from '@skerry/client';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
-import type { Database, ListOptions, ListPage } from '../cluster/database.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
+import type { ListPage } from '../cluster/results.ts';
 import { jsonValue, shorten, type Column } from '../output/format.ts';
 import { keyArgument, keyLine } from '../output/key-text.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
@@ -50,13 +52,14 @@ Examples:
   skerry kv ls app/
   skerry kv ls app/old/ --keys-only -0 | xargs -0 -n 1 skerry kv del`,
     );
-  return onLongSession<ListFlags>(context, command, async ({ db, terminal, output }, flags, [prefix = '']) => {
+  return onLongSession<ListFlags>(context, command, async (session, flags, [prefix = '']) => {
+    const { terminal, output } = session;
     const keysOnly = flags.keysOnly === true;
     if (flags.null === true && (!keysOnly || output === 'json'))
       throw new CliError('--null requires --keys-only and cannot be used with -o json');
     const limit = flags.limit ?? Infinity;
     const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly };
-    const found = pages(db, prefix, { ...options, limit: Math.min(pageLimit, limit) });
+    const found = pages(session, prefix, { ...options, limit: Math.min(pageLimit, limit) });
     const entries = firstOf(entriesOf(found), limit);
     let parts: AsyncIterable<string>;
     if (output === 'json') parts = jsonParts(entries, keysOnly ? ({ value: _, ...rest }) => rest : jsonOf);
@@ -124,13 +127,13 @@ async function jsonOf({ key, value, view, ...rest }: ListEntry): Promise<object>
 
 /** Yields all pages in order. Throws if one times out, because the list would be incomplete. */
 export async function* pages(
-  db: Database,
+  { db, checkOrigin }: ClientSession,
   prefix: string,
-  options: Omit<ListOptions, 'after'>,
+  options: Omit<ListOptions<'bytes'>, 'after' | 'as'>,
 ): AsyncGenerator<ListPage> {
   let after: string | null = '';
   while (after !== null) {
-    const page: ListPage = await db.list(prefix, { ...options, after });
+    const page: ListPage = checkOrigin(await db.list(prefix, { ...options, after, as: 'bytes' }));
     if (page.timeout) throw new CliError('timeout', exitCode.timeout);
     yield page;
     after = page.next;

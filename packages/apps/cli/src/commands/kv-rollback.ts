@@ -1,9 +1,8 @@
-import type { SkippedKey } from '@skerry/client';
+import type { SkippedKey, RollbackOptions, RollbackResponse } from '@skerry/client';
 import { Command, Option } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
 import { isYes, type Terminal } from '../base/terminal.ts';
-import type { HistoryCalls } from '../cluster/database.ts';
 import { differenceJson } from '../history/difference-json.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { requireHistory } from '../history/missing.ts';
@@ -45,8 +44,8 @@ interface RollbackFlags extends CallFlags, SchemaFlags, BypassFlags, SecretFlags
   readonly message?: string;
 }
 
-type Options = Parameters<HistoryCalls['rollback']>[1];
-type Result = Awaited<ReturnType<HistoryCalls['rollback']>>;
+type Options = RollbackOptions<'bytes'> & { readonly as: 'bytes' };
+type Result = RollbackResponse<Uint8Array>;
 
 interface Target {
   readonly key: string;
@@ -118,6 +117,7 @@ Examples:
         ...bypassOption(flags),
         prefix,
         message,
+        as: 'bytes' as const,
         all: flags.all === true,
         dryRun: flags.dryRun === true,
       };
@@ -130,16 +130,16 @@ Examples:
 /** Plans first, because a revision of another region, or a mistaken time, easily names a moment before the key existed. */
 async function rollBackKey(session: Session, { key, point, options }: Target, flags: RollbackFlags): Promise<Result> {
   const { db, terminal } = session;
-  const plan = await db.history.rollback(key, { ...options, dryRun: true });
+  const plan = await db.rollback(key, { ...options, dryRun: true });
   const [change] = plan.changes;
   const isDryRun = flags.dryRun === true;
   if (change === undefined) return isDryRun ? plan : { ...plan, outcome: 'applied' };
   if (change.to === null) {
-    const problem = `this rollback deletes ${visible(key)} in all regions, because ${whyAbsent(point, db.home())}`;
+    const problem = `this rollback deletes ${visible(key)} in all regions, because ${whyAbsent(point, db.home)}`;
     if (isDryRun || flags.yes === true) terminal.err(`Warning: ${problem}\n`);
     else await confirmDeletion(terminal, problem);
   }
-  return isDryRun ? plan : db.history.rollback(key, { ...options, ifVersion: change.version });
+  return isDryRun ? plan : db.rollback(key, { ...options, ifVersion: change.version });
 }
 
 function whyAbsent(point: Point | undefined, region: string): string {
@@ -165,11 +165,11 @@ async function rollBackPrefix(
   { yes }: RollbackFlags,
 ): Promise<Result> {
   try {
-    return await db.history.rollback(key, options);
+    return await db.rollback(key, options);
   } catch (error) {
     if (!isTypedError(error) || error.code !== 'TXN_TOO_LARGE') throw error;
   }
-  const { changes } = await db.history.rollback(key, { ...options, dryRun: true });
+  const { changes } = await db.rollback(key, { ...options, dryRun: true });
   const problem = `rolling back ${countOf(changes.length, 'key')} exceeds the transaction limit, so it is not atomic`;
   if (yes === true) terminal.err(`Warning: ${problem}\n`);
   else if (!isYes(await terminal.ask(`Warning: ${problem}. Continue? [y/N] `)))
@@ -177,7 +177,7 @@ async function rollBackPrefix(
       `refused: ${problem}. Use --yes to roll back in several transactions. Nothing was changed`,
       exitCode.refused,
     );
-  return db.history.rollback(key, { ...options, atomic: false });
+  return db.rollback(key, { ...options, atomic: false });
 }
 
 async function printRollback(
@@ -235,15 +235,16 @@ Example:
   skerry kv purge app/password --wait-regions all`,
     );
   return onSession<CallFlags>(context, command, async (session, flags, [key = '']) => {
-    const { db, terminal, output } = session;
+    const { db, checkOrigin, terminal, output } = session;
     reportIfHomeIsDown(session);
     // A mistyped key must not pass for a purged secret. The purge proceeds anyway, because another region may have the key.
-    const page = await db.history
-      .list(key, { ...callOptions(flags, terminal), regions: 1, limit: 1 })
+    const page = await db
+      .history(key, { ...callOptions(flags, terminal), regions: 1, limit: 1, as: 'bytes' })
+      .then(checkOrigin)
       .catch(() => null);
     const isUnknown = page?.entries.length === 0;
-    if (isUnknown) terminal.err(`Warning: ${db.home()} has no history of ${visible(key)}; check the key\n`);
-    const result = await db.history.purge(key, callOptions(flags, terminal));
+    if (isUnknown) terminal.err(`Warning: ${db.home} has no history of ${visible(key)}; check the key\n`);
+    const result = await db.purge(key, callOptions(flags, terminal));
     const failed = describeFailure(result);
     if (output === 'json') terminal.out(formatJson(result));
     else if (failed !== null) terminal.err(`${failed.text}\n`);

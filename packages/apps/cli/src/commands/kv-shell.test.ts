@@ -1,56 +1,46 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { runCli } from '../program.ts';
 import type { CliContext } from '../session/command.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
-import { testTerminal, type TestTerminal, type TestTerminalOptions } from '../testing/test-terminal.ts';
+import { runOnce, startCli, type TestCli } from '../testing/test-cli.ts';
+import { testTerminal } from '../testing/test-terminal.ts';
 
-async function skerry(
-  db: MemoryDatabase,
-  args: readonly string[],
-  options: TestTerminalOptions = {},
-): Promise<TestTerminal & { code: number }> {
-  const terminal = testTerminal(options);
-  const code = await runCli(args, terminal, db.connect);
-  return Object.assign(terminal, { code });
-}
-
-function databaseOf(...keys: readonly string[]): MemoryDatabase {
-  const db = new MemoryDatabase();
-  for (const key of keys) db.values.set(key, Buffer.from('x'));
-  return db;
+async function startWith(...keys: readonly string[]): Promise<TestCli> {
+  const cli = await startCli();
+  for (const key of keys) await cli.db.set(key, 'x');
+  return cli;
 }
 
 describe('passing the output of kv ls --keys-only to kv del', () => {
   const keys = ['a\nb', 'b', ' c', 'd\\ne', "$'a\\nb'"];
 
   test('deletes exactly the listed keys, even if they contain newlines, spaces or quotes', async () => {
-    const db = databaseOf(...keys, 'other');
-    const lines = (await skerry(db, ['kv', 'ls', '--keys-only'])).printed().split('\n').slice(0, -1);
+    const cli = await startWith(...keys, 'other');
+    const lines = (await cli.run(['kv', 'ls', '--keys-only'])).printed().split('\n').slice(0, -1);
     expect(lines).toHaveLength(6);
-    for (const line of lines.filter((each) => each !== 'other')) await skerry(db, ['kv', 'del', line]);
-    expect([...db.values.keys()]).toEqual(['other']);
+    for (const line of lines.filter((each) => each !== 'other')) await cli.run(['kv', 'del', line]);
+    expect(await cli.keys()).toEqual(['other']);
   });
 
   test('works with -0, which prints newlines in keys unescaped', async () => {
-    const db = databaseOf(...keys, 'other');
-    const parts = (await skerry(db, ['kv', 'ls', '--keys-only', '-0'])).printed().split('\0').slice(0, -1);
+    const cli = await startWith(...keys, 'other');
+    const parts = (await cli.run(['kv', 'ls', '--keys-only', '-0'])).printed().split('\0').slice(0, -1);
     expect(parts).toContain('a\nb');
-    for (const part of parts.filter((each) => each !== 'other')) await skerry(db, ['kv', 'del', part]);
-    expect([...db.values.keys()]).toEqual(['other']);
+    for (const part of parts.filter((each) => each !== 'other')) await cli.run(['kv', 'del', part]);
+    expect(await cli.keys()).toEqual(['other']);
   });
 });
 
 describe('kv del --prefix', () => {
   test('asks for confirmation with the number of keys, and deletes keys of all types', async () => {
-    const db = databaseOf('old/a', 'old/b', 'new');
-    db.views.set('old/c', { type: 'counter', total: 1n });
-    const run = await skerry(db, ['kv', 'del', 'old/', '--prefix'], { reply: 'y' });
+    const cli = await startWith('old/a', 'old/b', 'new');
+    await cli.db.counter('old/c').add(1n);
+    const run = await cli.run(['kv', 'del', 'old/', '--prefix'], { reply: 'y' });
     expect([run.code, run.printed(), run.errors()]).toEqual([
       0,
       'deleted 3 keys\n',
       'Delete 3 keys that start with old/? [y/N] ',
     ]);
-    expect([...db.values.keys(), ...db.views.keys()]).toEqual(['new']);
+    expect(await cli.keys()).toEqual(['new']);
   });
 
   test.each([
@@ -61,37 +51,41 @@ describe('kv del --prefix', () => {
       'refused: deleting 2 keys that start with old/ needs confirmation, but there is no terminal. Use --yes to confirm. Nothing was deleted',
     ],
   ])('deletes nothing if %s', async (_, reply, message) => {
-    const db = databaseOf('old/a', 'old/b');
-    const run = await skerry(db, ['kv', 'del', 'old/', '--prefix'], { reply });
+    const cli = await startWith('old/a', 'old/b');
+    const run = await cli.run(['kv', 'del', 'old/', '--prefix'], { reply });
     expect([run.code, run.printed(), run.errors().replace(/^.*\? \[y\/N\] /, '')]).toEqual([
       2,
       '',
       `skerry: ${message}\n`,
     ]);
-    expect(db.values.size).toBe(2);
+    expect(await cli.keys()).toHaveLength(2);
   });
 
   test('does not ask with --yes, and reports the number of deleted keys in JSON', async () => {
-    const run = await skerry(databaseOf('old/a'), ['kv', 'del', 'old/', '--prefix', '--yes', '-o', 'json']);
+    const run = await (await startWith('old/a')).run(['kv', 'del', 'old/', '--prefix', '--yes', '-o', 'json']);
     expect(JSON.parse(run.printed())).toEqual({ deleted: 1, timeout: false, region: 'region-1' });
   });
 
   test('refuses an empty prefix without --all', async () => {
-    const db = databaseOf('a');
-    const run = await skerry(db, ['kv', 'del', '', '--prefix', '--yes']);
+    const cli = await startWith('a');
+    const run = await cli.run(['kv', 'del', '', '--prefix', '--yes']);
     expect([run.code, run.errors()]).toEqual([
       1,
       "skerry: an empty prefix would delete every key. To do that, run: skerry kv del '' --prefix --all\n",
     ]);
-    expect(db.values.size).toBe(1);
-    expect((await skerry(db, ['kv', 'del', '', '--prefix', '--all', '--yes'])).code).toBe(0);
-    expect(db.values.size).toBe(0);
+    expect(await cli.keys()).toHaveLength(1);
+    expect((await cli.run(['kv', 'del', '', '--prefix', '--all', '--yes'])).code).toBe(0);
+    expect(await cli.keys()).toHaveLength(0);
   });
 
   test('exits with 3 after a timeout, and reports how many keys it deleted', async () => {
-    const db = new MemoryDatabase({ write: { valid: false, timeout: true, value: null, version: null } });
-    db.values.set('a', Buffer.from('x'));
-    const run = await skerry(db, ['kv', 'del', 'a', '--prefix', '--yes', '--timeout', '100']);
+    const cli = await startCli({ limits: { listLimitMax: 1 } });
+    for (const key of ['a1', 'a2']) await cli.db.set(key, 'x');
+    cli.script = (db) => ({
+      deletePrefix: (prefix, options) =>
+        db.deletePrefix(prefix, { ...options, onProgress: () => void cli.cluster.disconnect(db) }),
+    });
+    const run = await cli.run(['kv', 'del', 'a', '--prefix', '--yes', '--timeout', '100']);
     expect([run.code, run.errors()]).toEqual([
       3,
       'timeout after deleting 1 key. Run the same command again to delete the rest\n',
@@ -101,11 +95,11 @@ describe('kv del --prefix', () => {
 
 describe('kv swap', () => {
   test('reads either the new or the old value from standard input, but not both', async () => {
-    const db = new MemoryDatabase();
-    await skerry(db, ['kv', 'swap', 'k', '-', '--absent'], { input: 'fast\n' });
-    expect(db.values.get('k')?.toString()).toBe('fast\n');
-    expect((await skerry(db, ['kv', 'swap', 'k', 'slow', '-'], { input: 'fast\n' })).code).toBe(0);
-    expect((await skerry(db, ['kv', 'swap', 'k', '-', '-'], { input: 'x' })).errors()).toBe(
+    const cli = await startCli();
+    await cli.run(['kv', 'swap', 'k', '-', '--absent'], { input: 'fast\n' });
+    expect(await cli.text('k')).toBe('fast\n');
+    expect((await cli.run(['kv', 'swap', 'k', 'slow', '-'], { input: 'fast\n' })).code).toBe(0);
+    expect((await cli.run(['kv', 'swap', 'k', '-', '-'], { input: 'x' })).errors()).toBe(
       'skerry: only one of the values can come from standard input\n',
     );
   });
@@ -124,9 +118,9 @@ describe('kv swap', () => {
     ],
     ['fast', ['slow', '--absent'], 'The key already exists: "fast".'],
   ])('shows how the stored value %j differs from the expected value', async (value, args, message) => {
-    const db = new MemoryDatabase();
-    db.values.set('k', Buffer.from(value));
-    const run = await skerry(db, ['kv', 'swap', 'k', ...args]);
+    const cli = await startCli();
+    await cli.db.set('k', value);
+    const run = await cli.run(['kv', 'swap', 'k', ...args]);
     expect([run.code, run.printed(), run.errors()]).toEqual([
       2,
       '',
@@ -140,14 +134,14 @@ test.each([
   [['set', 'add', 'k', '--x'], 'Put -- before a value that begins with a dash: … -- --x\n'],
   [['kv', 'get', '-k'], 'Put -- before a key that begins with a dash: … -- -k\n'],
 ])('%j suggests -- before an argument that begins with a dash', async (args, hint) => {
-  const run = await skerry(new MemoryDatabase(), args);
+  const run = await runOnce(args);
   expect(run.code).toBe(1);
   expect(run.errors()).toContain(hint);
   expect(run.errors().match(/begins with a dash/g)).toHaveLength(1);
 });
 
 test('the error for an unknown flag does not suggest "--" if the command takes no value argument', async () => {
-  const run = await skerry(new MemoryDatabase(), ['kv', 'ls', '--colour']);
+  const run = await runOnce(['kv', 'ls', '--colour']);
   expect(run.errors()).toBe("error: unknown option '--colour'\n(add --help for usage)\n");
 });
 
@@ -160,8 +154,8 @@ test('kv set stops reading standard input at 256 MiB', async () => {
       for (const chunk = new Uint8Array(16 * 1_024 * 1_024); ; chunks++) yield chunk;
     },
   };
-  const db = new MemoryDatabase();
-  expect(await runCli(['kv', 'set', 'k', '-'], endless, db.connect)).toBe(1);
+  const cli = await startCli();
+  expect(await runCli(['kv', 'set', 'k', '-'], endless, cli.connect)).toBe(1);
   expect(terminal.errors()).toBe('skerry: standard input exceeds 268435456 bytes, which is too large for a value\n');
   expect(chunks).toBe(16);
 });
@@ -169,15 +163,14 @@ test('kv set stops reading standard input at 256 MiB', async () => {
 test('--timeout covers connecting and the call together', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const db = databaseOf('k');
+  const cli = await startWith('k');
   const given: unknown[] = [];
-  const connect: CliContext['connect'] = async (_endpoints, _signal, options) => {
+  const connect: CliContext['connect'] = async (endpoints, signal, options) => {
     given.push(options?.timeoutMs);
     vi.advanceTimersByTime(60);
-    return db;
+    return cli.connect(endpoints, signal);
   };
   await runCli(['kv', 'get', 'k', '--timeout', '1000'], testTerminal(), connect);
   expect(given).toEqual([1_000]);
-  const [, , options] = db.calls.find(([name]) => name === 'get') as [string, string, { timeoutMs: number }];
-  expect(options.timeoutMs).toBe(940);
+  expect(cli.calls.argumentsOf('get')).toMatchObject([['k', { timeoutMs: 940 }]]);
 });

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
+import { watchUntilAborted } from '../cluster/client-session.ts';
 import { formatJson, jsonValue, shorten, visible } from '../output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../output/shown.ts';
 import { onSession, parseCount, withConnection, type CliContext } from '../session/command.ts';
@@ -31,10 +32,12 @@ Examples:
   skerry kv watch app/mode
   skerry kv watch app/ --prefix --from-state`,
     );
-  return onSession<WatchFlags>(context, command, async ({ db, terminal, output }, flags, [key = '']) => {
+  return onSession<WatchFlags>(context, command, async (session, flags, [key = '']) => {
+    const { terminal, output } = session;
     const cursor = flags.cursor ?? (flags.fromState === true ? '' : null);
     let left = flags.count ?? Infinity;
-    for await (const batch of db.watch({ key, prefix: flags.prefix === true, cursor }, terminal.interrupted)) {
+    const options = { prefix: flags.prefix === true, signal: terminal.interrupted, ...(cursor !== null && { cursor }) };
+    for await (const batch of watchUntilAborted(session, key, options)) {
       for (const [i, event] of batch.events.slice(0, left).entries()) {
         // The cursor points past the entire batch, so only the last event carries it.
         const last = i === batch.events.length - 1;
@@ -43,7 +46,7 @@ Examples:
           const { region, behind } = batch;
           const extra = {
             ...(behind === undefined ? {} : { behind }),
-            ...(batch.reset ? { state: true } : {}),
+            ...(batch.reset === undefined ? {} : { state: true }),
             ...(last ? { cursor: batch.cursor } : {}),
           };
           const view = event.view === undefined ? {} : { view: await shownJsonOrError(event.view) };

@@ -102,7 +102,9 @@ Examples:
         ...(flags.revision !== undefined && { revision: flags.revision }),
         ...(flags.at && { time: flags.at }),
       };
-      const result = await session.db.get(key, { ...readOptions(flags, session), ...at });
+      const result = session.checkOrigin(
+        await session.db.get(key, { ...readOptions(flags, session), ...at, as: 'bytes' }),
+      );
       const code = printValue(session, result, flags.bytes === true);
       if (flags.versions === true && session.output !== 'json' && code === exitCode.valid)
         session.terminal.out(`version ${result.version}\n`);
@@ -130,10 +132,10 @@ Examples:
     context,
     command,
     directWrite(async (session, flags, [key = '', value = '']) => {
-      return printWrite(
-        session,
+      const result = session.checkOrigin(
         await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)),
       );
+      return printWrite(session, result);
     }),
   );
 }
@@ -185,15 +187,13 @@ Examples:
       );
       const newValue = flags.delete === true ? null : first;
       const oldValue = flags.absent === true ? null : flags.delete === true ? first : second;
-      const result = await session.db.swap(
-        key,
-        { newValue, oldValue },
-        {
+      const result = session.checkOrigin(
+        await session.db.swap(key, newValue, oldValue, {
           ...callOptions(flags, session.terminal),
           ...messageOption(flags),
           ...schemaOption(flags),
           ...bypassOption(flags),
-        },
+        }),
       );
       return printSwap(session, result, { key, expected: oldValue });
     }),

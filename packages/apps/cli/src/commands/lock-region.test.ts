@@ -1,33 +1,40 @@
-import { regionId } from '@skerry/base';
-import type { LockRegionRule } from '@skerry/protocol';
 import { expect, test } from 'vitest';
-import { runCli } from '../program.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
-import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
-
-const north = regionId('north');
-const rule: LockRegionRule = { prefix: 'db/', region: north, acceptedIn: [north], pending: null };
-
-async function skerry(lockRegions: LockRegionRule[], ...args: string[]): Promise<TestTerminal & { code: number }> {
-  const terminal = testTerminal();
-  const code = await runCli(args, terminal, new MemoryDatabase({ lockRegions }).connect);
-  return Object.assign(terminal, { code });
-}
+import { startCli } from '../testing/test-cli.ts';
 
 test('lock-region set exits with code 3 and prints the reason if the rule does not take effect before the timeout', async () => {
-  const pending = { ...rule, acceptedIn: [], pending: 'waiting for south to confirm the rule' };
-  const run = await skerry([pending], 'lock-region', 'set', 'db/', 'north', '--timeout', '1', '-o', 'json');
-  expect([run.code, JSON.parse(run.printed())]).toEqual([3, pending]);
-  expect(run.errors()).toContain('not in effect yet: waiting for south');
+  const cli = await startCli({ nodes: [1, 1] });
+  cli.cluster.cut('region-2');
+  const { code, out, err } = await cli.line('lock-region set db/ region-1 --timeout 1s -o json');
+  expect([code, JSON.parse(out)]).toEqual([
+    3,
+    { prefix: 'db/', region: 'region-1', acceptedIn: [], pending: 'waiting for region-2 to confirm the rule' },
+  ]);
+  expect(err).toContain('not in effect yet: waiting for region-2');
 });
 
 test('lock-region set exits with code 2 if a concurrent change wins, and so does lock-region rm if the rule does not exist', async () => {
-  expect((await skerry([rule], 'lock-region', 'set', 'db/', 'south')).code).toBe(2);
-  expect((await skerry([rule], 'lock-region', 'rm', 'db')).code).toBe(2);
+  const cli = await startCli();
+  cli.script = (db) => ({
+    setLockRegion: async (...change) => {
+      await db.setLockRegion(...change);
+      await cli.db.setLockRegion('db/', 'any');
+    },
+  });
+  expect(await cli.line('lock-region set db/ region-1')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('has replaced this one'),
+  });
+  expect(await cli.line('lock-region rm db')).toMatchObject({ code: 2, err: expect.stringContaining('has no rule') });
 });
 
 test('region add warns unless every key has a lock region', async () => {
-  const add = ['region', 'add', 'south', '--peer', 'ws://south:7111'];
-  expect((await skerry([rule], ...add)).errors()).toContain("skerry lock-region set '' ");
-  expect((await skerry([{ ...rule, prefix: '' }], ...add)).errors()).not.toContain('lock region');
+  const warningsWith = async (prefix: string): Promise<string> => {
+    const cli = await startCli();
+    await cli.db.setLockRegion(prefix, 'region-1');
+    const { code, err } = await cli.line('region add south --peer ws://127.0.0.1:1');
+    expect(code).toBe(0);
+    return err;
+  };
+  expect(await warningsWith('db/')).toContain("skerry lock-region set '' ");
+  expect(await warningsWith('')).not.toContain('lock region');
 });

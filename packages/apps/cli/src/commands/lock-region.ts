@@ -1,8 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
 import type { LockRegionRule } from '@skerry/protocol';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { pause } from '../base/pause.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import type { CallFlags } from '../session/call-flags.ts';
@@ -119,17 +119,17 @@ async function change(
 ): Promise<ExitCode> {
   const { db, terminal, output } = session;
   const signal = terminal.interrupted;
-  const endMs = performance.now() + timeout;
+  const endMs = db.runtime.nowMs() + timeout;
   const read = async (): Promise<LockRegionRule> => {
-    const timeoutMs = Math.max(pollTimeoutMs, Math.ceil(endMs - performance.now()));
+    const timeoutMs = Math.max(pollTimeoutMs, Math.ceil(endMs - db.runtime.nowMs()));
     const rules = await db.lockRegions({ blocking: false, timeoutMs, signal });
     return rules.find((one) => one.prefix === prefix) ?? { prefix, region: null, acceptedIn: [], pending: null };
   };
   reportIfHomeIsDown(session);
   await db.setLockRegion(prefix, region, { blocking: false, timeoutMs: timeout, signal });
   let rule = await read();
-  while (rule.region === region && rule.pending !== null && performance.now() < endMs) {
-    await delay(pollMs, undefined, { signal });
+  while (rule.region === region && rule.pending !== null && db.runtime.nowMs() < endMs) {
+    await pause(db.runtime, pollMs, signal);
     rule = await read();
   }
   if (output === 'json') terminal.out(formatJson(rule));

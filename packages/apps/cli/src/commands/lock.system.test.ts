@@ -1,20 +1,18 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { lock } from '@skerry/recipes';
 import { afterAll, expect, test, vi } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/support/directories.mjs';
 import { runCli } from '../program.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
-import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
+import { runOnce, startCli, type Run, type TestCli } from '../testing/test-cli.ts';
+import { testTerminal } from '../testing/test-terminal.ts';
 
+const lockKey = 'skerry/lock/backup';
 const folder = createTestDirectory('lock');
 afterAll(() => removeTestDirectory(folder));
 
-async function skerry(
-  db: MemoryDatabase,
-  args: readonly string[],
-  terminal = testTerminal(),
-): Promise<TestTerminal & { code: number }> {
-  const code = await runCli(['lock', ...args], terminal, db.connect);
+async function skerry(cli: TestCli, args: readonly string[], terminal = testTerminal()): Promise<Run> {
+  const code = await runCli(['lock', ...args], terminal, cli.connect);
   return Object.assign(terminal, { code });
 }
 
@@ -28,64 +26,68 @@ const write = "require('node:fs').writeFileSync(process.argv[1], process.env.SKE
 const wait = `process.on('SIGTERM', () => process.exit(7)); setInterval(() => {}, 1000); ${write}`;
 
 test('skerry lock runs the command with the fencing token, and releases the lock afterwards', async () => {
-  const db = new MemoryDatabase();
+  const cli = await startCli();
+  const versions: unknown[] = [];
+  cli.script = (db) => ({
+    swap: async (...swap) => {
+      const response = await db.swap(...swap);
+      if (swap[1] !== null) versions.push(response.version);
+      return response;
+    },
+  });
   const file = join(folder, 'token');
-  expect((await skerry(db, ['backup', '--ttl', '2000', ...node(write, file)])).code).toBe(0);
-  expect(readFileSync(file, 'utf8')).toBe('17');
-  expect(db.calls.find(([name]) => name === 'lock')).toMatchObject([
-    'lock',
-    'backup',
-    { scope: 'region', wait: true, ttlMs: 2_000 },
-  ]);
-  expect(db.locks.size).toBe(0);
-  expect(db.closed).toBe(true);
+  expect((await skerry(cli, ['backup', '--ttl', '2000', ...node(write, file)])).code).toBe(0);
+  expect(cli.calls.argumentsOf('lease')).toMatchObject([[2_000, { key: lockKey }]]);
+  expect([readFileSync(file, 'utf8')]).toEqual(versions);
+  expect(await cli.keys()).toEqual([]);
+  expect(cli.calls.argumentsOf('close')).toHaveLength(cli.connections.length);
 });
 
 test.each([
   ['the exit code of the command', 'process.exit(42)', 42],
   ['128 plus the number of the signal that killed the command', "process.kill(process.pid, 'SIGKILL')", 137],
 ])('skerry lock exits with %s', async (_, script, code) => {
-  const db = new MemoryDatabase();
-  expect((await skerry(db, ['backup', ...node(script, '')])).code).toBe(code);
-  expect(db.locks.size).toBe(0);
+  const cli = await startCli();
+  expect((await skerry(cli, ['backup', ...node(script, '')])).code).toBe(code);
+  expect(await cli.keys()).toEqual([]);
 });
 
 test('skerry lock exits with 127 and releases the lock if the command does not exist', async () => {
-  const db = new MemoryDatabase();
-  const run = await skerry(db, ['backup', '--', join(folder, 'nothing')]);
+  const cli = await startCli();
+  const run = await skerry(cli, ['backup', '--', join(folder, 'nothing')]);
   expect([run.code, run.errors()]).toEqual([127, `skerry: cannot run ${join(folder, 'nothing')}: command not found\n`]);
-  expect(db.locks.size).toBe(0);
+  expect(await cli.keys()).toEqual([]);
 });
 
 test('if the lock is held, skerry lock runs nothing, and exits with 2 for --no-wait and with 3 for --timeout', async () => {
-  const db = new MemoryDatabase();
-  db.locks.set('backup', new AbortController());
+  const cli = await startCli();
+  const hold = await lock(cli.db, 'backup');
   const file = join(folder, 'never');
-  expect((await skerry(db, ['backup', '--no-wait', ...node(write, file)])).code).toBe(2);
-  expect((await skerry(db, ['backup', '--timeout', '30', ...node(write, file)])).code).toBe(3);
+  expect((await skerry(cli, ['backup', '--no-wait', ...node(write, file)])).code).toBe(2);
+  expect((await skerry(cli, ['backup', '--timeout', '30', ...node(write, file)])).code).toBe(3);
   expect(existsSync(file)).toBe(false);
-  expect(db.locks.size).toBe(1);
+  expect(await hold.release()).toBe(true);
 });
 
 test('skerry lock stops the command and exits with 1 when the lock is lost', async () => {
-  const db = new MemoryDatabase();
+  const cli = await startCli();
   const file = join(folder, 'lost');
-  const running = skerry(db, ['backup', ...node(wait, file)]);
+  const running = skerry(cli, ['backup', ...node(wait, file)]);
   await vi.waitFor(() => expect(existsSync(file)).toBe(true), 5_000);
-  db.locks.get('backup')?.abort();
+  await cli.db.delete(lockKey);
   const run = await running;
   expect([run.code, run.errors()]).toEqual([1, 'skerry: the lock was lost before the command finished\n']);
 });
 
 test('skerry lock stops the command and releases the lock when it is interrupted', async () => {
-  const db = new MemoryDatabase();
+  const cli = await startCli();
   const file = join(folder, 'interrupted');
   const terminal = testTerminal();
-  const running = skerry(db, ['backup', ...node(wait, file)], terminal);
+  const running = skerry(cli, ['backup', ...node(wait, file)], terminal);
   await vi.waitFor(() => expect(existsSync(file)).toBe(true), 5_000);
   terminal.interrupt();
   expect((await running).code).toBe(7);
-  expect(db.locks.size).toBe(0);
+  expect(await cli.keys()).toEqual([]);
 });
 
 /** A shell that waits for two processes, one of them an orphan. Each writes its process id, and logs when it exits. */
@@ -99,24 +101,42 @@ function family(file: string): string[] {
 }
 
 test('skerry lock stops the children and orphans of a shell command, and releases the lock only after all have exited', async () => {
-  const db = new MemoryDatabase();
+  const cli = await startCli();
   const file = join(folder, 'family');
   const terminal = testTerminal();
-  const running = skerry(db, ['backup', ...family(file)], terminal);
+  const running = skerry(cli, ['backup', ...family(file)], terminal);
   await vi.waitFor(() => expect(readFileSync(file, 'utf8').split('\n')).toHaveLength(3), 5_000);
   let atRelease = '';
-  db.onUnlock = () => (atRelease = readFileSync(file, 'utf8'));
-  terminal.interrupt();
+  for await (const { events } of cli.db.watch(lockKey, { cursor: '' })) {
+    atRelease = readFileSync(file, 'utf8');
+    if (events.some(({ value }) => value === null)) break;
+    terminal.interrupt();
+  }
   await running;
   expect(atRelease.split('\n').toSorted()).toEqual(['', 'child ended', 'child runs', 'orphan ended', 'orphan runs']);
 });
 
 test('skerry lock stops the command before the lock expires if the region does not respond', async () => {
-  const db = new MemoryDatabase();
+  const cli = await startCli();
+  let disconnect = (): void => {};
+  cli.script = (db) => {
+    let reconnect = (): void => {};
+    disconnect = () => {
+      reconnect = cli.cluster.disconnect(db);
+    };
+    // The region responds again just in time for the release.
+    return {
+      get: (key, options) => {
+        reconnect();
+        return db.get(key, options);
+      },
+    };
+  };
   const file = join(folder, 'endangered');
-  const running = skerry(db, ['backup', ...node(wait, file)]);
+  const running = skerry(cli, ['backup', ...node(wait, file)]);
   await vi.waitFor(() => expect(existsSync(file)).toBe(true), 5_000);
-  db.lockRemainingMs = 2_400;
+  disconnect();
+  await cli.cluster.advance(7_600);
   const run = await running;
   expect([run.code, run.errors()]).toEqual([
     1,
@@ -125,6 +145,6 @@ test('skerry lock stops the command before the lock expires if the region does n
 });
 
 test.each([[['backup']], [['backup', '--ttl', '0', '--', 'true']]])('skerry lock %j is a usage error', async (args) => {
-  const run = await skerry(new MemoryDatabase(), args);
+  const run = await runOnce(['lock', ...args]);
   expect(run.code).toBe(1);
 });

@@ -1,9 +1,8 @@
 import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Hold, Waiting } from '@skerry/recipes';
+import { lock, type Hold, type Waiting } from '@skerry/recipes';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
-import { setTimer } from '../base/timeout-signal.ts';
 import { runLockedCommand } from '../lock/locked-command.ts';
 import { visible } from '../output/format.ts';
 import {
@@ -101,8 +100,8 @@ function regionsOf({ db, terminal }: Session, timeoutMs: number): ReturnType<Ses
 
 /** A global lock does not use the home region, so nothing else would reveal a wrong name. An evicted home is fine. */
 async function requireKnownHome(session: Session, flags: LockFlags): Promise<void> {
-  const home = session.db.home();
-  if (session.db.region() === home) return;
+  const home = session.db.home;
+  if (session.db.connection?.region === home) return;
   const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 10_000));
   const known: readonly string[] = regions.map(({ region }) => region);
   if (known.length > 0 && !known.includes(home))
@@ -113,7 +112,7 @@ async function warnIfSeveralRegions(session: Session, flags: LockFlags): Promise
   const regions = await regionsOf(session, Math.min(flags.timeout ?? Infinity, 1_000));
   if (regions.every(({ state }) => state === 'self' || state === 'evicted')) return;
   session.terminal.err(
-    `Warning: this lock excludes only clients of ${session.db.home()}, so the command can run in another region at the same time. ` +
+    `Warning: this lock excludes only clients of ${session.db.home}, so the command can run in another region at the same time. ` +
       'Use --global, or give every contender the same --home.\n',
   );
 }
@@ -137,7 +136,7 @@ async function take(
   { global, wait, timeout, ttl }: LockFlags,
 ): Promise<Hold | number> {
   const deadline = new AbortController();
-  const cancelTimer = timeout === undefined ? undefined : setTimer(timeout, () => deadline.abort());
+  const cancelTimer = timeout === undefined ? undefined : db.runtime.setTimer(timeout, () => deadline.abort());
   const signal = AbortSignal.any([terminal.interrupted, deadline.signal]);
   let obstacle = describe({ reason: 'held', holder: null }, name);
   const onWait = (waiting: Waiting): void => {
@@ -148,7 +147,7 @@ async function take(
   const scope = global === true ? 'global' : 'region';
   const holder = `${hostname()} (pid ${process.pid})`;
   try {
-    const hold = await db.lock(name, { scope, holder, wait, ttlMs: ttl, signal, onWait });
+    const hold = await lock(db, name, { scope, holder, wait, ttlMs: ttl, signal, onWait });
     if (hold !== null) return hold;
     terminal.err(`refused: ${obstacle}\n`);
     return exitCode.refused;

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { readProblem } from '@skerry/base';
+import { getLastLog } from '@skerry/recipes';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { formatJson, jsonValue } from '../output/format.ts';
@@ -25,7 +26,7 @@ Example:
     onSession<ConnectionFlags>(context, last, async ({ db, terminal, output }, _flags, [server = '', file = '']) => {
       // Latin-1 maps each byte to one character, so a log in any encoding passes through unchanged.
       const text = Buffer.from(file === '-' ? await terminal.readInput() : readLog(file)).toString('latin1');
-      const fresh = await db.getLastLog(server, text, terminal.interrupted);
+      const fresh = await getLastLog(db, server, text, { signal: terminal.interrupted });
       const bytes = Buffer.from(fresh, 'latin1');
       if (output === 'json')
         terminal.out(formatJson({ server, records: fresh.split('\n').slice(0, -1).map(recordOf) }));

@@ -2,6 +2,7 @@ import { isName, nodeId, type NodeId } from '@skerry/base';
 import type { Member, MemberSpec, NodeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
+import { connectedMembers } from '../cluster/client-session.ts';
 import { formatJson, formatTable } from '../output/format.ts';
 import {
   callOptions,
@@ -49,8 +50,9 @@ Examples:
 
 function listCommand(context: CliContext): Command {
   const command = withConnection(new Command('ls')).description('list the members of the region');
-  return onSession<ConnectionFlags>(context, command, async ({ db, terminal, output }) => {
-    const members = await db.members();
+  return onSession<ConnectionFlags>(context, command, async (session) => {
+    const { db, terminal, output } = session;
+    const members = connectedMembers(session);
     const status = await db.status({ signal: terminal.interrupted });
     const partitionsOf = (node: NodeId): number[] => partitionsHostedBy(status, node);
     // Show the partitions per node only if some node does not host all of them.
@@ -62,7 +64,7 @@ function listCommand(context: CliContext): Command {
         ? formatJson(
             members.map((each) => ({
               ...each,
-              region: db.region(),
+              region: db.connection?.region ?? null,
               ...(isPlaced ? { partitions: partitionsOf(each.node) } : {}),
             })),
           )

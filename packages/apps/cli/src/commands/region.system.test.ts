@@ -1,23 +1,42 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { nodeId, regionId } from '@skerry/base';
+import { SkerryError, type Voters } from '@skerry/client';
 import type { RegionStatus } from '@skerry/protocol';
 import { afterEach, describe, expect, test } from 'vitest';
 import { exitCode } from '@skerry/processes';
 import { runCli } from '../program.ts';
-import { MemoryDatabase, type Script } from '../testing/memory-database.ts';
-import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
+import { detectionMs, takeDown } from '../testing/faults.ts';
+import { runOnce, startCli, type Run, type TestCli } from '../testing/test-cli.ts';
+import { testTerminal } from '../testing/test-terminal.ts';
 
-async function skerry(
+/** Runs a command against a node that reports these figures. Real regions cannot be held at an exact lag or clock offset. */
+async function runWithFigures(
   args: readonly string[],
-  script: Script = {},
-  reply: string | null = null,
-): Promise<TestTerminal & { code: number; db: MemoryDatabase }> {
-  const terminal = { ...testTerminal(), ask: () => Promise.resolve(reply) };
-  const db = new MemoryDatabase(script);
-  const code = await runCli(['region', ...args], terminal, db.connect);
-  return Object.assign(terminal, { code, db });
+  { regions, voters }: { readonly regions: readonly RegionStatus[]; readonly voters?: Partial<Voters> },
+): Promise<Run> {
+  const cli = await startCli();
+  cli.script = (db) => ({
+    regions: () => Promise.resolve(regions),
+    voters: async (options) => {
+      if (voters === undefined) throw new SkerryError({ code: 'NO_LEADER' });
+      return { ...(await db.voters(options)), ...voters };
+    },
+  });
+  return cli.run(['region', ...args]);
 }
+
+/** Starts regions of one node each. The node of `region-1` has a mock admin port, whose status includes `more`. */
+async function start(regionCount: number, more: object = {}): Promise<TestCli> {
+  const cli = await startCli({ nodes: Array<number>(regionCount).fill(1) });
+  // A region lists its own nodes only after they have announced their addresses.
+  while ((await cli.db.regions()).some((one) => one.nodes.length === 0)) await cli.cluster.advance(100);
+  cli.adminUrls.set('region-1-1', await admin([], 'region-1-1', { region: 'region-1', ...more }));
+  return cli;
+}
+
+const peer = '--peer ws://127.0.0.1:1';
+const isEvicted = ({ calls }: TestCli): boolean => calls.names.includes('evictRegion');
 
 const closing: (() => void)[] = [];
 afterEach(() => {
@@ -27,7 +46,7 @@ afterEach(() => {
 /** Starts a fake admin API that reports these regions. */
 async function admin(regions: readonly RegionStatus[], node = 'n1', more: object = {}): Promise<string> {
   const server = createServer(({ url, headers }, response) => {
-    const status = { cluster: 'c', region: 'region-2', node, adminUrl: `http://${headers.host}`, regions, ...more };
+    const status = { cluster: 'test', region: 'region-2', node, adminUrl: `http://${headers.host}`, regions, ...more };
     if (url === '/status') response.end(JSON.stringify(status));
     else if (url?.endsWith('/leased-keys') === true)
       response.end(JSON.stringify({ count: 1, keys: ['skerry/lock/job'], complete: true }));
@@ -62,7 +81,7 @@ describe('region ls', () => {
       { partition: 1, head: 3, applied: 5, lagMs: 30, unacknowledged: 1 },
     ];
     const voters = [1, 2, 3].map((number) => ({ region: regionId(`region-${number}`), counts: number !== 2 }));
-    const run = await skerry(['ls'], {
+    const run = await runWithFigures(['ls'], {
       voters: { version: 2, voters, pending: null },
       regions: [
         region('region-1', 'self', { nodes: nodes('', '') }),
@@ -90,7 +109,7 @@ describe('region ls', () => {
 
   test('--all queries each region through its first reachable node', async () => {
     const seenThere = [region('region-1', 'up', { clockOffsetMs: 3 }), region('region-2', 'self')];
-    const run = await skerry(['ls', '--all'], {
+    const run = await runWithFigures(['ls', '--all'], {
       regions: [
         region('region-1', 'self'),
         region('region-2', 'up', { nodes: nodes('http://127.0.0.1:1', await admin(seenThere, 'n2')) }),
@@ -113,10 +132,10 @@ describe('region ls', () => {
   test("-o json prints the node's response, and with --all one response per region", async () => {
     const own = region('region-1', 'self');
     const other = region('region-2', 'up', { nodes: nodes(await admin([own])) });
-    const plain = await skerry(['ls', '-o', 'json'], { regions: [own, other] });
+    const plain = await runWithFigures(['ls', '-o', 'json'], { regions: [own, other] });
     expect(JSON.parse(plain.printed())).toMatchObject([own, other]);
     expect(plain.printed()).toContain('lagKnown');
-    const all = await skerry(['ls', '--all', '-o', 'json'], { regions: [own, other] });
+    const all = await runWithFigures(['ls', '--all', '-o', 'json'], { regions: [own, other] });
     expect(JSON.parse(all.printed())).toMatchObject([
       { from: 'region-1', regions: [own, other] },
       { from: 'region-2', regions: [own] },
@@ -141,7 +160,7 @@ describe('with many regions, one of which is reachable only through another', ()
   };
 
   test('region ls marks indirect and lagging regions, and ends with a summary', async () => {
-    const run = await skerry(['ls'], { regions: many, voters });
+    const run = await runWithFigures(['ls'], { regions: many, voters });
     expect(run.printed()).toMatch(/^r3 +up \(indirect\) .* yes +r2$/m);
     expect(run.printed()).toMatch(/^r9 +up \(lagging\) .* no +-$/m);
     expect(run.errors().trim().split('\n')).toEqual([
@@ -152,12 +171,12 @@ describe('with many regions, one of which is reachable only through another', ()
       '  1 evicted: r11',
       '  3 voting: r1, r2, r3',
     ]);
-    const json = await skerry(['ls', '-o', 'json'], { regions: many, voters });
+    const json = await runWithFigures(['ls', '-o', 'json'], { regions: many, voters });
     expect(JSON.parse(json.printed())[2]).toMatchObject({ region: 'r3', state: 'up', indirect });
   });
 
   test('region ls --all prints a row for each region, not for each pair', async () => {
-    const run = await skerry(['ls', '--all'], { regions: many, voters });
+    const run = await runWithFigures(['ls', '--all'], { regions: many, voters });
     const lines = run.printed().trimEnd().replaceAll(/ +/g, ' ').split('\n');
     expect(lines.slice(0, 3)).toEqual([
       'FROM VOTER UP DOWN INDIRECT LAGGING EVICTED',
@@ -173,109 +192,111 @@ describe('with many regions, one of which is reachable only through another', ()
     [[], 'n', false],
     [[], 'y', true],
     [['--yes'], null, true],
-  ])(
-    'region evict says that a relayed region is alive, and needs consent (%j, %s)',
-    async (flags, reply, isEvicted) => {
-      const run = await skerry(['evict', 'r3', ...flags], { regions: many.slice(0, 3) }, reply);
-      expect(run.errors()).toContain('r3 is alive, and reachable through r2');
-      expect(run.code).toBe(isEvicted ? exitCode.valid : exitCode.refused);
-      expect(JSON.stringify(run.db.calls).includes('evictRegion')).toBe(isEvicted);
-    },
-  );
+  ])('region evict says that a relayed region is alive, and needs consent (%j, %s)', async (flags, reply, evicts) => {
+    const cli = await start(3);
+    cli.cluster.cut('region-1', 'region-3');
+    await cli.cluster.advance(detectionMs);
+    const run = await cli.run(['region', 'evict', 'region-3', ...flags], { reply });
+    expect(run.errors()).toContain('region-3 is alive, and reachable through region-2');
+    expect(run.code).toBe(evicts ? exitCode.valid : exitCode.refused);
+    expect(isEvicted(cli)).toBe(evicts);
+  });
 
   test('region wait does not wait for the direct link of a relayed region', async () => {
-    const seen = [region('region-2', 'self'), region('r3', 'up', { indirect })];
-    const url = await admin(seen, 'n1', { links: [{ region: 'r3', up: false }] });
-    const run = await skerry(['wait', '--timeout', '2s'], {
-      regions: [region('region-2', 'self', { nodes: nodes(url) })],
-    });
-    expect(run.code).toBe(exitCode.valid);
+    const regions = [region('region-1', 'self'), region('r3', 'up', { indirect })];
+    const cli = await start(1, { regions, links: [{ region: 'r3', up: false }] });
+    expect((await cli.line('region wait --timeout 2s')).code).toBe(exitCode.valid);
   });
 });
 
 describe('region add, evict and remove', () => {
+  const [a, b] = ['ws://127.0.0.1:1', 'ws://127.0.0.1:2'];
+  const call = { blocking: true };
+
   test.each([
-    [
-      ['add', 'region-4', '--peer', 'ws://a:1,ws://b:1'],
-      ['addRegion', 'region-4', ['ws://a:1', 'ws://b:1']],
-    ],
-    [
-      ['add', 'region-4', '--peer', 'ws://a:1', '--peer', 'ws://b:1'],
-      ['addRegion', 'region-4', ['ws://a:1', 'ws://b:1']],
-    ],
-    [
-      ['add', 'region-4', '--peer', 'ws://a:1', '--non-voting'],
-      ['addNonVoter', 'region-4', ['ws://a:1']],
-    ],
-    [
-      ['set-voting', 'region-4', 'false'],
-      ['setVoting', 'region-4', false],
-    ],
-    [
-      ['evict', 'region-4'],
-      ['evictRegion', 'region-4'],
-    ],
-    [
-      ['remove', 'region-4'],
-      ['removeRegion', 'region-4'],
-    ],
-    [
-      ['rm', 'region-4'],
-      ['removeRegion', 'region-4'],
-    ],
-  ])('%j sends the matching request', async (args, call) => {
-    const run = await skerry(args);
-    expect([run.code, run.printed()]).toEqual([0, 'done\n']);
-    expect(run.db.calls.at(-1)?.slice(0, call.length)).toEqual(call);
+    [`--peer ${a},${b}`, [[a, b], call], 'added, but region-3 does not vote yet\n'],
+    [`--peer ${a} --peer ${b}`, [[a, b], call], 'added, but region-3 does not vote yet\n'],
+    [`--peer ${a} --non-voting`, [[a], { ...call, voting: false }], 'done\n'],
+  ])('add %s sends the matching request', async (flags, request, out) => {
+    const cli = await start(2);
+    expect(await cli.line(`region add region-3 ${flags}`)).toMatchObject({ code: 0, out });
+    expect(cli.calls.argumentsOf('addRegion')).toEqual([['region-3', ...request]]);
   });
 
   test.each([
-    ['true', null, 'recorded, but region-4 does not vote yet'],
-    ['true', false, 'recorded, but region-4 is catching up'],
-    ['false', true, 'recorded, but region-4 still votes'],
-    ['true', true, 'done'],
-    ['false', null, 'done'],
-  ])('set-voting %s of a region whose vote counts (%s) prints "%s"', async (voting, counts, printed) => {
-    const name = region('region-4', 'up').region;
-    const voters = { version: 2, voters: counts === null ? [] : [{ region: name, counts }], pending: 'the reason' };
-    const run = await skerry(['set-voting', name, voting, '--timeout', '1'], { voters });
-    expect([run.code, run.printed()]).toEqual([0, `${printed}\n`]);
-    expect(run.errors().includes('the reason')).toBe(printed !== 'done');
+    ['set-voting region-3 false', [{ nonVoting: true }]],
+    ['evict region-3', [{ state: 'evicted' }]],
+    ['remove region-3', []],
+    ['rm region-3', []],
+  ])('%s leaves the entries %j', async (line, others) => {
+    const cli = await start(2);
+    await cli.cluster.finish(cli.db.addRegion('region-3', [a]));
+    if (others.length === 0) await cli.cluster.finish(cli.db.evictRegion('region-3'));
+    expect(await cli.line(`region ${line}`)).toMatchObject({ code: 0, out: 'done\n' });
+    expect((await cli.db.regions()).filter((one) => one.region === 'region-3')).toMatchObject(others);
+  });
+
+  test.each<[string, string, (cli: TestCli) => unknown]>([
+    [
+      'region-3 true',
+      'recorded, but region-3 does not vote yet',
+      ({ cluster, db }) => cluster.finish(db.addRegion('region-3', [a], { voting: false })),
+    ],
+    [
+      'region-2 true',
+      'recorded, but region-2 is catching up',
+      (cli) => {
+        // A region without data catches up in no time.
+        const catchingUp = { voters: [{ region: regionId('region-2'), counts: false }], pending: 'the reason' };
+        cli.script = (db) => ({ voters: async (options) => ({ ...(await db.voters(options)), ...catchingUp }) });
+      },
+    ],
+    ['region-2 false', 'recorded, but region-2 still votes', (cli) => takeDown(cli, 'region-2')],
+    ['region-2 true', 'done', () => {}],
+    ['region-2 false --timeout 1m', 'done', () => {}],
+  ])('set-voting %s prints "%s"', async (args, printed, prepare) => {
+    const cli = await start(2);
+    await prepare(cli);
+    const { code, out, err } = await cli.line(`region set-voting ${args}`);
+    expect([code, out]).toEqual([0, `${printed}\n`]);
+    const { pending } = await (await cli.session()).db.voters();
+    expect(err).toContain(printed === 'done' ? 'The voting regions are region-1' : `: ${pending}. Skerry keeps trying`);
   });
 
   test('add prints "done" for a non-voting region, and "does not vote yet" for a region that is still to become a voter', async () => {
-    const add = (status: RegionStatus): ReturnType<typeof skerry> =>
-      skerry(['add', 'region-4', '--peer', 'ws://a:1'], {
-        regions: [status],
-        voters: { version: 1, voters: [], pending: null },
-      });
-    expect((await add(region('region-4', 'up', { nonVoting: true }))).printed()).toBe('done\n');
-    expect((await add(region('region-4', 'up'))).printed()).toBe('added, but region-4 does not vote yet\n');
+    const cli = await start(2);
+    // The role becomes known only after the request, as when the region's own setting decides it.
+    cli.script = (db) => ({
+      addRegion: async (name, urls) => {
+        await db.addRegion(name, urls);
+        await db.setVoting(name, name === 'voter');
+      },
+    });
+    expect((await cli.line(`region add edge ${peer}`)).out).toBe('done\n');
+    expect((await cli.line(`region add voter ${peer}`)).out).toBe('added, but voter does not vote yet\n');
   });
 
   test.each([
-    ['down', 'up', true],
-    ['up', 'down', false],
-    ['evicted', 'up', false],
-  ] as const)(
-    'add warns of an unseen removal only if another region is down (the other is %s, the added one %s)',
-    async (other, added, isWarned) => {
-      const run = await skerry(['add', 'region-4', '--peer', 'ws://a:1'], {
-        regions: [region('region-3', other), region('region-4', added)],
-      });
-      expect(run.errors().includes('If region-4 was removed there')).toBe(isWarned);
-    },
-  );
+    ['down', true],
+    ['up', false],
+    ['evicted', false],
+  ])('add warns of an unseen removal only if another region is down (the other is %s)', async (other, isWarned) => {
+    const cli = await start(2);
+    if (other !== 'up') await takeDown(cli, 'region-2');
+    if (other === 'evicted') await cli.cluster.finish(cli.db.evictRegion('region-2'));
+    const { code, err } = await cli.line(`region add region-4 ${peer}`);
+    expect([code, err.includes('If region-4 was removed there')]).toEqual([0, isWarned]);
+  });
 
   test('add needs --peer with direct links, but not over NATS', async () => {
-    const add = async (link: string) =>
-      skerry(['add', 'region-4'], {
-        regions: [region('region-2', 'self', { nodes: nodes(await admin([], 'n1', { link })) })],
-      });
-    const [direct, nats] = [await add('direct'), await add('nats')];
-    expect([direct.code, direct.errors()]).toEqual([1, expect.stringContaining('--peer ws://host:port')]);
-    expect(direct.db.calls.map(([name]) => name)).not.toContain('addRegion');
-    expect([nats.code, nats.db.calls.at(-1)?.slice(0, 3)]).toEqual([0, ['addRegion', 'region-4', []]]);
+    const [direct, nats] = [await start(1, { link: 'direct' }), await start(1, { link: 'nats' })];
+    expect(await direct.line('region add region-4')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('--peer ws://host:port'),
+    });
+    expect(direct.calls.names).not.toContain('addRegion');
+    expect((await nats.line('region add region-4')).code).toBe(0);
+    expect(nats.calls.argumentsOf('addRegion')).toEqual([['region-4', [], call]]);
   });
 
   test.each([
@@ -283,21 +304,22 @@ describe('region add, evict and remove', () => {
     [['set-voting', 'region-4', 'no'], 'Allowed choices are true, false'],
     [['evict'], "missing required argument 'region'"],
   ])('%j is refused', async (args, message) => {
-    const run = await skerry(args);
+    const run = await runOnce(['region', ...args]);
     expect(run.code).toBe(1);
     expect(run.errors()).toContain(message);
   });
 });
 
 describe('region evict', () => {
-  const cluster = async (state: RegionStatus['state']): Promise<Script> => ({
-    regions: [region('region-2', 'self', { nodes: nodes(await admin([])) }), region('region-3', state)],
-  });
-  const isEvicted = ({ db }: { db: MemoryDatabase }): boolean => db.calls.some(([name]) => name === 'evictRegion');
-
   test('lists the writes that are lost and the leased keys that are deleted, and needs no confirmation if the region is down', async () => {
-    const run = await skerry(['evict', 'region-3'], await cluster('down'), 'no');
-    expect([run.code, run.printed(), isEvicted(run)]).toEqual([0, 'done\n', true]);
+    const cli = await start(2);
+    await takeDown(cli, 'region-2');
+    // The last heartbeat announced two entries that were still in transit.
+    const { db: plain } = await cli.session();
+    const { partitions } = region('region-2', 'down');
+    cli.script = () => ({ regions: async () => (await plain.regions()).map((one) => ({ ...one, partitions })) });
+    const run = await cli.run(['region', 'evict', 'region-2'], { reply: 'no' });
+    expect([run.code, run.printed(), isEvicted(cli)]).toEqual([0, 'done\n', true]);
     expect(run.errors()).toContain('have not arrived here: 2 known');
     expect(run.errors()).toContain('which are deleted: 1 (skerry/lock/job)');
   });
@@ -305,19 +327,16 @@ describe('region evict', () => {
   test.each([[[]], [['--dry-run']]])(
     "with the flags %j prints the commands that move the evicted region's lock prefixes to another region",
     async (flags) => {
-      const rules = { '': 'region-3', "it's/": 'region-3', 'other/': 'region-2', 'services/': 'any' };
-      const lockRegions = Object.entries(rules).map(([prefix, name]) => ({
-        prefix,
-        region: name as RegionStatus['region'],
-        acceptedIn: [],
-        pending: null,
-      }));
-      const run = await skerry(['evict', 'region-3', ...flags], { ...(await cluster('down')), lockRegions });
+      const cli = await start(2);
+      const rules = { '': 'region-2', "it's/": 'region-2', 'other/': 'region-1', 'services/': 'any' };
+      for (const [prefix, name] of Object.entries(rules)) await cli.db.setLockRegion(prefix, name);
+      await takeDown(cli, 'region-2');
+      const run = await cli.run(['region', 'evict', 'region-2', ...flags]);
       const text = run.printed() + run.errors();
       expect(text).toContain(`It is the lock region of "", "it's/".`);
       expect(text.match(/skerry lock-region set .*/g)).toEqual([
-        "skerry lock-region set '' region-2",
-        "skerry lock-region set 'it'\\''s/' region-2",
+        "skerry lock-region set '' region-1",
+        "skerry lock-region set 'it'\\''s/' region-1",
       ]);
     },
   );
@@ -329,15 +348,16 @@ describe('region evict', () => {
     [[], null, 0, true],
     [['--dry-run'], 'y', 0, false],
   ])('of a reachable region with %j and the reply %j exits with %i', async (...[flags, reply, code, evicted]) => {
-    const run = await skerry(['evict', 'region-3', ...flags], await cluster('up'), reply);
-    expect([run.code, isEvicted(run)]).toEqual([code, evicted]);
+    const cli = await start(2);
+    const run = await cli.run(['region', 'evict', 'region-2', ...flags], { reply });
+    expect([run.code, isEvicted(cli)]).toEqual([code, evicted]);
   });
 });
 
 describe('region wait', () => {
-  const wait = async (seen: readonly RegionStatus[], more: object = {}): ReturnType<typeof skerry> => {
-    const regions = [region('region-2', 'self', { nodes: nodes(await admin(seen, 'n1', more)) })];
-    return skerry(['wait', '--timeout', '700'], { regions });
+  const wait = async (seen: readonly RegionStatus[], more: object = {}): Promise<Run> => {
+    const cli = await start(1, { regions: seen, ...more });
+    return cli.run(['region', 'wait', '--timeout', '700']);
   };
 
   test('returns when all nodes and regions are up, and ignores an evicted region', async () => {
@@ -346,16 +366,16 @@ describe('region wait', () => {
   });
 
   test('keeps trying while no node listens', async () => {
-    const db = new MemoryDatabase({ regions: [] });
+    const cli = await start(1);
     let attempts = 0;
     const refused = Object.assign(new Error('refused'), { code: 'NO_ENDPOINT' });
-    const connect: typeof db.connect = (...args) => (++attempts < 3 ? Promise.reject(refused) : db.connect(...args));
+    const connect: typeof cli.connect = (...args) => (++attempts < 3 ? Promise.reject(refused) : cli.connect(...args));
     expect([await runCli(['region', 'wait'], testTerminal(), connect), attempts]).toEqual([0, 3]);
   });
 
   test('times out and names what is not up', async () => {
-    const run = await wait([region('region-2', 'self', { synchronized: false }), region('region-3', 'down')], {
-      partitions: [{ partition: 0, quorum: false, voters: ['n1', 'n2'] }],
+    const run = await wait([region('region-1', 'self', { synchronized: false }), region('region-3', 'down')], {
+      partitions: [{ partition: 0, quorum: false, voters: ['region-1-1', 'n2'] }],
     });
     expect(run.code).toBe(exitCode.timeout);
     for (const problem of ['has no leader', 'not connected to n2', 'the link to region-3 is down', 'not synchronized'])

@@ -195,7 +195,9 @@ function evictCommand(context: CliContext): Command {
     const { db, terminal, output } = session;
     const region = nameOf(name);
     const read = (): Promise<readonly RegionStatus[]> => db.regions(callOptions(flags, terminal));
-    const regions = await (flags.yes === true || flags.dryRun === true ? read() : regionsOnceSettled(region, read));
+    const regions = await (flags.yes === true || flags.dryRun === true
+      ? read()
+      : regionsOnceSettled(session, region, read));
     const target = regions.find((one) => one.region === region && one.state !== 'self');
     const [losses, lockPrefixes] =
       target === undefined
@@ -269,8 +271,8 @@ function syncCommand(context: CliContext): Command {
     'wait until all regions that are not evicted have everything that this region has committed',
   );
   return onSession<CallFlags>(context, command, async (session, flags) => {
-    const { db, terminal, output } = session;
-    const result = await db.replicated({ regions: 'all', ...callOptions(flags, terminal) });
+    const { db, checkOrigin, terminal, output } = session;
+    const result = checkOrigin(await db.replicated({ regions: 'all', ...callOptions(flags, terminal) }));
     const names = result.replicatedTo.join(', ');
     if (output === 'json') terminal.out(formatJson(result));
     else if (result.valid) terminal.out(`replicated to ${names}\n`);

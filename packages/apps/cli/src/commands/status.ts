@@ -2,6 +2,7 @@ import type { Member, NodeStatus, RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { locate } from '../cluster/admin.ts';
+import { connectedMembers } from '../cluster/client-session.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import { conditionsOf, fewRegionsMax, regionSummary } from '../regions/summary.ts';
 import { onSession, withConnection, type CliContext } from '../session/command.ts';
@@ -36,9 +37,10 @@ They do not change the exit code. To get them as JSON, run skerry rollout ls -o 
 Example:
   skerry status -o json`,
   );
-  return onSession<ConnectionFlags>(context, command, async ({ db, terminal, output }) => {
-    const members = await db.members();
-    const region = db.region();
+  return onSession<ConnectionFlags>(context, command, async (session) => {
+    const { db, terminal, output } = session;
+    const members = connectedMembers(session);
+    const region = db.connection?.region ?? null;
     const connection = { db, signal: terminal.interrupted, credentials: context.credentials };
     const replies = await Promise.all(
       members.map(async (member): Promise<{ readonly member: Member; readonly reply: Reply }> => {
@@ -55,10 +57,8 @@ Example:
     } else {
       terminal.out(statusTable(replies.flatMap(rowsOf)));
       terminal.err(otherRegionsText(replies.map(({ reply }) => reply)));
-      if (db.client !== undefined) {
-        const { deliveryStatusText } = await import('../delivery/rollout/delivery-status.ts');
-        terminal.out(await deliveryStatusText(db.client, { hasQuorum: isAvailable, signal: terminal.interrupted }));
-      }
+      const { deliveryStatusText } = await import('../delivery/rollout/delivery-status.ts');
+      terminal.out(await deliveryStatusText(db, { hasQuorum: isAvailable, signal: terminal.interrupted }));
     }
     if (members.length === 0)
       terminal.err(

@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { timeoutSignal } from '../base/timeout-signal.ts';
 import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
+import { connectedMembers } from '../cluster/client-session.ts';
 import { formatJson, formatTable, visible } from '../output/format.ts';
 import {
   callOptions,
@@ -115,9 +116,10 @@ function refusal(reason: string): CliError {
 }
 
 /** Queries every node of the connected region, because only the upgraded ones know the other regions' releases. */
-async function survey({ db }: Session, connection: AdminConnection): Promise<Survey> {
-  const members = await db.members();
-  const region = db.region();
+async function survey(session: Session, connection: AdminConnection): Promise<Survey> {
+  const { db } = session;
+  const members = connectedMembers(session);
+  const region = db.connection?.region ?? null;
   if (region === null || members.length === 0)
     throw new CliError('the node does not know the members of its region yet. Try again shortly');
   const replies = await Promise.all(

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
+import { readReceipt, resolveTicket } from '../cluster/outcomes.ts';
 import type { CallFlags } from '../session/call-flags.ts';
 import {
   callOptions,
@@ -43,7 +44,7 @@ Example:
             `${name} is not a receipt. A write with --local prints a receipt such as region-1:0:5f0c9a7be214-1`,
             exitCode.refused,
           );
-        const result = await session.db.receipt(name, { ...callOptions(flags, session.terminal), waitUntilKnown });
+        const result = await readReceipt(session.db, name, { ...callOptions(flags, session.terminal), waitUntilKnown });
         return printReceipt(session, result);
       }),
     );
@@ -57,6 +58,6 @@ export function resolveCommand(context: CliContext): Command {
     'ticket printed by the command that timed out',
   );
   return onSession<CallFlags>(context, command, async (session, flags, [ticket = '']) => {
-    return printWrite(session, await session.db.resolve(ticket, callOptions(flags, session.terminal)));
+    return printWrite(session, await resolveTicket(session.db, ticket, callOptions(flags, session.terminal)));
   });
 }

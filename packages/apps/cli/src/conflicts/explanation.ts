@@ -1,5 +1,5 @@
+import type { ConflictRecord } from '../cluster/results.ts';
 import { encryptedValueText } from '../output/encrypted-values.ts';
-import type { ConflictRecord } from '../cluster/database.ts';
 import { shownTextOrError, type Shown } from '../output/shown.ts';
 
 /** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */

@@ -1,5 +1,9 @@
-import type { CallOptions, Change, ConflictRecord, Database } from '../cluster/database.ts';
+import type { CallOptions } from '../cluster/call-options.ts';
+import { deleteKey } from '../cluster/conditional-writes.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
+import type { ConflictRecord, ViewResult } from '../cluster/results.ts';
 import { shownType } from '../output/shown.ts';
+import type { Change } from '../types/change.ts';
 import { cliType } from '../types/registry.ts';
 
 /** The new writes that reinstate a discarded write, or the reason why that is impossible. */
@@ -20,21 +24,24 @@ export async function restorationOf({ loser }: ConflictRecord): Promise<Restorat
 
 /** Applies the restoration to `key`. Returns the result of the last write, or of the first one that fails. */
 export async function restore(
-  db: Database,
+  session: ClientSession,
   { key, restoration }: { readonly key: string; readonly restoration: Exclude<Restoration, { kind: 'impossible' }> },
   options: CallOptions & { readonly consistent: boolean },
-): ReturnType<Database['update']> {
+): Promise<ViewResult> {
   if (restoration.kind !== 'changes') {
     const { value: _, ...result } =
-      restoration.kind === 'set' ? await db.set(key, restoration.value, options) : await db.delete(key, options);
+      restoration.kind === 'set'
+        ? session.checkOrigin(await session.db.set(key, restoration.value, options))
+        : await deleteKey(session, key, options);
     return { ...result, view: null };
   }
   const [first, ...rest] = restoration.changes;
   if (first === undefined) throw new Error('a restoration without a change');
-  let result = await db.update(key, first, options);
+  const type = await cliType(first.type);
+  let result = session.checkOrigin(await type.update(session.db, { key, change: first }, options));
   for (const change of rest) {
     if (!result.valid) break;
-    result = await db.update(key, change, options);
+    result = session.checkOrigin(await type.update(session.db, { key, change }, options));
   }
   return result;
 }

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { forEachLimited } from '@skerry/base';
+import type { Client, Runtime } from '@skerry/client';
+import { pause } from '../base/pause.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
-import type { Database } from '../cluster/database.ts';
 import type { CliContext } from '../session/command.ts';
 import { callTimeoutMs, compareReaders, EntryReader, readEntry, sameEntry, type Entry } from './entries.ts';
 import { findNodes, missingNode, NodeConnections, type MissingNode } from './nodes.ts';
@@ -50,43 +50,39 @@ export interface DifferingKey {
  * one view from the start, so once the views of a key agree, all nodes have that write. A key that was seen equal is
  * not checked again.
  */
-export async function checkConvergence(db: Database, options: CheckOptions): Promise<Verdict> {
+export async function checkConvergence(db: Client, options: CheckOptions): Promise<Verdict> {
   const { signal, timeoutMs } = options;
-  const endMs = performance.now() + timeoutMs;
+  const { runtime } = db;
+  const endMs = runtime.nowMs() + timeoutMs;
   const connections = new NodeConnections(db, options.connect, signal);
   try {
     for (;;) {
       const found = await findNodes(db, options.regions, signal);
       const { dbs, missing } = await connections.all(found.nodes);
-      const round = new ComparisonRound(dbs, connections, { ...options, endMs });
+      const round = new ComparisonRound(dbs, connections, { ...options, runtime, endMs });
       round.missing.push(...found.missing, ...missing);
       // Missing nodes may still come up. Without them the check cannot pass, so compare only at the deadline.
-      if (round.missing.length === 0 || performance.now() >= endMs) {
-        const verdict = { ...(await checkOnce(round, { ...options, endMs })), evicted: found.evicted };
-        if (verdict.isEqual || performance.now() >= endMs) return verdict;
+      if (round.missing.length === 0 || runtime.nowMs() >= endMs) {
+        const verdict = { ...(await checkOnce(round, { ...options, runtime, endMs })), evicted: found.evicted };
+        if (verdict.isEqual || runtime.nowMs() >= endMs) return verdict;
       } else options.onProgress(`waiting for ${round.missing.map(({ region, node }) => node ?? region).join(', ')}`);
-      await sleep(pauseMs, undefined, { signal });
+      await pause(runtime, pauseMs, signal);
     }
   } finally {
     await connections.close();
   }
 }
 
-type RoundOptions = CheckOptions & { readonly endMs: number };
+type RoundOptions = CheckOptions & { readonly runtime: Runtime; readonly endMs: number };
 
 async function checkOnce(round: ComparisonRound, options: RoundOptions): Promise<Omit<Verdict, 'evicted'>> {
-  const { signal, endMs, limit } = options;
+  const { runtime, signal, endMs, limit } = options;
   const isSettled = await round.waitUntilSettled();
   const { keyCount, differing } = await round.compare();
-  while (
-    differing.size > 0 &&
-    differing.size <= recheckMax &&
-    performance.now() < endMs &&
-    round.missing.length === 0
-  ) {
+  while (differing.size > 0 && differing.size <= recheckMax && runtime.nowMs() < endMs && round.missing.length === 0) {
     options.onProgress(`${differing.size} of ${keyCount} keys differ`);
     await round.recheck(differing);
-    if (differing.size > 0) await sleep(pauseMs, undefined, { signal });
+    if (differing.size > 0) await pause(runtime, pauseMs, signal);
   }
   const pending = await round.pending();
   const told: DifferingKey[] = [];
@@ -112,11 +108,11 @@ async function checkOnce(round: ComparisonRound, options: RoundOptions): Promise
  */
 class ComparisonRound {
   readonly missing: MissingNode[] = [];
-  readonly #dbs: Map<NodeAddresses, Database>;
+  readonly #dbs: Map<NodeAddresses, Client>;
   readonly #connections: NodeConnections;
   readonly #options: RoundOptions;
 
-  constructor(dbs: ReadonlyMap<NodeAddresses, Database>, connections: NodeConnections, options: RoundOptions) {
+  constructor(dbs: ReadonlyMap<NodeAddresses, Client>, connections: NodeConnections, options: RoundOptions) {
     this.#dbs = new Map(dbs);
     this.#connections = connections;
     this.#options = options;
@@ -128,12 +124,13 @@ class ComparisonRound {
 
   /** Returns false if some node still has pending writes at the deadline. */
   async waitUntilSettled(): Promise<boolean> {
+    const { runtime } = this.#options;
     for (;;) {
       const pending = await this.pending();
       if (pending.length === 0) return true;
-      if (performance.now() >= this.#options.endMs) return false;
+      if (runtime.nowMs() >= this.#options.endMs) return false;
       this.#options.onProgress(`${pending.length} nodes have pending writes`);
-      await sleep(pauseMs, undefined, { signal: this.#options.signal });
+      await pause(runtime, pauseMs, this.#options.signal);
     }
   }
 
@@ -187,7 +184,7 @@ class ComparisonRound {
     return entries.map(([{ region, node }, entry]) => ({ region, node, entry }));
   }
 
-  async #queryEachNode<R>(ask: (db: Database, node: NodeAddresses) => Promise<R>): Promise<[NodeAddresses, R][]> {
+  async #queryEachNode<R>(ask: (db: Client, node: NodeAddresses) => Promise<R>): Promise<[NodeAddresses, R][]> {
     const answers = await Promise.all(
       [...this.#dbs].map(async ([node, db]): Promise<[NodeAddresses, R] | null> => {
         try {

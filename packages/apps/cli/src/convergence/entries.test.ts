@@ -1,26 +1,50 @@
 import { compareText } from '@skerry/base';
 import fc from 'fast-check';
+import type { Client } from '@skerry/client';
+import { proxyOf } from '@skerry/testing/internal';
 import { describe, expect, test } from 'vitest';
-import { MemoryDatabase } from '../testing/memory-database.ts';
+import { startCli } from '../testing/test-cli.ts';
 import { compareReaders, EntryReader, readEntry, sameEntry, type Entry } from './entries.ts';
 
 const { signal } = new AbortController();
 const text = (value: string): Uint8Array => Buffer.from(value);
 
+function paged(db: Client, limit: number): Client {
+  return proxyOf(db, { list: (prefix, options) => db.list(prefix, { ...options, limit }) });
+}
+
+/** Separate clusters give equal values different versions. */
+function withoutVersions(db: Client): Client {
+  return proxyOf(db, {
+    list: async (prefix, options) => {
+      const page = await db.list(prefix, options);
+      return { ...page, entries: page.entries.map((entry) => ({ ...entry, version: '' })) };
+    },
+  });
+}
+
 describe('comparing nodes page by page', () => {
   const value = fc.constantFrom('x', 'y', 'z');
-  const contents = fc.dictionary(fc.constantFrom('a', 'ab', 'b', '\u{1f600}', '\uffff', 'c'), value);
+  const names = ['a', 'ab', 'b', '\u{1f600}', '\uffff', 'c'];
+  const contents = fc.dictionary(fc.constantFrom(...names), value);
   const node = fc.record({ contents, pageMax: fc.integer({ min: 1, max: 3 }) });
 
   test('finds exactly the keys that are not the same on all nodes', async () => {
+    // Nodes of separate clusters can hold any contents.
+    const clusters = await Promise.all([1, 2, 3, 4].map(() => startCli()));
     await fc.assert(
       fc.asyncProperty(fc.array(node, { minLength: 1, maxLength: 4 }), async (nodes) => {
-        const readers = nodes.map(({ contents: entries, pageMax }) => {
-          const db = new MemoryDatabase();
-          db.pageMax = pageMax;
-          for (const [key, each] of Object.entries(entries)) db.values.set(key, text(each));
-          return new EntryReader(db, signal);
-        });
+        const readers = await Promise.all(
+          nodes.map(async ({ contents: entries, pageMax }, at) => {
+            const { db } = clusters[at]!;
+            await db.txn({
+              then: names.map((key) =>
+                entries[key] === undefined ? { delete: key } : { set: key, value: entries[key] },
+              ),
+            });
+            return new EntryReader(paged(withoutVersions(db), pageMax), signal);
+          }),
+        );
         const differing: string[] = [];
         const keyCount = await compareReaders(
           readers,
@@ -37,23 +61,21 @@ describe('comparing nodes page by page', () => {
   });
 
   test('fetches at most one page ahead from each node', async () => {
-    const db = new MemoryDatabase();
-    for (let i = 0; i < 50; i++) db.values.set(`k${i}`, text('x'));
-    db.pageMax = 5;
-    let asked = 0;
-    db.onList = () => asked++;
-    const reader = new EntryReader(db, signal);
+    const cli = await startCli();
+    for (let i = 0; i < 50; i++) await cli.db.set(`k${i}`, text('x'));
+    const reader = new EntryReader(paged((await cli.session()).db, 5), signal);
     await reader.fill();
     await reader.fill();
-    expect(asked).toBe(2);
+    expect(cli.calls.argumentsOf('list')).toHaveLength(2);
   });
 
   test('rejects with the error of a failing node, and records which node failed', async () => {
-    const dbs = [new MemoryDatabase(), new MemoryDatabase()];
-    for (const db of dbs) for (const key of ['a', 'b', 'c']) db.values.set(key, text('x'));
-    dbs[1]!.pageMax = 1;
-    const readers = dbs.map((db) => new EntryReader(db, signal));
-    dbs[1]!.list = () => Promise.reject(new Error('gone'));
+    const { db } = await startCli();
+    for (const key of ['a', 'b', 'c']) await db.set(key, 'x');
+    const failing = proxyOf(db, {
+      list: (prefix, options) => (options?.after === '' ? db.list(prefix, options) : Promise.reject(new Error('gone'))),
+    });
+    const readers = [db, paged(failing, 1)].map((each) => new EntryReader(each, signal));
     await expect(
       compareReaders(
         readers,
@@ -66,11 +88,11 @@ describe('comparing nodes page by page', () => {
 });
 
 test('readEntry returns the exact key, and not a longer key with that prefix', async () => {
-  const db = new MemoryDatabase();
-  db.values.set('ab', text('x'));
-  expect(await readEntry(db, 'a', signal)).toBeNull();
-  db.values.set('a', text('y'));
-  expect(await readEntry(db, 'a', signal)).toMatchObject({ key: 'a', value: text('y') });
+  const cli = await startCli();
+  await cli.db.set('ab', text('x'));
+  expect(await readEntry(cli.db, 'a', signal)).toBeNull();
+  await cli.db.set('a', text('y'));
+  expect(await readEntry(cli.db, 'a', signal)).toMatchObject({ key: 'a', value: new Uint8Array(text('y')) });
 });
 
 describe('sameEntry', () => {

@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
-import type { View } from '@skerry/client';
+import type { View, Client } from '@skerry/client';
 import { CliError, exitCode } from '@skerry/processes';
-import type { Database, ListPage } from '../cluster/database.ts';
+import type { ListPage } from '../cluster/results.ts';
 
 export type Entry = ListPage['entries'][number];
 
@@ -12,7 +12,7 @@ export const callTimeoutMs = 5_000;
 
 /** Reads the local view of one node in key order, and prefetches the next page. */
 export class EntryReader {
-  readonly #db: Database;
+  readonly #db: Client;
   readonly #signal: AbortSignal;
   readonly #prefix: string;
   #page: readonly Entry[] = [];
@@ -22,7 +22,7 @@ export class EntryReader {
   /** Why {@link fill} failed, if it did. */
   failure: unknown = null;
 
-  constructor(db: Database, signal: AbortSignal, prefix = '') {
+  constructor(db: Client, signal: AbortSignal, prefix = '') {
     this.#prefix = prefix;
     this.#db = db;
     this.#signal = signal;
@@ -73,7 +73,7 @@ export class EntryReader {
       consistent: false,
       keysOnly: false,
     };
-    this.#ahead = this.#db.list(this.#prefix, { ...call, after: this.#after, limit: pageLimit });
+    this.#ahead = this.#db.list(this.#prefix, { ...call, after: this.#after, limit: pageLimit, as: 'bytes' });
     // Avoid an unhandled rejection. `fill` awaits this promise, unless another node fails first.
     this.#ahead.catch(() => {});
   }
@@ -120,10 +120,10 @@ function lowestKey(readers: readonly EntryReader[]): string {
 }
 
 /** Reads one key from a node's local view. Returns null if the node does not have it. */
-export async function readEntry(db: Database, key: string, signal: AbortSignal): Promise<Entry | null> {
+export async function readEntry(db: Client, key: string, signal: AbortSignal): Promise<Entry | null> {
   const call = { blocking: false, timeoutMs: callTimeoutMs, signal, consistent: false, keysOnly: false };
   // The key itself sorts first among all keys with this prefix.
-  const { entries, timeout } = await db.list(key, { ...call, after: '', limit: 1 });
+  const { entries, timeout } = await db.list(key, { ...call, after: '', limit: 1, as: 'bytes' });
   if (timeout) throw new CliError('timeout while reading a key', exitCode.timeout);
   const [entry] = entries;
   return entry === undefined || entry.key !== key ? null : entry;

@@ -1,6 +1,6 @@
+import type { Client } from '@skerry/client';
 import { isTypedError } from '../base/typed-error.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
-import type { Database } from '../cluster/database.ts';
 import type { CliContext } from '../session/command.ts';
 import { callTimeoutMs } from './entries.ts';
 
@@ -20,7 +20,7 @@ export interface DiscoveredNodes {
 
 /** Lists the nodes of all regions, or of the given `regions`, as the connected node knows them. */
 export async function findNodes(
-  db: Database,
+  db: Client,
   regions: readonly string[] | null,
   signal: AbortSignal,
 ): Promise<DiscoveredNodes> {
@@ -42,12 +42,12 @@ export async function findNodes(
 
 /** Direct connections to individual nodes, opened on demand and reused. */
 export class NodeConnections {
-  readonly #via: Database;
+  readonly #via: Client;
   readonly #connect: CliContext['connect'];
   readonly #signal: AbortSignal;
-  readonly #open = new Map<string, Database>();
+  readonly #open = new Map<string, Client>();
 
-  constructor(via: Database, connect: CliContext['connect'], signal: AbortSignal) {
+  constructor(via: Client, connect: CliContext['connect'], signal: AbortSignal) {
     this.#via = via;
     this.#connect = connect;
     this.#signal = signal;
@@ -56,8 +56,8 @@ export class NodeConnections {
   /** Connects to all nodes. Nodes that do not accept a connection are returned as missing. */
   async all(
     nodes: readonly NodeAddresses[],
-  ): Promise<{ readonly dbs: ReadonlyMap<NodeAddresses, Database>; readonly missing: readonly MissingNode[] }> {
-    const dbs = new Map<NodeAddresses, Database>();
+  ): Promise<{ readonly dbs: ReadonlyMap<NodeAddresses, Client>; readonly missing: readonly MissingNode[] }> {
+    const dbs = new Map<NodeAddresses, Client>();
     const missing: MissingNode[] = [];
     const unlisted = new Map<string, MissingNode>();
     const listed = new Set(nodes.map(nameOf));

@@ -2,6 +2,7 @@ import { equalBytes } from '@skerry/base';
 import { encodeChangeRule, recordKey, schemaKeys, type ChangeRule } from '@skerry/delivery-records';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
+import { createTogether } from '../cluster/conditional-writes.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -100,23 +101,26 @@ export async function restoreDelivery(saved: SavedDelivery, target: Target): Pro
 }
 
 /** Returns false if the prefix already has a record. */
-async function addRecord({ kind, prefix, value }: BackupRecord, { db, call, terminal }: Target): Promise<boolean> {
+async function addRecord(
+  { kind, prefix, value }: BackupRecord,
+  { db, checkOrigin, call, terminal }: Target,
+): Promise<boolean> {
   const key = kind === 'applyRecord' ? recordKey('apply', prefix) : schemaKeys(prefix).current;
   // Reading first needs no right to write.
-  const { value: present } = await db.get(key, call);
+  const { value: present } = checkOrigin(await db.get(key, { ...call, as: 'bytes' }));
   if (present !== null && kind === 'schemaRecord' && !equalBytes(present, value))
     terminal.err(`Warning: the schemas of ${visible(JSON.stringify(prefix))} differ from the backup, and were kept\n`);
   if (present !== null) return false;
-  const { valid, timeout } = await db.createTogether([{ key, value }], call);
+  const { valid, timeout } = await createTogether({ db, checkOrigin }, [{ key, value }], call);
   if (timeout) throw timedOut();
   return valid;
 }
 
 /** Returns false if a rule of this kind and name already exists. */
-async function addRule(rule: ChangeRule, { db, call, terminal }: Target): Promise<boolean> {
+async function addRule(rule: ChangeRule, { db, checkOrigin, call, terminal }: Target): Promise<boolean> {
   const present = (await readRules(db, call)).find(({ kind, name }) => kind === rule.kind && name === rule.name);
   const { consistent: _, ...options } = call;
-  if (present === undefined && !(await db.setChangeRule(rule, options)).valid) throw timedOut();
+  if (present === undefined && !checkOrigin(await db.setChangeRule(rule, options)).valid) throw timedOut();
   if (present !== undefined && !equalBytes(encodeChangeRule(present), encodeChangeRule(rule)))
     terminal.err(`Warning: the ${rule.kind} ${present.name} differs from the backup, and was kept\n`);
   return present === undefined;

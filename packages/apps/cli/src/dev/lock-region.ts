@@ -14,8 +14,8 @@ export async function assignDefaultLockRegion(
   { name, nodes }: DevRegion,
   { credentials, signal }: { readonly credentials: Credentials; readonly signal: AbortSignal },
 ): Promise<string | null> {
-  const { connectDatabase } = await import('../client/client-database.ts');
-  const db = await connectDatabase(nodes.map(clientUrl), signal, { ...credentials, timeoutMs: waitMsMax });
+  const { connectClient } = await import('../client/connect.ts');
+  const db = await connectClient(nodes.map(clientUrl), signal, { ...credentials, timeoutMs: waitMsMax });
   const call = { blocking: false, timeoutMs: waitMsMax, signal };
   const endMs = performance.now() + waitMsMax;
   let problem: string | null = 'the rule was not stored';

@@ -1,8 +1,32 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { plainEdit } from '../testing/memory-values.ts';
+import type { DocumentEdit } from '../types/change.ts';
 import { applyJson, type JsonObject } from './apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from './edits.ts';
+
+/** Runs an edit on plain JSON. Returns the string edits that it made, which Automerge would merge. */
+function plainEdit(edit: DocumentEdit, draft: Record<string, unknown>): unknown[] {
+  const made: unknown[] = [];
+  const change = (path: readonly (string | number)[], edited: (text: string) => string): void => {
+    const parent = path
+      .slice(0, -1)
+      .reduce<unknown>((at, step) => (at as Record<string | number, unknown>)[step], draft);
+    const last = path.at(-1) ?? '';
+    const container = parent as Record<string | number, string>;
+    container[last] = edited(container[last] ?? '');
+  };
+  edit(draft, {
+    splice: (path, at, deleteCount, insert) => {
+      made.push(['splice', path.join('.'), at, deleteCount, insert]);
+      change(path, (text) => text.slice(0, at) + insert + text.slice(at + deleteCount));
+    },
+    update: (path, text) => {
+      made.push(['update', path.join('.'), text]);
+      change(path, () => text);
+    },
+  });
+  return made;
+}
 
 function edited(draft: JsonObject, ...edits: readonly string[]): unknown {
   plainEdit((target, text) => {

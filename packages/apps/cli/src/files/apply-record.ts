@@ -1,5 +1,7 @@
 import { forEachLimited } from '@skerry/base';
-import type { Database, ReadOptions, WriteOptions } from '../cluster/database.ts';
+import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
+import type { Change } from '../types/change.ts';
 import type { ExportedKey } from '../types/records.ts';
 import { cliType } from '../types/registry.ts';
 import { ByteSemaphore } from './byte-semaphore.ts';
@@ -24,28 +26,31 @@ export function elementGate(): ByteSemaphore {
  * out.
  */
 export async function applyStored(
-  db: Database,
+  { db, checkOrigin }: ClientSession,
   { key, stored }: ExportedKey,
   { call: options, elements, signal }: { call: ApplyOptions; elements: ByteSemaphore; signal: AbortSignal },
 ): Promise<boolean> {
   if (stored.type === 'register') {
     const { value, flags } = stored;
-    return flags === undefined
-      ? (await db.set(key, value, options)).valid
-      : db.setWithFlags(key, { value, flags }, options);
+    const result =
+      flags === undefined ? db.set(key, value, options) : db.txn({ then: [{ set: key, value, flags }] }, options);
+    return checkOrigin(await result).valid;
   }
-  const { valid, view } = await db.read(key, stored.type, options);
+  const type = await cliType(stored.type);
+  const { valid, view } = checkOrigin(await type.read(db, key, options));
   if (!valid) return false;
-  const changes = (await cliType(stored.type)).changesTo(stored, view);
+  const changes = type.changesTo(stored, view);
+  const update = async (change: Change): Promise<boolean> =>
+    checkOrigin(await type.update(db, { key, change }, options)).valid;
   // An empty set is created by adding and removing one element, in that order. The changes of any other set concern
   // different elements, so they can run concurrently.
   if (stored.type !== 'set' || stored.elements.length === 0) {
-    for (const change of changes) if (!(await db.update(key, change, options)).valid) return false;
+    for (const change of changes) if (!(await update(change))) return false;
     return true;
   }
   let isDone = true;
   await forEachLimited(changes, { limit: elementsMax, signal }, async (change) => {
-    if (isDone) isDone = (await elements.run(1, () => db.update(key, change, options))).valid && isDone;
+    if (isDone) isDone = (await elements.run(1, () => update(change))) && isDone;
   });
   return isDone;
 }

@@ -3,10 +3,10 @@ import { lstat, readFile, realpath, rename, rm, rmdir, writeFile } from 'node:fs
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { pathProblem } from '@skerry/base';
 import { CliError } from '@skerry/processes';
+import type { ListPage } from '../cluster/results.ts';
 import { isManifestPath } from './directory-walk.ts';
 import { jsonText } from '../base/json.ts';
 import { cannotWrite } from '../base/output-file.ts';
-import type { ListPage } from '../cluster/database.ts';
 import { shownJson, shownText, type Shown } from '../output/shown.ts';
 import type { TransferReport, Skipped } from './report.ts';
 import { SyncManifest } from './sync-manifest.ts';

@@ -1,7 +1,7 @@
 import { forEachLimited } from '@skerry/base';
 import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
-import type { Database } from '../cluster/database.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
 import { countOf } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { storedBytes, type ExportedKey } from '../types/records.ts';
@@ -34,7 +34,7 @@ interface Sized extends ExportedKey {
 /** Writes every key of an export by Skerry, Consul or etcd. An export in JSON Lines may be larger than memory. */
 export async function importFile(
   input: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
-  { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: TransferReport },
+  { terminal, copy, ...session }: ClientSession & { readonly terminal: Terminal; readonly copy: TransferReport },
   { call, prefix, concurrency, totalBytes, ...source }: FileImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
@@ -47,7 +47,7 @@ export async function importFile(
     const reason = lockKeySkipReason(key);
     if (reason !== null) return copy.leaveOut({ name: key, reason });
     try {
-      if (!(await applyStored(db, { key, stored }, { call, elements, signal: terminal.interrupted })))
+      if (!(await applyStored(session, { key, stored }, { call, elements, signal: terminal.interrupted })))
         throw new CliError(
           `timeout at ${key} after ${countOf(copy.keys, 'key')}; it is safe to run the import again`,
           exitCode.timeout,

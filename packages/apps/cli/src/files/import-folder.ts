@@ -1,9 +1,10 @@
 import { readFile, stat } from 'node:fs/promises';
 import { forEachLimited, readProblem, utf8Decode } from '@skerry/base';
 import { CliError, exitCode } from '@skerry/processes';
+import type { WriteOptions } from '../cluster/call-options.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
 import { walkFolder, type FoundFile, type WalkOptions } from './directory-walk.ts';
 import type { Terminal } from '../base/terminal.ts';
-import type { Database, WriteOptions } from '../cluster/database.ts';
 import { countOf } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { ByteSemaphore } from './byte-semaphore.ts';
@@ -32,7 +33,7 @@ const bytesMax = 32 * 1_024 * 1_024;
 /** Sets a key for each file under a directory. */
 export async function importFolder(
   folder: string,
-  { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: TransferReport },
+  { db, checkOrigin, terminal, copy }: ClientSession & { readonly terminal: Terminal; readonly copy: TransferReport },
   options: FolderImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
@@ -43,7 +44,7 @@ export async function importFolder(
     if ('reason' in content) return copy.skip(content);
     try {
       const { value } = content;
-      const result = await gate.run(value.length, () => db.set(file.key, value, options.call));
+      const result = await gate.run(value.length, () => db.set(file.key, value, options.call).then(checkOrigin));
       if (!result.valid)
         throw new CliError(
           `timeout at ${file.key} after ${copy.keys} keys; it is safe to run the import again`,

@@ -3,7 +3,7 @@ import { SkerryError } from '@skerry/client';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runCli } from '../program.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
+import { startCli } from '../testing/test-cli.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { keysIn } from './import-source.ts';
 import { TransferReport } from './report.ts';
@@ -60,11 +60,13 @@ async function read(file: Uint8Array, chunkBytes: number): Promise<Map<string, s
   return found;
 }
 
+const shared = await startCli();
+
+/** Imports into an empty cluster, and returns the exit code, the sorted keys with their values, and the messages. */
 async function imported(input: string | Uint8Array, ...flags: string[]): Promise<[number, string[], string]> {
-  const db = new MemoryDatabase();
-  const terminal = testTerminal({ input });
-  const code = await runCli(['kv', 'import', '-', ...flags], terminal, db.connect);
-  return [code, [...db.values].map(([key, value]) => `${key}=${String(value)}`), terminal.errors()];
+  await shared.db.deletePrefix('', { all: true });
+  const run = await shared.run(['kv', 'import', '-', ...flags], { input });
+  return [run.code, await shared.pairs(), run.errors()];
 }
 
 test.each(Object.entries(formats))(
@@ -129,15 +131,15 @@ describe('kv import', () => {
     const entries = Object.entries({ ...flags, none: '0' }).map(
       ([key, value]) => `{"key":"${key}","flags":${value},"value":"dg=="}`,
     );
-    const [first, second] = [new MemoryDatabase(), new MemoryDatabase()];
+    const [first, second] = [await startCli(), await startCli()];
     await runCli(['kv', 'import', '-'], testTerminal({ input: `[${entries.join()}]` }), first.connect);
     const exported = testTerminal({});
     await runCli(['kv', 'export', '-'], exported, first.connect);
     // Without the first and the last line, as after a filter.
     const input = `${exported.printed().split('\n').slice(1, -2).join('\n')}\n`;
     await runCli(['kv', 'import', '-'], testTerminal({ input }), second.connect);
-    expect(Object.fromEntries(second.flags)).toEqual(flags);
-    expect([...second.values.values()].map(String)).toEqual(['v', 'v', 'v', 'v']);
+    expect(Object.fromEntries((await second.entries()).map((entry) => [entry.key, entry.flags]))).toEqual(flags);
+    expect(await second.pairs()).toEqual(['max=v', 'none=v', 'odd=v', 'small=v']);
   });
 
   test('leaves out keys on an etcd lease, unless --with-leased is given', async () => {
@@ -175,7 +177,7 @@ describe('kv import', () => {
 });
 
 describe('a dump that a filter such as jq has reduced', () => {
-  const pairs = { 'app/port': '8080', 'app/mode': 'fast lane', 'app/on': 'true' };
+  const pairs = { 'app/mode': 'fast lane', 'app/on': 'true', 'app/port': '8080' };
   const stored = Object.entries(pairs).map(([key, value]) => `${key}=${value}`);
   const cut = (entryOf: (key: string, value: string) => object): object[] =>
     Object.entries(pairs).map(([key, value]) => entryOf(key, value));
@@ -280,14 +282,15 @@ test.each([
   [[], 'It imported 7 keys: k0, k1, k2, k3, k4 and 2 more'],
   [['-v'], '\n  k5\n  k6\n'],
 ])('an import that the cluster stops halfway names what it has written, with flags %j', async (flags, report) => {
-  const db = new MemoryDatabase();
-  const set = db.set.bind(db);
-  db.set = (key, ...rest) =>
-    key === 'k7' ? Promise.reject(new SkerryError({ code: 'STORAGE_FULL' })) : set(key, ...rest);
+  const cli = await startCli();
+  cli.script = (db) => ({
+    set: (key, ...rest) =>
+      key === 'k7' ? Promise.reject(new SkerryError({ code: 'STORAGE_FULL' })) : db.set(key, ...rest),
+  });
   const terminal = testTerminal({
     input: oneByOne(Array.from({ length: 9 }, (_, i) => ({ key: `k${i}`, value: '1' }))),
   });
-  expect(await runCli(['kv', 'import', '-', '--concurrency', '1', ...flags], terminal, db.connect)).toBe(1);
+  expect(await runCli(['kv', 'import', '-', '--concurrency', '1', ...flags], terminal, cli.connect)).toBe(1);
   expect(terminal.errors()).toContain(report);
   expect(terminal.errors()).not.toContain('may have been written');
 });

@@ -9,7 +9,13 @@ export function noHistoryText(key: string): string {
 }
 
 /** A mistyped key, or a prefix without --prefix, must not pass for a key that has not changed. */
-export async function requireHistory({ db, terminal }: Session, flags: CallFlags, key: string): Promise<void> {
-  const { entries } = await db.history.list(key, { ...callOptions(flags, terminal), regions: 1, limit: 1 });
+export async function requireHistory(
+  { db, checkOrigin, terminal }: Session,
+  flags: CallFlags,
+  key: string,
+): Promise<void> {
+  const { entries } = checkOrigin(
+    await db.history(key, { ...callOptions(flags, terminal), regions: 1, limit: 1, as: 'bytes' }),
+  );
   if (entries.length === 0) throw new CliError(noHistoryText(key), exitCode.refused);
 }

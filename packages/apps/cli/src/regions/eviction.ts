@@ -1,7 +1,8 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { RegionStatus } from '@skerry/protocol';
+import { pause } from '../base/pause.ts';
 import type { AdminConnection } from '../cluster/admin.ts';
 import { visible } from '../output/format.ts';
+import type { Session } from '../session/command.ts';
 import { behind } from './figures.ts';
 import { requestOwnRegion } from './own-region.ts';
 
@@ -23,6 +24,7 @@ const relayCheck = { count: 14, intervalMs: 250 };
  * because the others still report their links to it.
  */
 export async function regionsOnceSettled(
+  { db, terminal }: Session,
   name: string,
   read: () => Promise<readonly RegionStatus[]>,
 ): Promise<readonly RegionStatus[]> {
@@ -30,7 +32,7 @@ export async function regionsOnceSettled(
     const regions = await read();
     const isIndirect = regions.some(({ region, indirect }) => region === name && indirect !== undefined);
     if (!isIndirect || count === relayCheck.count) return regions;
-    await delay(relayCheck.intervalMs);
+    await pause(db.runtime, relayCheck.intervalMs, terminal.interrupted);
   }
 }
 

@@ -11,6 +11,6 @@ export async function warnOfMissingLockRegion({ db, terminal }: Session): Promis
   if (rules === null || rules.some(({ prefix, region }) => prefix === '' && region !== null)) return;
   terminal.err(
     'Warning: in a cluster of several regions, the etcd and Consul APIs reject conditions, leases and sessions on keys ' +
-      `without a lock region. If you use these APIs, run: skerry lock-region set '' ${db.home()}\n`,
+      `without a lock region. If you use these APIs, run: skerry lock-region set '' ${db.home}\n`,
   );
 }

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Voters } from '@skerry/client';
+import { pause } from '../base/pause.ts';
 import { isTypedError } from '../base/typed-error.ts';
 import { visible } from '../output/format.ts';
 import type { Session } from '../session/command.ts';
@@ -15,7 +15,7 @@ export const forceWarning: string =
 /** Returns null if the region has no quorum to confirm the voters. */
 export async function votersOf({ db, terminal }: Session): Promise<Voters | null> {
   try {
-    return await db.votingRegions({ blocking: false, signal: terminal.interrupted });
+    return await db.voters({ blocking: false, signal: terminal.interrupted });
   } catch (error) {
     if (isTypedError(error) && ['NO_LEADER', 'TIMEOUT'].includes(error.code)) return null;
     throw error;
@@ -45,11 +45,11 @@ export interface VoterChangeResult {
 
 /** Waits briefly for a region to join or leave the voters, and reports on standard error whether it did. */
 export async function reportVoterChange(session: Session, change: VoterChange): Promise<VoterChangeResult | null> {
-  const { terminal } = session;
-  const endMs = performance.now() + (change.waitMs ?? changeMsMax);
+  const { db, terminal } = session;
+  const endMs = db.runtime.nowMs() + (change.waitMs ?? changeMsMax);
   let result = await observe(session, change);
-  while (result?.missing != null && performance.now() < endMs) {
-    await delay(pollMs, undefined, { signal: terminal.interrupted });
+  while (result?.missing != null && db.runtime.nowMs() < endMs) {
+    await pause(db.runtime, pollMs, terminal.interrupted);
     result = await observe(session, change);
   }
   if (result === null) return null;

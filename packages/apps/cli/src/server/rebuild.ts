@@ -1,14 +1,14 @@
 import { nodeId, replicaId } from '@skerry/base';
+import type { Client } from '@skerry/client';
 import type { MemberSpec } from '@skerry/protocol';
 import type { ServerConfig } from '@skerry/server';
 import { openStorage, retireFolder, StorageOpenError } from '@skerry/storage-lmdb';
 import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
-import type { Database } from '../cluster/database.ts';
 
 /** Connects to the running nodes of the region for a rebuild. */
 export interface RebuildPeers {
-  connect(signal: AbortSignal): Promise<Database>;
+  connect(signal: AbortSignal): Promise<Client>;
 }
 
 /** Moves the contents of the data directory aside, and returns their new path. Returns null if there was no data. */
@@ -59,13 +59,14 @@ function memberOf(config: ServerConfig, replica: number): MemberSpec {
 const orderTimeoutMs = 30_000;
 
 async function replaceMember(
-  db: Database,
+  db: Client,
   { config, replica }: { readonly config: ServerConfig; readonly replica: number },
   signal: AbortSignal,
 ): Promise<void> {
-  if (db.cluster() !== config.cluster || db.region() !== config.region)
+  const { cluster = null, region = null } = db.connection ?? {};
+  if (cluster !== config.cluster || region !== config.region)
     throw new CliError(
-      `--via leads to region ${db.region()} of cluster ${db.cluster()}, but this node belongs to region ${config.region} ` +
+      `--via leads to region ${region} of cluster ${cluster}, but this node belongs to region ${config.region} ` +
         `of cluster ${config.cluster}. Its old data remains set aside. Try again with a node of its own region`,
       exitCode.refused,
     );

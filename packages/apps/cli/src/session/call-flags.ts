@@ -1,7 +1,7 @@
 import { bypassProblem } from '@skerry/protocol';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CliError } from '@skerry/processes';
-import type { ReadOptions, WriteOptions } from '../cluster/database.ts';
+import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
 import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from './command.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import type { ConnectionFlags } from './settings.ts';

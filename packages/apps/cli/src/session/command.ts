@@ -1,15 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseQuantity, timerMsMax } from '@skerry/base';
-import type { RegionCount } from '@skerry/client';
+import type { RegionCount, Client } from '@skerry/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { NodeAddresses } from '../cluster/admin.ts';
+import type { CallOptions } from '../cluster/call-options.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
 import type { Credentials } from '../cluster/credentials.ts';
-import type { CallOptions, Database } from '../cluster/database.ts';
 import type { OutputFormat } from '../output/format.ts';
 import { keyFromArgument } from '../output/key-text.ts';
 import { inGroup, sharedGroups } from './help.ts';
+import { originWarnings } from './origin-warnings.ts';
 import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 
 export interface ConnectOptions extends Credentials {
@@ -17,7 +19,7 @@ export interface ConnectOptions extends Credentials {
    * Connects only to this node, instead of to the endpoints. The connection `via` verifies the node's identity and, if
    * possible, relays to it.
    */
-  readonly node?: NodeAddresses & { readonly via: Database };
+  readonly node?: NodeAddresses & { readonly via: Client };
   /** The home region, which serves consistent calls. If null or absent, the region of the endpoints. */
   readonly home?: string | null;
   /** If false, consistent calls stay in the home region even while it is unreachable. Default true. */
@@ -26,13 +28,6 @@ export interface ConnectOptions extends Credentials {
   readonly timeoutMs?: number;
   /** Called when the search for a node begins, after the client library has loaded. */
   readonly onSearch?: () => void;
-  /**
-   * Called for each response from a region other than the home region. `known` lists the regions that the client can
-   * reach.
-   */
-  readonly onAway?: (region: string, home: string, known: readonly string[]) => void;
-  /** Called for each response that is marked `behind`. */
-  readonly onBehind?: () => void;
 }
 
 /** The state that all commands share. There is one per run of the program. */
@@ -43,7 +38,7 @@ export interface CliContext {
   /**
    * Connects to the cluster. Rejects if no node can be reached. Once connected, calls retry the nodes that are down.
    */
-  readonly connect: (endpoints: readonly string[], signal: AbortSignal, options?: ConnectOptions) => Promise<Database>;
+  readonly connect: (endpoints: readonly string[], signal: AbortSignal, options?: ConnectOptions) => Promise<Client>;
   /** The exit code, set by the command that ran. */
   exit: number;
 }
@@ -155,8 +150,7 @@ export function callOptions(flags: DeadlineFlags, terminal: Terminal): CallOptio
 }
 
 /** The connection and output settings of a command that calls a cluster. */
-export interface Session {
-  readonly db: Database;
+export interface Session extends ClientSession {
   readonly terminal: Terminal;
   readonly output: OutputFormat;
   /** The home region that a flag, the environment or the configuration file names. */
@@ -259,11 +253,11 @@ export async function runSession(
   const db = await context.connect(endpoints, terminal.interrupted, {
     ...route,
     onSearch,
-    ...warnings(terminal, settings),
     ...bound,
   });
+  const checkOrigin = originWarnings(db, terminal);
   try {
-    return await body({ db, terminal, output, home }, performance.now() - startedMs);
+    return await body({ db, checkOrigin, terminal, output, home }, performance.now() - startedMs);
   } finally {
     await db.close();
   }
@@ -286,24 +280,6 @@ export function routeOf({
 /** Returns the `timeout` flag reduced by `passedMs`. Less than 10 ms is ignored. */
 function remainingTimeout({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
   return timeout === undefined || passedMs < 10 ? {} : { timeout: Math.max(1, Math.ceil(timeout - passedMs)) };
-}
-
-/** Each warning goes to standard error once, so the output and the exit code that scripts use stay the same. */
-function warnings(terminal: Terminal, { failover }: Settings): Required<Pick<ConnectOptions, 'onAway' | 'onBehind'>> {
-  const printed = new Set<string>();
-  const warn = (text: string): void => {
-    if (!printed.has(text)) terminal.err(`Warning: ${text}\n`);
-    printed.add(text);
-  };
-  return {
-    onAway: (region, home, known) =>
-      warn(
-        known.includes(home)
-          ? `${home} is unreachable, so this response comes from ${region} (${failover ? `use --no-failover to wait for ${home}` : '--no-failover does not apply to --local'})`
-          : `no region named ${home} is known, so this response comes from ${region} (known regions: ${known.toSorted().join(', ')})`,
-      ),
-    onBehind: () => warn('the node or its region is behind, so this response may lack data; see skerry status'),
-  };
 }
 
 /** Collects the values of a repeatable flag. */

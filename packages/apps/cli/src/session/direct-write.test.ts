@@ -1,10 +1,8 @@
-import { SkerryError } from '@skerry/client';
-import type { RegionStatus } from '@skerry/protocol';
-import { describe, expect, test } from 'vitest';
-import { runCli } from '../program.ts';
+import { SkerryError, type CallOptions } from '@skerry/client';
+import { describe, expect, test, beforeAll } from 'vitest';
 import { listCommands } from '../testing/command-tree.ts';
-import { MemoryDatabase } from '../testing/memory-database.ts';
-import { testTerminal } from '../testing/test-terminal.ts';
+import { takeDown, writeConcurrently } from '../testing/faults.ts';
+import { runOnce, startCli, type TestCli } from '../testing/test-cli.ts';
 
 const commands = (await listCommands()).filter(({ command }) => command.commands.length === 0);
 
@@ -25,11 +23,11 @@ const directWrites: Readonly<Record<string, string>> = {
   'flag enable': 'k',
   'flag disable': 'k',
   'multi set': 'k a',
-  'doc set': 'k {}',
+  'doc set': 'k {"a":1}',
   'doc edit': 'k a=b',
 };
 
-/** These need a real node, so `protect.system.test.ts` runs them. */
+/** These need a history or files, so `protect.system.test.ts` runs them. */
 const otherWrites = ['kv rollback', 'backup restore', 'apply', 'rollout resume', 'rollout promote', 'rollout undo'];
 
 /** The commands that change no key which a rule can cover. Rules never cover system keys or those of recipes. */
@@ -40,31 +38,24 @@ const withoutWrites = [
   /^(?:kv (?:history|diff|export|purge)|conflicts explain|backup (?:save|verify)|rollout (?:abort|diff))$/,
 ];
 
-const regions = [
-  { region: 'region-1', state: 'self' },
-  { region: 'region-2', state: 'down' },
-  { region: 'region-3', state: 'up' },
-  { region: 'region-4', state: 'evicted' },
-] as unknown as RegionStatus[];
 const warning = /^Warning: region-2 is down or unreachable from here, and gets this change only later\.[^\n]*\n$/;
 
-async function skerry(db: MemoryDatabase, line: string): Promise<{ code: number; out: string; err: string }> {
-  const terminal = testTerminal({ input: '{"key":"k","value":"v"}\n' });
-  const code = await runCli(line.split(' '), terminal, db.connect);
-  return { code, out: terminal.printed(), err: terminal.errors() };
+/** Starts four regions, of which `region-2` is down and `region-4` is evicted. The ledger has a record of `k`. */
+async function startDegraded(): Promise<TestCli> {
+  const cli = await startCli({ nodes: [1, 1, 1, 1] });
+  await writeConcurrently(cli, [(db) => db.set('k', 'lost'), (db) => db.set('k', 'won')]);
+  await takeDown(cli, 'region-2', 'region-4');
+  await cli.cluster.finish(cli.db.evictRegion('region-4'));
+  return cli;
 }
 
-/** A database that refuses every write without a bypass, and accepts any other. */
-function frozenDatabase(): MemoryDatabase {
-  const db = new MemoryDatabase({ regions });
-  db.ledger.add({ key: 'k', loser: { type: 'register', value: Buffer.from('v') } });
-  const write = async (...call: readonly unknown[]): Promise<unknown> => {
-    if ((call.at(-1) as { bypass?: string }).bypass === 'incident')
-      return { valid: true, timeout: false, outcome: 'applied', value: null, view: null, version: '8', deleted: 1 };
-    throw new SkerryError({ code: 'FROZEN', detail: 'k is frozen; pass --bypass', details: { rule: 'launch' } });
-  };
-  return Object.assign(db, { set: write, swap: write, delete: write, deletePrefix: write, update: write });
-}
+/** The commands that need a value to change, with the command that creates it. */
+const preparations: Readonly<Record<string, string>> = {
+  'kv del k': 'kv set k v',
+  'kv del k/ --prefix --yes': 'kv set k/a v',
+  'bounded take k 1': 'bounded add k 1',
+  'bounded gather k 1': 'bounded add k 1',
+};
 
 test('every command has --bypass, unless it is known to change no key', () => {
   const writing = commands.filter(({ path }) => !withoutWrites.some((pattern) => pattern.test(path)));
@@ -74,20 +65,34 @@ test('every command has --bypass, unless it is known to change no key', () => {
   expect(offering.map(({ path }) => path).toSorted()).toEqual(expected);
 });
 
-describe.each([...Object.entries(directWrites), ['kv del', 'k/ --prefix --yes']])('%s %s', (path, args) => {
-  test('reports a refusal with its reason, writes with a bypass, and then warns of a region that is down', async () => {
-    const refused = await skerry(frozenDatabase(), `${path} ${args} -o json`);
-    expect(refused).toMatchObject({ code: 2, err: expect.stringMatching(/FROZEN: k is frozen; pass --bypass\n$/) });
-    expect(JSON.parse(refused.out)).toMatchObject({ reason: 'frozen', rule: 'launch', definite: true });
-    const written = await skerry(frozenDatabase(), `${path} ${args} --bypass incident`);
-    expect(written).toMatchObject({ code: 0, err: expect.stringMatching(warning) });
+describe('under a freeze', () => {
+  let cli: TestCli;
+  beforeAll(async () => {
+    cli = await startDegraded();
+    await cli.line('freeze set launch --keys k --keys k/** --until 1d');
   });
+
+  test.each([...Object.entries(directWrites), ['kv del', 'k/ --prefix --yes']])(
+    '%s %s reports a refusal with its reason, writes with a bypass, and then warns of a region that is down',
+    async (path, args) => {
+      const line = `${path} ${args}`;
+      await cli.db.delete('k', { bypass: 'test' });
+      if (line in preparations) await cli.line(`${preparations[line]} --bypass test`);
+      const input = '{"key":"k","value":"v"}\n';
+      const refused = await cli.line(`${line} -o json`, { input });
+      expect(refused).toMatchObject({ code: 2, err: expect.stringMatching(/FROZEN: .*launch.*--bypass.*\n$/) });
+      expect(JSON.parse(refused.out)).toMatchObject({ reason: 'frozen', rule: 'launch', definite: true });
+      const written = await cli.line(`${line} --bypass incident`, { input });
+      expect(written).toMatchObject({ code: 0, err: expect.stringMatching(warning) });
+    },
+  );
 });
 
 test('a refusal of a write that may have been applied does not exit as a refusal', async () => {
   const error = new SkerryError({ code: 'PROTECTED', ticket: 't1' });
-  const db = Object.assign(new MemoryDatabase(), { set: () => Promise.reject(error) });
-  const { code, out, err } = await skerry(db, 'kv set k v -o json');
+  const cli = await startCli();
+  cli.script = () => ({ set: () => Promise.reject(error) });
+  const { code, out, err } = await cli.line('kv set k v -o json');
   expect([code, JSON.parse(out)]).toMatchObject([1, { reason: 'protected', definite: false, ticket: 't1' }]);
   expect(err).toContain('skerry resolve t1');
 });
@@ -95,24 +100,33 @@ test('a refusal of a write that may have been applied does not exit as a refusal
 test.each(['--bypass --local', '--bypass=', '--bypass=a\nb'])(
   '%j is no reason, so nothing is written',
   async (flags) => {
-    const db = new MemoryDatabase();
-    expect([(await skerry(db, `kv set k v ${flags}`)).code, db.calls]).toEqual([1, []]);
+    const { code, cli } = await runOnce(`kv set k v ${flags}`.split(' '));
+    expect([code, cli]).toEqual([1, null]);
   },
 );
 
 test('the warning of a region that is down changes no output, and is left out if nothing was written', async () => {
-  const db = new MemoryDatabase({ regions });
-  const quiet = await skerry(new MemoryDatabase(), 'kv set k v -o json');
-  expect(await skerry(db, 'kv set k v -o json')).toEqual({ ...quiet, err: expect.stringMatching(warning) });
-  expect(await skerry(db, 'kv swap k v --absent')).toMatchObject({
+  const cli = await startCli({ nodes: [1, 1] });
+  const quiet = await cli.line('kv set k v -o json');
+  await takeDown(cli, 'region-2');
+  const { code, out, err } = await cli.line('kv set k v -o json');
+  const { version, stamp } = await cli.db.get('k');
+  expect([quiet.err, code, err]).toEqual(['', 0, expect.stringMatching(warning)]);
+  expect(JSON.parse(out)).toEqual({ ...JSON.parse(quiet.out), version, stamp });
+  expect(await cli.line('kv swap k v --absent')).toMatchObject({
     code: 2,
     err: expect.not.stringContaining('Warning'),
   });
 });
 
 test('a write succeeds although the node never lists the regions', async () => {
-  const silent = ({ signal }: { signal: AbortSignal }): Promise<never> =>
-    new Promise((_, reject) => signal.addEventListener('abort', () => reject(new SkerryError({ code: 'ABORTED' }))));
-  const db = Object.assign(new MemoryDatabase(), { regions: silent });
-  expect(await skerry(db, 'kv set k v')).toEqual({ code: 0, out: 'applied\tversion 8\n', err: '' });
+  const silent = ({ signal }: CallOptions = {}): Promise<never> =>
+    new Promise((_, reject) => signal?.addEventListener('abort', () => reject(new SkerryError({ code: 'ABORTED' }))));
+  const cli = await startCli();
+  cli.script = () => ({ regions: silent });
+  expect(await cli.line('kv set k v')).toEqual({
+    code: 0,
+    out: `applied\tversion ${await cli.version('k')}\n`,
+    err: '',
+  });
 });

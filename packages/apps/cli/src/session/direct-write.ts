@@ -40,9 +40,9 @@ export function directWrite<Flags extends Partial<DeadlineFlags> & { readonly dr
       const code = await writing;
       const hasWritten = (code === exitCode.valid || code === exitCode.incomplete) && flags.dryRun !== true;
       if (!hasWritten || flags.waitRegions === 'all') return code;
-      const late = setTimeout(() => over.abort(), regionsWaitMsMax);
+      const cancel = session.db.runtime.setTimer(regionsWaitMsMax, () => over.abort());
       const down = await (performance.now() - startMs < regionsFreshMs ? early : downRegions(session, over.signal));
-      clearTimeout(late);
+      cancel();
       warnOfLateRegions(session.terminal, down);
       return code;
     } catch (error) {

@@ -1,6 +1,6 @@
 import { encryptionOf } from '@skerry/delivery-records';
 import { exitCode, type ExitCode } from '@skerry/processes';
-import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from '../cluster/database.ts';
+import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from '../cluster/results.ts';
 import { difference } from '../output/difference.ts';
 import { formatJson, jsonValue, visible } from '../output/format.ts';
 import { shownJson, shownText, type Shown } from '../output/shown.ts';

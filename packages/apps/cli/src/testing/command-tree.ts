@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { buildProgram } from '../program.ts';
-import { MemoryDatabase } from './memory-database.ts';
 import { testTerminal } from './test-terminal.ts';
 
 export interface ListedCommand {
@@ -16,5 +15,6 @@ export async function listCommands(): Promise<ListedCommand[]> {
       const path = [...names, command.name()];
       return [{ path: path.join(' '), command }, ...below(command, path)];
     });
-  return below(await buildProgram({ terminal: testTerminal(), connect: new MemoryDatabase().connect, exit: 0 }), []);
+  const connect = (): Promise<never> => Promise.reject(new Error('listing the commands needs no cluster'));
+  return below(await buildProgram({ terminal: testTerminal(), connect, exit: 0 }), []);
 }

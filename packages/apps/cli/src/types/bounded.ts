@@ -2,12 +2,12 @@ import type { Left } from '@skerry/client';
 import { Command } from 'commander';
 import type { Shown } from '../output/shown.ts';
 import { withBypass } from '../session/call-flags.ts';
-import { withConnection, withDeadline, withWaitRegions, type CliContext } from '../session/command.ts';
-import type { CliTypeOf } from './type.ts';
+import { withConnection, withDeadline, withWaitRegions } from '../session/command.ts';
+import type { CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, parseAmount, readCommand, viewResult } from './typed.ts';
 
 export const bounded: CliTypeOf<'boundedCounter'> = {
-  command,
+  command: (cli) => command({ cli, type: bounded }),
   read: async (client, key, options) => viewResult(await client.boundedCounter(key).get(options), shown),
   update: async (client, { key, change: { action, amount } }, options) =>
     viewResult(await client.boundedCounter(key)[action](amount, options), shown),
@@ -28,7 +28,7 @@ function shown({ total, regions }: Left): Shown {
   return { type: 'counter', total, actual: { type: 'boundedCounter', total: total.toString(), regions: shares } };
 }
 
-function command(context: CliContext): Command {
+function command(context: TypeContext): Command {
   const all = new Command('bounded').addHelpText(
     'after',
     `
@@ -43,7 +43,6 @@ Examples:
   all.addCommand(
     readCommand(
       context,
-      'boundedCounter',
       'print the remaining amount (per region with --output json); exit code 2 if the key does not exist',
     ),
   );

@@ -1,11 +1,10 @@
 import { Command } from 'commander';
 import type { Shown } from '../output/shown.ts';
-import type { CliContext } from '../session/command.ts';
-import type { ChangeOf, CliTypeOf } from './type.ts';
+import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, parseAmount, readCommand, viewResult, withUpdateFlags } from './typed.ts';
 
 export const counter: CliTypeOf<'counter'> = {
-  command,
+  command: (cli) => command({ cli, type: counter }),
   read: async (client, key, options) => viewResult(await client.counter(key).get(options), shown),
   async update(client, { key, change }, options) {
     const handle = client.counter(key);
@@ -49,7 +48,7 @@ function additionsOf(difference: bigint): ChangeOf<'counter'>[] {
   return amounts.map((amount) => ({ type: 'counter', action: 'add', amount }));
 }
 
-function command(context: CliContext): Command {
+function command(context: TypeContext): Command {
   const counter = new Command('counter').addHelpText(
     'after',
     `
@@ -58,7 +57,7 @@ Examples:
   skerry counter add app/visits -3 --local
   skerry counter get app/visits`,
   );
-  counter.addCommand(readCommand(context, 'counter', 'print the total; exit code 2 if the key does not exist'));
+  counter.addCommand(readCommand(context, 'print the total; exit code 2 if the key does not exist'));
   const add = withUpdateFlags('add', 'add an integer and print the new total').argument(
     '[amount]',
     'may be negative; up to 2^53 - 1 (default: 1)',

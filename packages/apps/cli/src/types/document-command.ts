@@ -3,6 +3,7 @@ import { readProblem, readText } from '@skerry/base';
 import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { jsonText, parseJson } from '../base/json.ts';
+import { watchUntilAborted } from '../cluster/client-session.ts';
 import { applyJson, type JsonObject } from '../documents/apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';
 import { formatJson, visible } from '../output/format.ts';
@@ -16,18 +17,12 @@ import {
   type ReadFlags,
   type WriteFlags,
 } from '../session/call-flags.ts';
-import {
-  onSession,
-  parseCount,
-  parseSize,
-  withConnection,
-  withDeadline,
-  type CliContext,
-  type Session,
-} from '../session/command.ts';
+import { onSession, parseCount, parseSize, withConnection, withDeadline, type Session } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
 import { printUpdate, printView } from '../session/print-responses.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
+import type { Change } from './change.ts';
+import type { TypeContext } from './type.ts';
 
 /** Nodes limit a document to 100,000 operations, so larger input is most likely the wrong file. */
 const inputBytesMaxDefault = 4 * 1_024 * 1_024;
@@ -37,7 +32,7 @@ interface SetFlags extends WriteFlags {
   readonly maxBytes: number;
 }
 
-export function docCommand(context: CliContext): Command {
+export function docCommand(context: TypeContext): Command {
   const doc = new Command('doc').addHelpText(
     'after',
     `
@@ -51,12 +46,12 @@ Examples:
   return doc;
 }
 
-function getCommand(context: CliContext): Command {
+function getCommand(context: TypeContext): Command {
   const command = withReadFlags(withDeadline(withConnection(new Command('get'))))
     .description('print a document as JSON; exit code 2 if the key does not exist')
     .argument('<key>');
-  return onSession<ReadFlags>(context, command, async (session, flags, [key = '']) => {
-    const result = await session.db.read(key, 'document', readOptions(flags, session));
+  return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '']) => {
+    const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
     return printView(session, result, async (shown) => {
       // Control characters are printed as JSON escapes, so that they cannot affect the terminal.
       const lines = jsonText(await contentOf(shown), 2).split('\n');
@@ -65,7 +60,7 @@ function getCommand(context: CliContext): Command {
   });
 }
 
-function setCommand(context: CliContext): Command {
+function setCommand(context: TypeContext): Command {
   const command = withWriteFlags(withDeadline(withConnection(new Command('set'))))
     .description('set a document to a JSON object, changing only the parts that differ')
     .argument('<key>')
@@ -80,7 +75,7 @@ parts are preserved. If several clients create a document concurrently, their do
 To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
     );
   return onSession<SetFlags>(
-    context,
+    context.cli,
     command,
     directWrite(async (session, flags, [key = '', json]) => {
       const wanted = parseObject(await readDocument(session, json, flags));
@@ -88,12 +83,15 @@ To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
         applyJson(draft, wanted, text);
       };
       const change = { type: 'document', edit, initial: wanted } as const;
-      return printUpdate(session, await session.db.update(key, change, writeOptions(flags, session)));
+      const result = session.checkOrigin(
+        await context.type.update(session.db, { key, change }, writeOptions(flags, session)),
+      );
+      return printUpdate(session, result);
     }),
   );
 }
 
-function editCommand(context: CliContext): Command {
+function editCommand(context: TypeContext): Command {
   const command = withWriteFlags(withDeadline(withConnection(new Command('edit'))))
     .description('edit parts of a document, creating it if it does not exist')
     .argument('<key>')
@@ -112,47 +110,47 @@ Edits:
 All edits in one command are applied as a single change.`,
     );
   return onSession<WriteFlags & { delete: readonly string[] }>(
-    context,
+    context.cli,
     command,
     directWrite(async (session, flags, [key = '', ...args]) => {
       const edits = [...args.map(parseEdit), ...flags.delete.map(parseDelete)];
       if (edits.length === 0)
         throw new CliError('no edits given: specify an edit such as title=Hello, or --delete PATH');
-      const edit: Parameters<typeof session.db.update>[1] = {
+      const change: Change = {
         type: 'document',
         edit: (draft, text) => {
           for (const each of edits) applyEdit(draft, each, text);
         },
       };
-      return printUpdate(session, await session.db.update(key, edit, writeOptions(flags, session)));
+      const result = session.checkOrigin(
+        await context.type.update(session.db, { key, change }, writeOptions(flags, session)),
+      );
+      return printUpdate(session, result);
     }),
   );
 }
 
-function watchCommand(context: CliContext): Command {
+function watchCommand(context: TypeContext): Command {
   const command = withConnection(new Command('watch'))
     .description('print a document as one line of JSON, and again after each change, until interrupted')
     .argument('<key>')
     .option('--count <count>', 'exit after this many lines', parseCount);
-  return onSession<ConnectionFlags & { count?: number }>(
-    context,
-    command,
-    async ({ db, terminal, output }, flags, [key = '']) => {
-      let left = flags.count ?? Infinity;
-      for await (const { events } of db.watch({ key, prefix: false, cursor: '' }, terminal.interrupted)) {
-        for (const { value, view, version } of events) {
-          if (left-- <= 0) return exitCode.valid;
-          if (value !== null || (view !== undefined && view.type !== 'document'))
-            throw new CliError(`${key} is now a ${view?.type ?? 'register'}, not a document`, exitCode.refused);
-          if (output === 'json')
-            terminal.out(formatJson({ document: view === undefined ? null : await contentOf(view), version }));
-          else terminal.out(view === undefined ? '(deleted)\n' : `${visible(await shownText(view))}\n`);
-        }
-        if (left <= 0) break;
+  return onSession<ConnectionFlags & { count?: number }>(context.cli, command, async (session, flags, [key = '']) => {
+    const { terminal, output } = session;
+    let left = flags.count ?? Infinity;
+    for await (const { events } of watchUntilAborted(session, key, { cursor: '', signal: terminal.interrupted })) {
+      for (const { value, view, version } of events) {
+        if (left-- <= 0) return exitCode.valid;
+        if (value !== null || (view !== undefined && view.type !== 'document'))
+          throw new CliError(`${key} is now a ${view?.type ?? 'register'}, not a document`, exitCode.refused);
+        if (output === 'json')
+          terminal.out(formatJson({ document: view === undefined ? null : await contentOf(view), version }));
+        else terminal.out(view === undefined ? '(deleted)\n' : `${visible(await shownText(view))}\n`);
       }
-      return exitCode.valid;
-    },
-  );
+      if (left <= 0) break;
+    }
+    return exitCode.valid;
+  });
 }
 
 async function contentOf(shown: Shown): Promise<unknown> {

@@ -4,7 +4,7 @@ import type { CliTypeOf } from './type.ts';
 import { viewResult } from './typed.ts';
 
 export const document: CliTypeOf<'document'> = {
-  command: docCommand,
+  command: (cli) => docCommand({ cli, type: document }),
   read: async (client, key, options) => viewResult(await client.document(key).get(options), shown),
   async update(client, { key, change }, options) {
     if ('changes' in change) return viewResult(await client.document(key).apply(change.changes, options), () => null);

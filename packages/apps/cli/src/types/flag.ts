@@ -1,11 +1,10 @@
 import { Command } from 'commander';
 import type { Shown } from '../output/shown.ts';
-import type { CliContext } from '../session/command.ts';
-import type { ChangeOf, CliTypeOf } from './type.ts';
+import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, readCommand, viewResult, withUpdateFlags } from './typed.ts';
 
 export const flag: CliTypeOf<'flag'> = {
-  command,
+  command: (cli) => command({ cli, type: flag }),
   read: async (client, key, options) => viewResult(await client.flag(key).get(options), shown),
   update: async (client, { key, change }, options) => viewResult(await client.flag(key)[change.action](options), shown),
   changesTo: ({ enabled }, now) => (now?.type === 'flag' && now.enabled === enabled ? [] : [switched(enabled)]),
@@ -20,7 +19,7 @@ function switched(enabled: boolean): ChangeOf<'flag'> {
   return { type: 'flag', action: enabled ? 'enable' : 'disable' };
 }
 
-function command(context: CliContext): Command {
+function command(context: TypeContext): Command {
   const all = new Command('flag').addHelpText(
     'after',
     `
@@ -30,7 +29,7 @@ Skerry and evaluate it with OpenFeature. See docs/agent.md#feature-flags-with-op
 Example:
   skerry flag enable app/beta`,
   );
-  all.addCommand(readCommand(context, 'flag', 'print enabled or disabled; exit code 2 if the key does not exist'));
+  all.addCommand(readCommand(context, 'print enabled or disabled; exit code 2 if the key does not exist'));
   for (const action of ['enable', 'disable'] as const) {
     const description = action === 'enable' ? 'enable a flag' : 'disable a flag';
     all.addCommand(onUpdate(context, withUpdateFlags(action, description), () => ({ type: 'flag', action })));

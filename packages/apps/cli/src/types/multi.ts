@@ -1,16 +1,15 @@
 import type { MultiResponse } from '@skerry/client';
 import { Command } from 'commander';
-import type { ViewResult } from '../cluster/database.ts';
+import type { ViewResult } from '../cluster/results.ts';
 import { bytesOf } from '../session/call-flags.ts';
-import type { CliContext } from '../session/command.ts';
 import { without } from './bytes.ts';
-import type { CliTypeOf } from './type.ts';
+import type { CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, readCommand, withUpdateFlags } from './typed.ts';
 
 const bytes = { as: 'bytes' as const };
 
 export const multi: CliTypeOf<'multiRegister'> = {
-  command,
+  command: (cli) => command({ cli, type: multi }),
   read: async (client, key, options) => result(await client.multi(key, bytes).get(options)),
   update: async (client, { key, change: { value, context } }, options) =>
     result(await client.multi(key, bytes).set(value, { ...options, context })),
@@ -37,7 +36,7 @@ function result({ values, context, ...rest }: MultiResponse<Uint8Array>): ViewRe
   return { ...rest, view: context === null ? null : { type: 'multiRegister', values, context } };
 }
 
-function command(context: CliContext): Command {
+function command(context: TypeContext): Command {
   const all = new Command('multi').addHelpText(
     'after',
     `
@@ -46,9 +45,7 @@ Examples:
   skerry multi get app/owner                            print all values, and their context on standard error
   skerry multi set app/owner anna --context CONTEXT     replace the values that were read with CONTEXT`,
   );
-  all.addCommand(
-    readCommand(context, 'multiRegister', 'print the values, one per line; exit code 2 if there are none'),
-  );
+  all.addCommand(readCommand(context, 'print the values, one per line; exit code 2 if there are none'));
   const set = withUpdateFlags('set', 'write a value')
     .argument('<value>', 'the value, or - to read it from standard input')
     .option(

@@ -1,6 +1,6 @@
 import { isWellFormed, utf8Decode } from '@skerry/base';
 import { isFlags, valueTypes, type FieldKinds, type ValueType } from '@skerry/protocol';
-import type { ListPage } from '../cluster/database.ts';
+import type { ListPage } from '../cluster/results.ts';
 import { shownType } from '../output/shown.ts';
 
 /** The field kinds of a view that an export keeps. The other kinds only describe how the value came about. */

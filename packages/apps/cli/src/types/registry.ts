@@ -1,8 +1,5 @@
-import type { Change, TypedValueType } from '../cluster/database.ts';
-import type { ExportedValue } from './records.ts';
-import type { CliType } from './type.ts';
-
-type AnyType = CliType<Change, ExportedValue>;
+import type { TypedValueType } from './change.ts';
+import type { AnyType } from './type.ts';
 
 interface CliTypeEntry {
   readonly type: TypedValueType;

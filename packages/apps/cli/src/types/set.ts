@@ -2,16 +2,16 @@ import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { formatJson } from '../output/format.ts';
 import { bytesOf, readOptions, withReadFlags, type ReadFlags } from '../session/call-flags.ts';
-import { onSession, withConnection, withDeadline, type CliContext } from '../session/command.ts';
+import { onSession, withConnection, withDeadline } from '../session/command.ts';
 import { printView } from '../session/print-responses.ts';
 import { without } from './bytes.ts';
-import type { ChangeOf, CliTypeOf } from './type.ts';
+import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onRead, onUpdate, viewResult, withUpdateFlags } from './typed.ts';
 
 const bytes = { as: 'bytes' as const };
 
 export const set: CliTypeOf<'set'> = {
-  command,
+  command: (cli) => command({ cli, type: set }),
   read: async (client, key, options) =>
     viewResult(await client.setOf(key, bytes).values(options), (elements) => ({ type: 'set', elements })),
   update: async (client, { key, change }, options) =>
@@ -38,7 +38,7 @@ function remove(element: Uint8Array): ChangeOf<'set'> {
   return { type: 'set', action: 'remove', element };
 }
 
-function command(context: CliContext): Command {
+function command(context: TypeContext): Command {
   const all = new Command('set').addHelpText(
     'after',
     `
@@ -66,18 +66,18 @@ Examples:
   const values = withReadFlags(withDeadline(withConnection(new Command('values'))))
     .description('print the elements, one per line; exit code 2 if the key does not exist')
     .argument('<key>');
-  all.addCommand(onRead(context, values, 'set'));
+  all.addCommand(onRead(context, values));
   return all;
 }
 
-function hasCommand(context: CliContext): Command {
+function hasCommand(context: TypeContext): Command {
   const command = withReadFlags(withDeadline(withConnection(new Command('has'))))
     .description('print true if the set contains the element; otherwise print false and exit with code 2')
     .argument('<key>')
     .argument('<element>', 'the element, or - to read it from standard input');
-  return onSession<ReadFlags>(context, command, async (session, flags, [key = '', element = '']) => {
+  return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '', element = '']) => {
     const wanted = await bytesOf(element, session);
-    const result = await session.db.read(key, 'set', readOptions(flags, session));
+    const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
     if (!result.valid) return printView(session, result, () => '');
     const elements = result.view?.type === 'set' ? result.view.elements : [];
     const isIn = elements.some((each) => Buffer.compare(each, wanted) === 0);

@@ -1,8 +1,10 @@
 import type { Client } from '@skerry/client';
 import type { Command } from 'commander';
-import type { Change, ReadOptions, TypedValueType, ViewResult, WriteOptions } from '../cluster/database.ts';
+import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
+import type { ViewResult } from '../cluster/results.ts';
 import type { Shown } from '../output/shown.ts';
 import type { CliContext } from '../session/command.ts';
+import type { Change, TypedValueType } from './change.ts';
 import type { ExportedValue } from './records.ts';
 
 export type ChangeOf<Type extends TypedValueType> = Extract<Change, { readonly type: Type }>;
@@ -24,3 +26,12 @@ export interface CliType<OneChange, OneStored> {
 }
 
 export type CliTypeOf<Type extends TypedValueType> = CliType<ChangeOf<Type>, StoredOf<Type>>;
+
+/** Callers must pass it only changes and values of its own type. */
+export type AnyType = CliType<Change, ExportedValue>;
+
+/** The context of the subcommands of one value type. */
+export interface TypeContext {
+  readonly cli: CliContext;
+  readonly type: AnyType;
+}

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
 import type { ExitCode } from '@skerry/processes';
-import type { Change, TypedValueType, ViewResult } from '../cluster/database.ts';
+import type { ViewResult } from '../cluster/results.ts';
 import { lines, shownText, type Shown } from '../output/shown.ts';
 import {
   readOptions,
@@ -10,23 +10,25 @@ import {
   type ReadFlags,
   type WriteFlags,
 } from '../session/call-flags.ts';
-import { onSession, withConnection, withDeadline, type CliContext, type Session } from '../session/command.ts';
+import { onSession, withConnection, withDeadline, type Session } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
 import { printUpdate, printView } from '../session/print-responses.ts';
+import type { Change } from './change.ts';
+import type { TypeContext } from './type.ts';
 
 /** Helpers that the commands of all value types share. */
 
 /** Builds the `get` subcommand of a type. */
-export function readCommand(context: CliContext, type: TypedValueType, description: string): Command {
+export function readCommand(context: TypeContext, description: string): Command {
   const command = withReadFlags(withDeadline(withConnection(new Command('get'))))
     .description(description)
     .argument('<key>');
-  return onRead(context, command, type);
+  return onRead(context, command);
 }
 
-export function onRead(context: CliContext, command: Command, type: TypedValueType): Command {
-  return onSession<ReadFlags>(context, command, async (session, flags, [key = '']): Promise<ExitCode> => {
-    const result = await session.db.read(key, type, readOptions(flags, session));
+export function onRead(context: TypeContext, command: Command): Command {
+  return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '']): Promise<ExitCode> => {
+    const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
     return printView(session, result, (shown) => bare(shown, session));
   });
 }
@@ -46,16 +48,19 @@ export function withUpdateFlags(name: string, description: string): Command {
 }
 
 export function onUpdate<More extends object>(
-  context: CliContext,
+  context: TypeContext,
   command: Command,
   changeOf: (session: Session, args: readonly string[], flags: WriteFlags & More) => Change | Promise<Change>,
 ): Command {
   return onSession<WriteFlags & More>(
-    context,
+    context.cli,
     command,
     directWrite(async (session, flags, args) => {
       const change = await changeOf(session, args, flags);
-      return printUpdate(session, await session.db.update(args[0] ?? '', change, writeOptions(flags, session)));
+      const result = session.checkOrigin(
+        await context.type.update(session.db, { key: args[0] ?? '', change }, writeOptions(flags, session)),
+      );
+      return printUpdate(session, result);
     }),
   );
 }

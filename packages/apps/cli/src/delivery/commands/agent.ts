@@ -12,7 +12,7 @@ import {
   type RestartFlags,
 } from '../agent/restart-flags.ts';
 import { CredentialFileError } from '../../cluster/credentials.ts';
-import { clientOf, parsePrefix } from '../plan/planning.ts';
+import { parsePrefix } from '../plan/planning.ts';
 import {
   onRun,
   parseCount,
@@ -165,7 +165,7 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
     const named = { ...(home !== null && { home }), ...(cluster !== null && { cluster }) };
     const settings = resolveSettings({ ...flags, ...named }, terminal.env, ended.signal);
     const { endpoints, ...route } = routeOf(settings);
-    return clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) });
+    return connect(endpoints, ended.signal, { ...settings.credentials, ...route });
   };
   // Standard output belongs to the command.
   const write = (line: string): void => (words.length > 0 ? terminal.err(line) : terminal.out(line));

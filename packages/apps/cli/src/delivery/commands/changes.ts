@@ -10,7 +10,6 @@ import {
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { isTypedError } from '../../base/typed-error.ts';
-import { clientOf } from '../plan/planning.ts';
 import { changeOutput } from './change-output.ts';
 import { reportIfHomeIsDown } from '../../history/home.ts';
 import { parseTime } from '../../history/point.ts';
@@ -92,10 +91,21 @@ function parseKeyVersion(text: string): string {
 }
 
 /** The node omits forbidden keys, which must not look like keys that have not changed. */
-async function warnIfPartlyReadable({ db, terminal }: Session, prefix: string, flags: ChangesFlags): Promise<void> {
+async function warnIfPartlyReadable(
+  { db, checkOrigin, terminal }: Session,
+  prefix: string,
+  flags: ChangesFlags,
+): Promise<void> {
   try {
     // A rule that covers the prefix as a key covers all keys under it. The empty prefix is no key, so an unused one stands for it.
-    await db.history.list(prefix || '\u0001', { ...callOptions(flags, terminal), consistent: false, limit: 1 });
+    checkOrigin(
+      await db.history(prefix || '\u0001', {
+        ...callOptions(flags, terminal),
+        consistent: false,
+        limit: 1,
+        as: 'bytes',
+      }),
+    );
   } catch (error) {
     if (!isTypedError(error) || error.code === 'TIMEOUT') throw error;
     if (error.code === 'FORBIDDEN')
@@ -108,7 +118,7 @@ async function warnIfPartlyReadable({ db, terminal }: Session, prefix: string, f
 async function list(session: Session, prefix: string, flags: ChangesFlags): Promise<ExitCode> {
   const { terminal, output } = session;
   const since = flags.since ?? new Date(Date.now() - sinceMsDefault);
-  const lines = await readChanges(clientOf(session), prefix, { ...callOptions(flags, terminal), since });
+  const lines = await readChanges(session.db, prefix, { ...callOptions(flags, terminal), since });
   for (const line of lines) {
     terminal.out(changeOutput(line, output));
     await terminal.outDrained();
@@ -124,7 +134,7 @@ async function follow(session: Session, prefix: string, flags: ChangesFlags): Pr
   const onCaughtUp = (cursor: string): void => terminal.err(`waiting for changes after cursor=${cursor}\n`);
   let left = flags.count ?? Infinity;
   try {
-    for await (const line of followChanges(clientOf(session), prefix, { ...options, onCaughtUp })) {
+    for await (const line of followChanges(session.db, prefix, { ...options, onCaughtUp })) {
       terminal.out(changeOutput(line, output));
       await terminal.outDrained();
       if (--left === 0) break;
@@ -152,18 +162,18 @@ async function printKeyVersion(
 ): Promise<boolean> {
   const { terminal, output, db } = session;
   const options = { ...callOptions(flags, terminal), version };
-  const { change, lateChanges, gap } = await resolveKeyVersion(clientOf(session), prefix, options);
+  const { change, lateChanges, gap } = await resolveKeyVersion(session.db, prefix, options);
   if (gap !== null) terminal.out(changeOutput(gap, output));
   if (change === null) {
     const causes = gap === null ? '; check the prefix, or try the region of the instance with --home' : '';
-    terminal.err(`not found: ${db.home()} knows no change with this version under ${visible(prefix)}${causes}\n`);
+    terminal.err(`not found: ${db.home} knows no change with this version under ${visible(prefix)}${causes}\n`);
     return false;
   }
   const print = (line: ChangeLine): void => {
     const name = line.keys.find((one) => !line.deleted.includes(one)) ?? line.keys[0] ?? '';
     const key = keyLine(name) === name ? shellWord(name) : keyLine(name);
     // Only a current value is found before the history begins.
-    const at = gap === null ? ` --at ${new Date(line.timeMs ?? 0).toISOString()} --home ${db.home()}` : '';
+    const at = gap === null ? ` --at ${new Date(line.timeMs ?? 0).toISOString()} --home ${db.home}` : '';
     terminal.out(changeOutput({ ...line, values: `skerry kv get ${key}${at}` }, output));
   };
   print(change);
@@ -179,7 +189,7 @@ async function printRollout(
   { rollout: id, ...flags }: ChangesFlags & { readonly rollout: string },
 ): Promise<boolean> {
   const { terminal, output } = session;
-  const lines = await resolveRollout(clientOf(session), prefix, { ...callOptions(flags, terminal), id });
+  const lines = await resolveRollout(session.db, prefix, { ...callOptions(flags, terminal), id });
   for (const line of lines) {
     const values = `skerry rollout diff ${shellWord(line.rollout?.prefix ?? prefix)} ${shellWord(id)}`;
     terminal.out(changeOutput(line.kind === 'rollout-started' ? { ...line, values } : line, output));

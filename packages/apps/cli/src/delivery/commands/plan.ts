@@ -2,7 +2,7 @@ import { checkWay, DeliveryError, prepare, requireRulesAllowRollout, restoredKey
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { hasChanges, planText } from '../plan/plan-output.ts';
-import { clientOf, withPlanFlags, type PlanFlags } from '../plan/planning.ts';
+import { withPlanFlags, type PlanFlags } from '../plan/planning.ts';
 import { formatJson, visible } from '../../output/format.ts';
 import { planWithContext, type DirectoryPlan } from '../repository/directory-plan.ts';
 import { requireDirectory, singlePrefix, withManifest } from '../repository/flags.ts';
@@ -64,14 +64,14 @@ async function warnIfRefused(
   flags: PlanFlags,
 ): Promise<void> {
   try {
-    await checkWay(clientOf(session), plan.prefix, {
+    await checkWay(session.db, plan.prefix, {
       ...callOptions(flags, session.terminal),
       head,
       restores: restoredKeys(plan, { isExcluded }),
     });
     const settings = settingsFor(plan, { atomic: true, drift: 'keep' });
-    if (settings === null) prepare(clientOf(session), plan, { drift: 'keep' });
-    else requireRulesAllowRollout(clientOf(session), plan, { drift: 'keep', settings });
+    if (settings === null) prepare(session.db, plan, { drift: 'keep' });
+    else requireRulesAllowRollout(session.db, plan, { drift: 'keep', settings });
   } catch (error) {
     if (!(error instanceof DeliveryError)) throw error;
     session.terminal.err(`Warning: apply would refuse this plan: ${visible(error.message)}\n`);

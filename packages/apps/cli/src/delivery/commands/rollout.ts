@@ -10,7 +10,7 @@ import {
 } from '@skerry/delivery';
 import { Command, Option } from 'commander';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
-import { asCliError, clientOf } from '../plan/planning.ts';
+import { asCliError } from '../plan/planning.ts';
 import { tokenName } from '../plan/token-name.ts';
 import { formatJson } from '../../output/format.ts';
 import { changesJson, changesText } from '../rollout/changes-text.ts';
@@ -118,7 +118,7 @@ Examples:
 }
 
 async function list(session: Session, { options }: Call): Promise<ExitCode> {
-  const db = clientOf(session);
+  const { db } = session;
   const { prefixes } = await readOverview(db, { ...options, namesUnhealthy: true });
   const overviews = new Map(prefixes.map((row) => [row.prefix, row]));
   // A prefix that expects instances may never have had one.
@@ -137,7 +137,7 @@ async function list(session: Session, { options }: Call): Promise<ExitCode> {
 }
 
 async function status(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
-  const db = clientOf(session);
+  const { db } = session;
   const found = await rolloutStatus(db, prefix, { ...options, showSecrets: flags.showSecrets === true });
   session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
   return exitCode.valid;
@@ -145,7 +145,7 @@ async function status(session: Session, { prefix, flags, options }: Call): Promi
 
 async function diff(session: Session, { prefix, id = '', flags, options }: Call): Promise<ExitCode> {
   const query = { ...options, id, showSecrets: flags.showSecrets === true };
-  const changes = await rolloutChanges(clientOf(session), prefix, query);
+  const changes = await rolloutChanges(session.db, prefix, query);
   if (changes === null)
     throw new CliError(`not found: ${prefix} has no rollout ${id}, or no longer keeps its values`, exitCode.refused);
   const text = (): string => changesText(changes, { from: 'stored', to: 'candidate' }, flags);
@@ -168,11 +168,11 @@ async function promote(session: Session, { prefix, flags, options }: Call): Prom
   const { force = false, untested } = flags;
   const onAdded = (names: readonly string[]): void =>
     printProgress(session, `the instances have changed since the last stage; waiting for ${namesText(names)} to bake`);
-  return print(session, await promoteRollout(clientOf(session), prefix, { ...options, force, untested, onAdded }));
+  return print(session, await promoteRollout(session.db, prefix, { ...options, force, untested, onAdded }));
 }
 
 async function abort(session: Session, { prefix, flags: { message }, options }: Call): Promise<ExitCode> {
-  const outcome = await abortRollout(clientOf(session), prefix, {
+  const outcome = await abortRollout(session.db, prefix, {
     ...options,
     ...(message !== undefined && { reason: message }),
   });

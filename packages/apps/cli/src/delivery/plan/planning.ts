@@ -1,4 +1,3 @@
-import type { Client } from '@skerry/client';
 import { DeliveryError, excluding, findClashes, planDirectory as readAndPlan, type Plan } from '@skerry/delivery';
 import { prefixProblem } from '@skerry/delivery-records';
 import { InvalidArgumentError, type Command } from 'commander';
@@ -56,15 +55,9 @@ export function parsePrefix(text: string): string {
   return prefix;
 }
 
-export function clientOf({ db }: Pick<Session, 'db'>): Client {
-  if (db.client === undefined) throw new CliError('this command needs a connection to a cluster');
-  return db.client;
-}
-
 /** Reads the directory and plans it, with progress on a terminal. */
 export async function planDirectory(session: Session, directory: string, flags: PlanFlags): Promise<Plan> {
-  const { terminal } = session;
-  const client = clientOf(session);
+  const { db, terminal } = session;
   const spinner = new Spinner(terminal);
   const executables: string[] = [];
   let result: Plan;
@@ -73,11 +66,11 @@ export async function planDirectory(session: Session, directory: string, flags: 
       isExcluded: await excluding(flags.exclude ?? []),
       bytes: flags.bytes === true,
       generated: flags.generated,
-      valueBytesMax: client.limits?.valueBytesMax,
+      valueBytesMax: db.limits?.valueBytesMax,
       onProgress: (count: number) => spinner.show(`Reading: ${countOf(count, 'file')}`),
       onExecutable: (path: string) => executables.push(path),
     };
-    result = await readAndPlan(client, directory, {
+    result = await readAndPlan(db, directory, {
       ...callOptions(flags, terminal),
       prefix: flags.prefix,
       prune: flags.prune === true,
@@ -99,7 +92,7 @@ export async function planDirectory(session: Session, directory: string, flags: 
 }
 
 export function warnOfFailover(session: Session, region: string | null): void {
-  const { home } = clientOf(session);
+  const { home } = session.db;
   if (region !== null && region !== home)
     session.terminal.err(
       `Warning: ${home} is unreachable, so this plan is for ${region} (use --no-failover to wait)\n`,

@@ -5,7 +5,7 @@ const timeoutMs = 2_000;
 
 /** The name that the history shows for the command's token. It is null without a token, or if a proxy passes only WebSockets. */
 export async function tokenName({ db, terminal }: Session, { credentials }: CliContext): Promise<string | null> {
-  const endpoint = db.endpoint();
+  const endpoint = db.connection?.url ?? null;
   if (endpoint === null || credentials?.accessToken === undefined) return null;
   try {
     const signal = AbortSignal.any([terminal.interrupted, AbortSignal.timeout(timeoutMs)]);

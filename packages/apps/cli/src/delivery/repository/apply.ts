@@ -11,7 +11,7 @@ import {
 } from '@skerry/delivery';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { confirm } from '../plan/confirm.ts';
-import { asCliError, clientOf } from '../plan/planning.ts';
+import { asCliError } from '../plan/planning.ts';
 import { tokenName } from '../plan/token-name.ts';
 import { countOf, formatJson } from '../../output/format.ts';
 import { choicesOf, type StageFlags } from '../rollout/flags.ts';
@@ -80,10 +80,10 @@ async function applyPlanned(session: Session, planned: Planned): Promise<ExitCod
   let results: TargetResult[] | null = null;
   let refusal: object = { reason: null };
   try {
-    const question = questionOf(prepareRepository(clientOf(session), plan, options), flags);
+    const question = questionOf(prepareRepository(session.db, plan, options), flags);
     const isReviewed = question !== null && flags.yes !== true && (await confirm(terminal, question));
     terminal.trapAllSignals();
-    results = await applyRepository(clientOf(session), plan, { ...options, isReviewed });
+    results = await applyRepository(session.db, plan, { ...options, isReviewed });
   } catch (error) {
     refusal = error instanceof DeliveryError ? refusalJson(error) : { reason: reasonOf(error, session) };
     throw asCliError(error);

@@ -10,7 +10,7 @@ import {
   type Plan,
 } from '@skerry/delivery';
 import { planJson } from '../plan/plan-output.ts';
-import { clientOf, planDirectory, type PlanFlags } from '../plan/planning.ts';
+import { planDirectory, type PlanFlags } from '../plan/planning.ts';
 import { hasChanges } from '../plan/plan-wording.ts';
 import { visible } from '../../output/format.ts';
 import { callOptions, type Session } from '../../session/command.ts';
@@ -30,7 +30,7 @@ export interface DirectoryPlan {
 /** Plans a directory, and warns of a manifest that manages its prefix, of unreachable regions, and of earlier verdicts on its changes. */
 export async function planWithContext(session: Session, directory: string, flags: PlanFlags): Promise<DirectoryPlan> {
   const { terminal } = session;
-  const [db, call] = [clientOf(session), callOptions(flags, terminal)];
+  const [db, call] = [session.db, callOptions(flags, terminal)];
   const [head, unreachable, isExcluded] = await Promise.all([
     readHead(directory),
     unreachableRegions(db, flags.prefix, call),

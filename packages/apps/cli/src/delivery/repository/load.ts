@@ -7,7 +7,7 @@ import {
   type RepositoryPlanOptions,
 } from '@skerry/delivery';
 import type { Terminal } from '../../base/terminal.ts';
-import { clientOf, warnOfFailover } from '../plan/planning.ts';
+import { warnOfFailover } from '../plan/planning.ts';
 import { executableWarning } from '../../files/report.ts';
 import { countOf, visible } from '../../output/format.ts';
 import { Spinner } from '../../output/spinner.ts';
@@ -44,7 +44,7 @@ export async function planTargets(
 ): Promise<RepositoryPlan> {
   const { terminal } = session;
   const spinner = new Spinner(terminal);
-  const plan = await planRepository(clientOf(session), repository, {
+  const plan = await planRepository(session.db, repository, {
     ...callOptions(flags, terminal),
     ...predictions,
     onProgress: (count) => spinner.show(`Planning: ${count} of ${countOf(repository.targets.length, 'target')}`),

@@ -10,7 +10,7 @@ import {
 import { CliError, exitCode } from '@skerry/processes';
 import { confirm } from '../plan/confirm.ts';
 import { planJson } from '../plan/plan-output.ts';
-import { asCliError, clientOf, throwAsCliError } from '../plan/planning.ts';
+import { asCliError, throwAsCliError } from '../plan/planning.ts';
 import { tokenName } from '../plan/token-name.ts';
 import { countOf, formatJson, visible } from '../../output/format.ts';
 import { namesText, takeoverText } from '../rollout/outcome-text.ts';
@@ -27,7 +27,7 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
   const repository = await loadRepository(context.terminal, flags).catch(throwAsCliError);
   return runSession(context, flags, async (session) => {
     const { terminal, output } = session;
-    const db = clientOf(session);
+    const { db } = session;
     const { drift, atomic, abortOpen, allowOlder, force, bypass, message = `remove ${prefix}` } = flags;
     const options = {
       ...callOptions(flags, terminal),

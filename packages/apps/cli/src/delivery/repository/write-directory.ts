@@ -11,7 +11,7 @@ import {
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { confirm } from '../plan/confirm.ts';
 import { planText, type OutputOptions } from '../plan/plan-output.ts';
-import { asCliError, clientOf, throwAsCliError, type PlanFlags } from '../plan/planning.ts';
+import { asCliError, throwAsCliError, type PlanFlags } from '../plan/planning.ts';
 import { tokenName } from '../plan/token-name.ts';
 import { countOf, formatJson, visible } from '../../output/format.ts';
 import { Spinner } from '../../output/spinner.ts';
@@ -97,13 +97,13 @@ async function applyPlan(
     if (count < total) spinner.show(`Applying: ${count} of ${total} keys`);
   };
   try {
-    const keys = prepare(clientOf(session), plan, options).reduce((sum, { changes }) => sum + changes.length, 0);
+    const keys = prepare(session.db, plan, options).reduce((sum, { changes }) => sum + changes.length, 0);
     if ((keys > 0 || flags.abortOpen === true) && flags.yes !== true)
       await confirm(
         terminal,
         `Change ${countOf(keys, 'key')} under ${visible(plan.prefix)}${flags.abortOpen === true ? ', and abort its open rollout' : ''}?`,
       );
-    result = await apply(clientOf(session), plan, { ...options, onProgress });
+    result = await apply(session.db, plan, { ...options, onProgress });
   } catch (error) {
     reason = reasonOf(error, session);
     if (written === 0) throw asCliError(error);
@@ -149,7 +149,7 @@ export async function forgetPrefix(session: Session, flags: DirectoryFlags): Pro
   const { terminal, output } = session;
   const prefix = visible(flags.prefix);
   if (flags.yes !== true) await confirm(terminal, `Drop the apply record of ${prefix}? Its keys stay.`);
-  const response = await forget(clientOf(session), flags.prefix, callOptions(flags, terminal)).catch(throwAsCliError);
+  const response = await forget(session.db, flags.prefix, callOptions(flags, terminal)).catch(throwAsCliError);
   if (response === null) throw new CliError(`${prefix} has no apply record`, exitCode.refused);
   const failed = describeFailure(response);
   if (output === 'json') terminal.out(formatJson(response));

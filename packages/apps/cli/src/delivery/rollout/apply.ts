@@ -12,7 +12,7 @@ import {
 import type { ExitCode } from '@skerry/processes';
 import { isTypedError } from '../../base/typed-error.ts';
 import { confirm } from '../plan/confirm.ts';
-import { asCliError, clientOf, type PlanFlags } from '../plan/planning.ts';
+import { asCliError, type PlanFlags } from '../plan/planning.ts';
 import { countOf, formatJson, visible } from '../../output/format.ts';
 import type { Session } from '../../session/command.ts';
 import type { StageFlags } from './flags.ts';
@@ -60,10 +60,10 @@ async function start(session: Session, plan: Plan, { flags, options }: Omit<Stag
   const { terminal } = session;
   try {
     // These refuse an invalid or frozen plan before the user is asked.
-    requireRulesAllowRollout(clientOf(session), plan, options);
+    requireRulesAllowRollout(session.db, plan, options);
     const keys = changeSetOf(plan, options, { author: null, message: null, timeMs: 0 })?.changes.length ?? 0;
     if (flags.yes !== true) await confirm(terminal, `Roll out ${countOf(keys, 'key')} under ${visible(plan.prefix)}?`);
-    return await startRollout(clientOf(session), plan, options);
+    return await startRollout(session.db, plan, options);
   } catch (error) {
     if (isTypedError(error) && !error.definite)
       terminal.err(`The rollout may have started. Check with: skerry rollout status ${shellWord(plan.prefix)}\n`);

@@ -1,6 +1,6 @@
-import { SkerryError, type CallOptions, type Client } from '@skerry/client';
 import type { PrefixOverview } from '@skerry/delivery';
 import { expect, test } from 'vitest';
+import { startCli } from '../../testing/test-cli.ts';
 import { deliveryStatusText, prefixesText } from './delivery-status.ts';
 
 function row(fields: Partial<PrefixOverview>): PrefixOverview {
@@ -46,12 +46,8 @@ test.each([
     'Instances and rollouts are unknown: the region has no quorum\nFreezes are unknown: reading them took over 1 s\n',
   ],
 ])('the status stops waiting for a node that does not respond (quorum: %s)', async (hasQuorum, expected) => {
-  const silent = ({ signal }: CallOptions): Promise<never> =>
-    new Promise((_, reject) => signal?.addEventListener('abort', () => reject(new SkerryError({ code: 'ABORTED' }))));
-  let expire = (): void => {};
-  const setTimer = (_: number, run: () => void): (() => void) => ((expire = run), () => {});
-  const db = { runtime: { setTimer }, changeRules: silent, list: (_: string, call: CallOptions) => silent(call) };
-  const text = deliveryStatusText(db as unknown as Client, { hasQuorum, signal: new AbortController().signal });
-  expire();
-  expect(await text).toBe(expected);
+  const { cluster, db } = await startCli();
+  cluster.disconnect(db);
+  const text = deliveryStatusText(db, { hasQuorum, signal: new AbortController().signal });
+  expect(await cluster.finish(text)).toBe(expected);
 });

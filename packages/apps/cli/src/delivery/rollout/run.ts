@@ -9,7 +9,6 @@ import {
 import { isAdmitRefusal } from '@skerry/delivery-records';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { isTypedError } from '../../base/typed-error.ts';
-import { clientOf } from '../plan/planning.ts';
 import { Spinner } from '../../output/spinner.ts';
 import type { Session } from '../../session/command.ts';
 import { shellGate } from './gate.ts';
@@ -60,7 +59,7 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
   terminal.trapAllSignals();
   try {
     const gating = gate === undefined ? {} : { gate: shellGate(gate, { prefix, terminal }) };
-    return await runRollout(clientOf(session), prefix, { ...options, ...gating, onProgress });
+    return await runRollout(session.db, prefix, { ...options, ...gating, onProgress });
   } catch (error) {
     if (!isTypedError(error)) throw error;
     const word = shellWord(prefix);

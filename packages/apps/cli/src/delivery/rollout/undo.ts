@@ -2,7 +2,6 @@ import { planUndo, undoRollout, type RolloutOptions, type UndoPlan } from '@sker
 import { exitCode, type ExitCode } from '@skerry/processes';
 import { confirm } from '../plan/confirm.ts';
 import type { OutputOptions } from '../plan/plan-wording.ts';
-import { clientOf } from '../plan/planning.ts';
 import { countOf, formatJson, visible } from '../../output/format.ts';
 import type { Session } from '../../session/command.ts';
 import { warnOfLateRegions } from '../../session/direct-write.ts';
@@ -19,7 +18,7 @@ interface UndoCall {
 /** Shows what a promotion replaced, asks on a terminal, and restores it. */
 export async function undo(session: Session, { prefix, id, flags, options }: UndoCall): Promise<ExitCode> {
   const { terminal, output } = session;
-  const db = clientOf(session);
+  const { db } = session;
   const plan = await planUndo(db, prefix, { ...options, id, showSecrets: flags.showSecrets === true });
   if (output !== 'json') terminal.out(planText(plan, flags));
   else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, flags));

@@ -1,7 +1,7 @@
 import type { ChangeRuleResponse } from '@skerry/client';
 import { exitCode, type ExitCode } from '@skerry/processes';
 import { isTypedError } from '../../base/typed-error.ts';
-import type { CallOptions } from '../../cluster/database.ts';
+import type { CallOptions } from '../../cluster/call-options.ts';
 import { formatJson, visible } from '../../output/format.ts';
 import { callOptions, type DeadlineFlags, type Session } from '../../session/command.ts';
 import { describeFailure } from '../../session/print-responses.ts';
@@ -39,7 +39,7 @@ export async function changeRule(session: Session, flags: DeadlineFlags, change:
 
 /** `unconfirmed` is null if the node does not list the regions. It does not wait for a region that is down. */
 async function confirmationOf(
-  { db, terminal }: Session,
+  { db, checkOrigin, terminal }: Session,
   { timeout = confirmMsDefault, waitRegions }: DeadlineFlags,
   { region, replicatedTo = [] }: ChangeRuleResponse,
 ): Promise<{ readonly confirmed: readonly string[]; readonly unconfirmed: readonly string[] | null }> {
@@ -50,9 +50,9 @@ async function confirmationOf(
     return null;
   };
   const call = { regions: 'reachable', blocking: false, timeoutMs: timeout, signal } as const;
-  const spread = waitRegions === undefined ? await db.replicated(call).catch(unknown) : null;
+  const spread = waitRegions === undefined ? await db.replicated(call).then(checkOrigin).catch(unknown) : null;
   const regions = await db.regions({ signal }).catch(unknown);
-  const confirmed = new Set([region ?? db.home(), ...replicatedTo, ...(spread?.replicatedTo ?? [])]);
+  const confirmed = new Set([region ?? db.home, ...replicatedTo, ...(spread?.replicatedTo ?? [])]);
   const others = regions?.filter((one) => one.state !== 'evicted' && !confirmed.has(one.region));
   return { confirmed: [...confirmed].sort(), unconfirmed: others?.map((one) => one.region).sort() ?? null };
 }

@@ -1,47 +1,35 @@
-import type { RegionStatus } from '@skerry/protocol';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { runCli } from '../../program.ts';
-import { MemoryDatabase } from '../../testing/memory-database.ts';
-import { testTerminal } from '../../testing/test-terminal.ts';
-
-async function skerry(db: MemoryDatabase, line: string): Promise<{ code: number; out: string; err: string }> {
-  const terminal = testTerminal();
-  const code = await runCli(line.split(' '), terminal, db.connect);
-  return { code, out: terminal.printed(), err: terminal.errors() };
-}
+import { takeDown } from '../../testing/faults.ts';
+import { runOnce, startCli } from '../../testing/test-cli.ts';
 
 beforeEach(() => void vi.setSystemTime('2026-12-01T12:00:00Z'));
 afterEach(() => void vi.useRealTimers());
 
 test('a rule is set, listed and deleted, and each change names the regions that have and have not confirmed it', async () => {
-  const states = ['self', 'down', 'evicted'];
-  const regions = states.map((state, at) => ({ region: `region-${at + 1}`, state })) as unknown as RegionStatus[];
-  const db = new MemoryDatabase({ regions });
-  db.values.set('prod/shop/kill', new Uint8Array());
-  expect(
-    await skerry(db, 'protect set prod --keys prod/** --except prod/*/kill --min-rollout 90s -m a\u001bb'),
-  ).toEqual({
+  const cli = await startCli({ nodes: [1, 1, 1] });
+  await takeDown(cli, 'region-2', 'region-3');
+  await cli.cluster.finish(cli.db.evictRegion('region-3'));
+  await cli.db.set('prod/shop/kill', new Uint8Array());
+  expect(await cli.line('protect set prod --keys prod/** --except prod/*/kill --min-rollout 90s -m a\u001bb')).toEqual({
     code: 0,
     out: 'set the protection prod on prod/** except prod/*/kill: changes need a rollout of at least 1m30s (a\\u001bb)\nconfirmed by region-1\n',
     err: expect.stringMatching(/^Warning: not confirmed by region-2\. /),
   });
-  await skerry(db, 'freeze set prod --keys prod/** --until 1h');
-  expect((await skerry(db, 'protect ls')).out).toMatch(
-    /^NAME.*\nprod +1m30s +prod\/\*\* +prod\/\*\/kill +a\\u001bb\n$/,
-  );
-  expect(JSON.parse((await skerry(db, 'protect rm prod -o json')).out)).toMatchObject({
+  await cli.line('freeze set prod --keys prod/** --until 1h');
+  expect((await cli.line('protect ls')).out).toMatch(/^NAME.*\nprod +1m30s +prod\/\*\* +prod\/\*\/kill +a\\u001bb\n$/);
+  expect(JSON.parse((await cli.line('protect rm prod -o json')).out)).toMatchObject({
     name: 'prod',
     confirmed: ['region-1'],
     unconfirmed: ['region-2'],
   });
-  expect(db.rules).toMatchObject([{ kind: 'freeze' }]);
-  expect(await skerry(db, 'protect rm prod')).toMatchObject({ code: 2, err: expect.stringContaining('protect ls') });
+  expect(await cli.db.changeRules()).toMatchObject([{ kind: 'freeze' }]);
+  expect(await cli.line('protect rm prod')).toMatchObject({ code: 2, err: expect.stringContaining('protect ls') });
 });
 
 test('the times of a freeze are shown in UTC, and a time without a zone is explained', async () => {
-  const db = new MemoryDatabase();
-  db.values.set('a/b', new Uint8Array());
-  const set = (name: string, times: string) => skerry(db, `freeze set ${name} --keys a/** ${times}`);
+  const cli = await startCli();
+  await cli.db.set('a/b', new Uint8Array());
+  const set = (name: string, times: string) => cli.line(`freeze set ${name} --keys a/** ${times}`);
   expect((await set('zoned', '--from 2026-12-20T17:00+01:00 --until 2027-01-04T08:00-05')).err).toBe('');
   await set('short', '--until 1h30m');
   const midnight = new Date(2027, 0, 4).toISOString().replace('.000', '');
@@ -49,10 +37,10 @@ test('the times of a freeze are shown in UTC, and a time without a zone is expla
     new RegExp(`^2027-01-04 has no time zone.*${midnight}\n$`),
   );
   vi.setSystemTime('2026-12-01T13:30:00Z');
-  expect(JSON.parse((await skerry(db, 'freeze ls -o json')).out)).toMatchObject([
-    { name: 'zoned', state: 'scheduled', from: '2026-12-20T16:00:00Z', until: '2027-01-04T13:00:00Z' },
-    { name: 'short', state: 'ended', from: null, until: '2026-12-01T13:30:00Z' },
+  expect(JSON.parse((await cli.line('freeze ls -o json')).out)).toMatchObject([
     { name: 'local', state: 'active', until: midnight },
+    { name: 'short', state: 'ended', from: null, until: '2026-12-01T13:30:00Z' },
+    { name: 'zoned', state: 'scheduled', from: '2026-12-20T16:00:00Z', until: '2027-01-04T13:00:00Z' },
   ]);
 });
 
@@ -67,21 +55,20 @@ test.each([
   ['freeze set f --keys prod/** --from 2026-12-20 --until 30d', 'could count from now'],
   ['freeze set f --keys prod/** --from 2027-01-04 --until 2026-12-20', 'must be before'],
 ])('%s is refused before it connects', async (line, text) => {
-  const db = new MemoryDatabase();
-  expect([await skerry(db, line), db.calls]).toMatchObject([{ code: 1, err: expect.stringContaining(text) }, []]);
+  const run = await runOnce(line.split(' '));
+  expect([run.code, run.errors(), run.cli]).toEqual([1, expect.stringContaining(text), null]);
 });
 
 test('a pattern that covers only one segment gets a warning', async () => {
-  const { code, err } = await skerry(new MemoryDatabase(), 'protect set p --keys prod/*');
+  const { code, err } = await (await startCli()).line('protect set p --keys prod/*');
   expect([code, err]).toEqual([0, expect.stringContaining("use 'prod/**'")]);
 });
 
 test('a pattern that matches no stored key gets a warning, unless there are too many keys to tell', async () => {
-  const db = new MemoryDatabase();
-  db.pageMax = 1;
-  for (const key of ['prod/shop/app.yaml', 'prod/shop/kill-switch.json']) db.values.set(key, new Uint8Array());
+  const cli = await startCli({ limits: { listLimitMax: 1 } });
+  for (const key of ['prod/shop/app.yaml', 'prod/shop/kill-switch.json']) await cli.db.set(key, new Uint8Array());
   const warned = async (patterns: string): Promise<string[]> => {
-    const { code, err } = await skerry(db, `freeze set f ${patterns} --until 1h`);
+    const { code, err } = await cli.line(`freeze set f ${patterns} --until 1h`);
     expect(code).toBe(0);
     return err.match(/(?<=^Warning: ).*(?= matches no stored key)/gm) ?? [];
   };
@@ -93,6 +80,6 @@ test('a pattern that matches no stored key gets a warning, unless there are too 
   ]);
   const mistyped = '--keys prod/** --except prod/*/killswitch.json';
   expect(await warned(mistyped)).toEqual(["--except 'prod/*/killswitch.json'"]);
-  for (let at = 0; at < 100; at++) db.values.set(`prod/a/${at}`, new Uint8Array());
+  for (let at = 0; at < 100; at++) await cli.db.set(`prod/a/${at}`, '', { bypass: 'test' });
   expect(await warned(mistyped)).toEqual([]);
 });

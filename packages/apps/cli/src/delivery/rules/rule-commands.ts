@@ -79,7 +79,7 @@ export function onSet<Flags extends ScopeFlags>(
       );
     return runSession(context, flags, async (session) => {
       const code = await changeRule(session, flags, {
-        write: (options) => session.db.setChangeRule(rule, options),
+        write: (options) => session.db.setChangeRule(rule, options).then(session.checkOrigin),
         text: `set ${ruleText(rule)}`,
         json: ruleJson(rule),
       });
@@ -102,7 +102,7 @@ export function removeCommand(context: CliContext, kind: Kind): Command {
       );
     }
     return changeRule(session, flags, {
-      write: (options) => session.db.deleteChangeRule({ kind, name }, options),
+      write: (options) => session.db.deleteChangeRule({ kind, name }, options).then(session.checkOrigin),
       text: `deleted the ${kind} ${name}`,
       json: ruleJson(rule),
     });

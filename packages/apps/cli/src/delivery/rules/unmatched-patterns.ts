@@ -22,13 +22,13 @@ export async function warnOfUnmatchedPatterns(session: Session, { keys, except }
 }
 
 /** Returns false if the listing is too long or too slow to tell. */
-async function matchesNoKey({ db, terminal }: Session, pattern: string): Promise<boolean> {
+async function matchesNoKey({ db, checkOrigin, terminal }: Session, pattern: string): Promise<boolean> {
   const matcher = new KeyPatterns<true>();
   matcher.add(pattern, true);
   const [prefix = ''] = prefixesOf([pattern]);
   const call = { blocking: false, signal: terminal.interrupted, consistent: true, keysOnly: true, limit: pageKeysMax };
   for (let [page, after] = [0, '']; page < pagesMax; page++) {
-    const { entries, next, timeout } = await db.list(prefix, { ...call, after });
+    const { entries, next, timeout } = checkOrigin(await db.list(prefix, { ...call, after }));
     if (timeout || entries.some(({ key }) => matcher.match(key).length > 0)) return false;
     if (next === null) return true;
     after = next;

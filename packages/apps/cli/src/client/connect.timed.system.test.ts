@@ -1,7 +1,7 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 // Load the module up front, so that its load time does not count as connection time.
-import './client-database.ts';
+import './connect.ts';
 import { expectTimeBelow } from '../../../../../test/support/timing.ts';
 import { runCli } from '../program.ts';
 import { testTerminal } from '../testing/test-terminal.ts';

@@ -1,0 +1,29 @@
+import type { RegionCount } from '@skerry/client';
+
+/** The client's options as a command's flags set them. Every call states whether it blocks, and can be interrupted. */
+export interface CallOptions {
+  readonly blocking: boolean;
+  readonly timeoutMs?: number;
+  readonly regions?: RegionCount;
+  readonly signal: AbortSignal;
+}
+
+export interface ReadOptions extends CallOptions {
+  readonly consistent: boolean;
+  /** The number of local views to merge. */
+  readonly r?: number;
+  readonly revision?: number;
+  readonly time?: Date;
+}
+
+export interface WriteOptions extends CallOptions {
+  readonly consistent: boolean;
+  /** The number of replicas that must store the write before the response. */
+  readonly w?: number;
+  /** The message that the history records. */
+  readonly message?: string;
+  /** Writes the value although it may violate a schema. */
+  readonly skipSchema?: boolean;
+  /** The reason for writing despite protections and freezes. */
+  readonly bypass?: string;
+}

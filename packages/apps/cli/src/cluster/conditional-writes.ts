@@ -1,0 +1,67 @@
+/* Writes that also find out whether their keys existed. */
+import type { Client, Response } from '@skerry/client';
+import type { CallOptions, WriteOptions } from './call-options.ts';
+import type { ClientSession } from './client-session.ts';
+import type { DeleteResult, KeyResult } from './results.ts';
+
+/** Creates keys of one partition atomically. If any of them exists, it creates none, and `valid` is false. */
+export async function createTogether(
+  { db, checkOrigin }: ClientSession,
+  values: readonly { readonly key: string; readonly value: Uint8Array; readonly flags?: string | undefined }[],
+  options: CallOptions,
+): Promise<{ readonly valid: boolean; readonly timeout: boolean }> {
+  const { timeout, outcome, succeeded, region } = await db.txn(
+    {
+      if: values.map(({ key }) => ({ key, version: null })),
+      then: values.map(({ key, value, flags }) => ({ set: key, value, ...(flags !== undefined && { flags }) })),
+    },
+    options,
+  );
+  checkOrigin({ region });
+  return { valid: outcome === 'applied' && succeeded, timeout };
+}
+
+/** A consistent delete tests and deletes in one transaction, so that `existed` is exact. */
+export async function deleteKey(
+  { db, checkOrigin }: ClientSession,
+  key: string,
+  options: WriteOptions,
+): Promise<DeleteResult> {
+  if (!options.consistent) return checkOrigin(keyResult(await db.delete(key, options)));
+  if ((options.regions ?? 1) !== 1) return checkOrigin(await deleteInRegions(db, key, options));
+  const { valid, timeout, outcome, succeeded, ticket, region, replicatedTo } = await db.txn(
+    { if: [{ key, version: null }], else: [{ delete: key }] },
+    options,
+  );
+  checkOrigin({ region });
+  return {
+    valid,
+    timeout,
+    value: null,
+    version: null,
+    outcome,
+    region,
+    ...(ticket === undefined ? {} : { ticket }),
+    ...(replicatedTo && { replicatedTo }),
+    ...(outcome === 'applied' ? { existed: !succeeded } : {}),
+  };
+}
+
+/**
+ * Uses a plain delete, because a transaction would wait for other regions before it deletes. The existence checks are
+ * sent before the delete's two steps, and only set `existed`.
+ */
+async function deleteInRegions(db: Client, key: string, options: WriteOptions): Promise<DeleteResult> {
+  const exists = async ({ bypass: _, ...call }: WriteOptions): Promise<boolean> => {
+    const { valid, succeeded } = await db.txn({ if: [{ key, version: null }] }, call);
+    return valid && !succeeded;
+  };
+  const isHere = await exists({ ...options, regions: 1 });
+  const [existed, response] = await Promise.all([isHere || exists(options), db.delete(key, options)]);
+  return { ...keyResult(response), ...((existed || response.valid) && response.outcome === 'applied' && { existed }) };
+}
+
+function keyResult(response: Response): KeyResult {
+  const { value, ...rest } = response;
+  return { ...rest, value: typeof value === 'string' ? Buffer.from(value) : value };
+}

@@ -1,0 +1,26 @@
+import type { Client } from '@skerry/client';
+import type { Terminal } from '../base/terminal.ts';
+import type { ClientSession } from '../cluster/client-session.ts';
+
+/** Each warning goes to standard error once, so the output and the exit code that scripts use stay the same. */
+export function originWarnings(db: Client, terminal: Terminal): ClientSession['checkOrigin'] {
+  const printed = new Set<string>();
+  const warn = (text: string): void => {
+    if (!printed.has(text)) terminal.err(`Warning: ${text}\n`);
+    printed.add(text);
+  };
+  return (response) => {
+    const { region, behind } = response;
+    if (typeof region === 'string' && region !== db.home) warn(otherRegionText(db, region));
+    if (behind === true) warn('the node or its region is behind, so this response may lack data; see skerry status');
+    return response;
+  };
+}
+
+function otherRegionText({ home, failover, knownRegions }: Client, region: string): string {
+  const known: readonly string[] = knownRegions.map((each) => each.region);
+  if (!known.includes(home))
+    return `no region named ${home} is known, so this response comes from ${region} (known regions: ${known.toSorted().join(', ')})`;
+  const hint = failover ? `use --no-failover to wait for ${home}` : '--no-failover does not apply to --local';
+  return `${home} is unreachable, so this response comes from ${region} (${hint})`;
+}

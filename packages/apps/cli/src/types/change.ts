@@ -1,0 +1,32 @@
+import type { TextEdits } from '@skerry/client';
+import type { ValueType, valueTypes } from '@skerry/protocol';
+
+export type TypedValueType = Exclude<ValueType, 'register'>;
+
+/** The TypeScript type of each kind of argument of a change. */
+interface Arguments {
+  readonly bytes: Uint8Array;
+  readonly integer: bigint;
+  readonly amount: bigint;
+  readonly contextOrNull: string | null;
+}
+type ChangesOf<Type extends Exclude<TypedValueType, 'document'>> = (typeof valueTypes)[Type]['changes'];
+
+/** A change to a value that is not a register. */
+export type Change =
+  | {
+      [Type in Exclude<TypedValueType, 'document'>]: {
+        [Action in keyof ChangesOf<Type>]: { readonly type: Type } & (Action extends ''
+          ? unknown
+          : { readonly action: Action }) & {
+            readonly [Name in keyof ChangesOf<Type>[Action]]: Arguments[ChangesOf<Type>[Action][Name] &
+              keyof Arguments];
+          };
+      }[keyof ChangesOf<Type>];
+    }[Exclude<TypedValueType, 'document'>]
+  | { readonly type: 'document'; readonly edit: DocumentEdit; readonly initial?: Readonly<Record<string, unknown>> }
+  /** Automerge changes that were made elsewhere. */
+  | { readonly type: 'document'; readonly changes: Uint8Array };
+
+/** Changes the draft in place. */
+export type DocumentEdit = (draft: Record<string, unknown>, text: TextEdits) => void;
