@@ -107,7 +107,12 @@ export class TestCli {
 
   #open({ node, home = null, failover = true }: ConnectOptions): Promise<Client> {
     const { cluster } = this;
-    if (node === undefined) return cluster.connect(this.region, { failover, ...(home !== null && { region: home }) });
+    if (node === undefined) {
+      if (home === null) return cluster.connect(this.region, { failover });
+      // Unlike the cluster's `connect`, a command accepts a home region that does not exist.
+      const options = { endpoints: cluster.endpoints(this.region), region: home, failover };
+      return cluster.finish(connectWith(cluster.host(this.region), options));
+    }
     const at = cluster.nodes(node.region).indexOf(node.node);
     const endpoints = cluster.endpoints(node.region).slice(at, at + 1);
     return cluster.finish(connectWith(cluster.host(node.region), { endpoints, discover: false }));
