@@ -5,7 +5,7 @@ import type { Limits } from '../store.ts';
 
 /** Returns a client of an empty node, which runs until the test ends. */
 export async function connectToNewNode(limits: Partial<Limits> = {}): Promise<Client> {
-  const cluster = await startVirtualCluster({ regions: { north: 1 }, limits });
+  const cluster = await startVirtualCluster({ regions: { north: 1 }, limits, history: false });
   onTestFinished(() => cluster.close());
   const db = await cluster.connect('north');
   // A node responds to a change of schemas only once they are in force, which takes a few milliseconds.
