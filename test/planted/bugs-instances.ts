@@ -9,7 +9,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     name: 'instance-runs-part',
     what: 'An instance runs the part of a transaction that one partition has applied.',
     edits: [{ file: gate, find: '(missing.size > 0 ? [name] : [])', replace: '(missing.size < 0 ? [name] : [])' }],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-101063'),
   },
   {
     name: 'instance-trusts-first-state',
@@ -36,7 +36,7 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-101063'),
   },
   {
     name: 'instance-forgets-deletes',
@@ -63,7 +63,7 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-1019'),
   },
   {
     name: 'instance-mixes-restored',
@@ -75,7 +75,7 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: '      return order > 0;',
       },
     ],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-1010'),
   },
   {
     name: 'instance-takes-empty-cluster',
@@ -92,7 +92,7 @@ export const instanceBugs: readonly PlantedBug[] = [
     name: 'instance-resets-silently',
     what: 'An instance gives up lost values without saying so.',
     edits: [{ file: storedVersions, find: '    if (keys.length > 0)\n', replace: '    if (keys.length < 0)\n' }],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-201010'),
   },
   {
     name: 'instance-gives-up-early',
@@ -104,7 +104,7 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: 'if (missing.length >= 0) return false;',
       },
     ],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-210019'),
   },
   {
     name: 'instance-waits-for-all-partitions',
@@ -116,7 +116,7 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: 'if (isDoubted || isBehind) return;',
       },
     ],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-101029'),
   },
   {
     name: 'instance-keeps-lost-values',
@@ -128,6 +128,6 @@ export const instanceBugs: readonly PlantedBug[] = [
         replace: "if (batch.coverage === 'lost' && batch.region === '')",
       },
     ],
-    caughtBy: plan('instances'),
+    caughtBy: plan('instances-101001'),
   },
 ];

@@ -14,7 +14,7 @@ export const repositoryBugs: readonly PlantedBug[] = [
         replace: 'expected: minInstances ?? 0',
       },
     ],
-    caughtBy: plan('repositories'),
+    caughtBy: plan('repositories-5415'),
   },
   {
     name: 'apply-ignores-unreachable-region',
@@ -26,7 +26,7 @@ export const repositoryBugs: readonly PlantedBug[] = [
         replace: 'if (unreachable.length < 0)',
       },
     ],
-    caughtBy: plan('repositories'),
+    caughtBy: plan('repositories-27668'),
   },
   {
     name: 'apply-forgets-verdict',
@@ -38,6 +38,6 @@ export const repositoryBugs: readonly PlantedBug[] = [
         replace: 'if (verdict === undefined || retry !== null) return;',
       },
     ],
-    caughtBy: plan('repositories'),
+    caughtBy: plan('repositories-5415'),
   },
 ];

@@ -78,7 +78,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'if (isHotfixed) return this.drop();',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-103027'),
   },
   {
     name: 'rollout-returns-after-promotion',
@@ -96,7 +96,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (position === 'equal' && change.replaces === null) return false;",
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-3014'),
   },
   {
     name: 'rollout-ignores-layers',
@@ -120,7 +120,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'decodeIndexes(undefined, this.#changes.length)',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-106017'),
   },
   {
     name: 'rollout-trusts-dead-instances',
@@ -132,7 +132,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: 'return false;',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-211017'),
   },
   {
     name: 'rollout-omits-unreachable-region',
@@ -145,7 +145,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
           '    if (!isReachable(report, reachable)) continue;\n    const { name, region, state, reads } = report;\n',
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-106017'),
   },
   {
     name: 'rollout-stays-registered-at-home',
@@ -165,7 +165,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
     edits: [
       { file: `${controller}/decisions/gaps.ts`, find: 'of outsiders) {', replace: 'of outsiders.slice(0, 0)) {' },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-303019'),
   },
   {
     name: 'rollout-promotes-despite-refuse',
@@ -213,7 +213,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         replace: "if (rollout === null) return { name, kind: 'returned', isFinal: true };",
       },
     ],
-    caughtBy: plan('rollouts'),
+    caughtBy: plan('rollouts-302007'),
   },
   {
     name: 'rollout-ignores-other-failures',

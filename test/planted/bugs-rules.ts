@@ -95,6 +95,6 @@ export const ruleBugs: readonly PlantedBug[] = [
         replace: "startedBefore: '',",
       },
     ],
-    caughtBy: plan('guards'),
+    caughtBy: plan('guards-3033'),
   },
 ];
