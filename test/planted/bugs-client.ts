@@ -8,7 +8,7 @@ export const clientBugs: readonly PlantedBug[] = [
     edits: [
       { file: 'packages/store/client/src/connect.ts', find: 'regionGoneMs: 1_000,', replace: 'regionGoneMs: 10,' },
     ],
-    caughtBy: plan('users'),
+    caughtBy: plan('users-3270'),
   },
   {
     name: 'lock-moves',

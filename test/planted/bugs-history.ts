@@ -19,7 +19,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: '  #bytesBefore = 0;\n  #seen = 0;',
       },
     ],
-    caughtBy: plan('history'),
+    caughtBy: plan('history+keys-3'),
   },
   {
     name: 'history-omits-a-write',
@@ -32,7 +32,7 @@ export const historyBugs: readonly PlantedBug[] = [
           '(equalStamps(before.stamp, valueStamp(value)) ? equalBytes(before.value, bytes) : valueStamp(value).wallMs - before.stamp.wallMs < 100)',
       },
     ],
-    caughtBy: plan('history'),
+    caughtBy: plan('history+keys-3'),
   },
   {
     name: 'history-reads-one-late',
@@ -44,7 +44,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'previous.modRevision < revision || previous.changeCount === 1) return change;',
       },
     ],
-    caughtBy: plan('history'),
+    caughtBy: plan('history+keys-3'),
   },
   {
     name: 'history-author-stays-home',
@@ -56,7 +56,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'this.own.endCommand(null);',
       },
     ],
-    caughtBy: plan('history'),
+    caughtBy: plan('history+keys-3'),
   },
   {
     name: 'history-purge-stays-home',
@@ -83,7 +83,7 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'chunkNamePrefix(2 ** 47), to',
       },
     ],
-    caughtBy: plan('history'),
+    caughtBy: plan('history+keys-3'),
   },
   {
     name: 'history-trims-late',
@@ -95,6 +95,6 @@ export const historyBugs: readonly PlantedBug[] = [
         replace: 'Math.max(0, meta.bytes - 2 * meta.bytesMax + slack)',
       },
     ],
-    caughtBy: plan('history'),
+    caughtBy: plan('history+keys-3'),
   },
 ];

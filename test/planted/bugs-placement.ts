@@ -32,7 +32,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: 'if (this.receiver.clearStaging()) this.#events.onRemoved(this);',
       },
     ],
-    caughtBy: plan('placement'),
+    caughtBy: plan('placement+keys-5695'),
   },
   {
     name: 'share-lost-is-not-applied',
@@ -76,7 +76,7 @@ export const placementBugs: readonly PlantedBug[] = [
         replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
       },
     ],
-    caughtBy: plan('splits'),
+    caughtBy: plan('splits+keys-1'),
   },
   {
     name: 'split-leaves-pending-behind',
@@ -104,5 +104,17 @@ export const placementBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: test('packages/store/replica/src/scenes/idempotency.test.ts', 'is remembered by both halves of a split'),
+  },
+  {
+    name: 'sole-survivor-forces-split',
+    what: 'A node that still runs with --sole-survivor becomes the only voter of each partition that a later split creates.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/group/open-group.ts',
+        find: 'if (isSoleVoter && !isMissing',
+        replace: 'if ((isSoleVoter || options.isSoleVoter === true) && !isMissing',
+      },
+    ],
+    caughtBy: plan('survivors+splits+keys-24'),
   },
 ];

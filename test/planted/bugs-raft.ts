@@ -27,7 +27,7 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'this.messages.push(message);',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-22'),
   },
   {
     name: 'commit-old-term-by-counting',
@@ -69,7 +69,7 @@ export const raftBugs: readonly PlantedBug[] = [
         replace: 'core.noopIndex = core.log.commit;',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-4177'),
   },
   {
     name: 'joint-consensus-one-majority',

@@ -64,7 +64,7 @@ export const regionBugs: readonly PlantedBug[] = [
           '    source.received += readable.length;\n    const position = this.#partition.state.header.origins.get(origin);\n    if (position !== undefined) position.applied = source.received;\n',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-1135'),
   },
   {
     name: 'tombstone-collected-early',
@@ -106,7 +106,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: ' || other.seen.isEmpty',
       },
     ],
-    caughtBy: plan('returns'),
+    caughtBy: plan('returns+keys-98163941'),
   },
   {
     name: 'join-skips-what-they-lack',
@@ -222,7 +222,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: '',
       },
     ],
-    caughtBy: plan('returns'),
+    caughtBy: plan('returns+keys-36021467'),
   },
   {
     name: 'dot-given-twice',

@@ -42,7 +42,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "if (key.startsWith('f/') || key.startsWith('c/')) continue;",
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-3344'),
   },
   {
     name: 'dedupe-forgotten-after-compaction',
@@ -65,7 +65,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    this.state.trimFeed(to);\n    this.state.sessions.forgetAll();\n',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-3344'),
   },
   {
     name: 'dot-promoted-twice',
@@ -87,7 +87,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: '    return promotedDot(command) === null && command.length < 0;',
       },
     ],
-    caughtBy: plan('older-disks'),
+    caughtBy: plan('keys-74242876'),
   },
   {
     name: 'retried-copy-promoted-too',
@@ -114,7 +114,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (stamp.wallMs > 0) return stamp;',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-74242876'),
   },
   {
     name: 'fence-ignored',
@@ -142,7 +142,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'decodePack({ key, bytes: value.slice(), unsettledCount: 0 });',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-13112174'),
   },
   {
     name: 'quorumless-answer-before-sync',
@@ -154,7 +154,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-13112174'),
   },
   {
     name: 'applied-index-before-data',
@@ -172,7 +172,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'import { emptyHeader, encodeHeader, ',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-3344'),
   },
   {
     name: 'read-before-applied',
@@ -184,7 +184,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'next !== undefined && index >= 0;',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-21'),
   },
   {
     name: 'consistent-call-skips-pending',
@@ -211,7 +211,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'void conflicts;\n    void Object(\n      encodeConflict(',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-13112174'),
   },
   {
     name: 'stamp-not-above-committed',
@@ -224,7 +224,7 @@ export const replicaBugs: readonly PlantedBug[] = [
           'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs, this.#batch.replica);',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-13112174'),
   },
   {
     name: 'transaction-half-done',
@@ -236,7 +236,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'for (const write of this.#writes.filter(({ value }, i) => i === 0 || value === null)) {',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-3344'),
   },
   {
     name: 'swap-ignores-the-old-value',
@@ -248,7 +248,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (registerValue(current) !== null && oldValue === null) return { kind:',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-11674'),
   },
   {
     name: 'lease-ends-early',
@@ -272,7 +272,7 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'if (!write.retry && isLastWaiter) {',
       },
     ],
-    caughtBy: plan('keys'),
+    caughtBy: plan('keys-3344'),
   },
   {
     name: 'counter-adds-on-retry',

@@ -12,7 +12,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "applyBranch(machine, one.preparation, 'neither');",
       },
     ],
-    caughtBy: plan('bank'),
+    caughtBy: plan('bank-1009'),
   },
   {
     name: 'spanning-prepare-forgotten',
@@ -24,7 +24,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: "this.#readAll('l', preparedLayout).slice(0, 0)",
       },
     ],
-    caughtBy: plan('bank'),
+    caughtBy: plan('bank-4177'),
   },
   {
     name: 'spanning-decided-twice',
@@ -36,7 +36,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (session === null || (hasEnded(session, id) && localPartition !== txn.home) || (localPartition',
       },
     ],
-    caughtBy: plan('bank'),
+    caughtBy: plan('bank-1'),
   },
   {
     name: 'spanning-answered-too-early',
@@ -48,7 +48,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (withheld.confirmingReads.size === 0) return tell(waiter, outcome);',
       },
     ],
-    caughtBy: plan('bank'),
+    caughtBy: plan('bank-1'),
   },
   {
     name: 'spanning-half-replicated',
@@ -60,7 +60,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'if (written.key !== name) return true;',
       },
     ],
-    caughtBy: plan('bank'),
+    caughtBy: plan('bank-23'),
   },
   {
     name: 'held-back-reported-as-applied',

@@ -36,14 +36,15 @@ function fit(plan: Plan, { random, isShaped }: Drawing): Plan {
   };
 }
 
-function draw(plan: Plan, { random }: Drawing): Plan {
+function draw(plan: Plan, { random, isShaped }: Drawing): Plan {
   const zoneCount = randomPick(random, [null, 2, 3]);
   const laterReplication = randomPick(random, [null, null, 2, 3]);
   return {
     ...plan,
     ...(zoneCount !== null && { zoneCount }),
     ...(laterReplication !== null && { laterReplication }),
-    replication: randomPick(random, [null, 3, 3, 2, 1]),
+    // The few nodes that join another option's cluster must be enough to move a partition.
+    replication: randomPick(random, [isShaped ? 2 : null, 3, 3, 2, 1]),
     timing: { ...plan.timing, replaceAfterMs: randomPick(random, [1_000, 3_000, 300_000]) },
     faults: new Set([...plan.faults, 'members', ...someOf(random, ['holdersAway'], 0.5)]),
   };

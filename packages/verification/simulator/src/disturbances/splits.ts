@@ -1,4 +1,4 @@
-import { randomChance, randomInt, randomPick } from '@skerry/base';
+import { randomInt, randomPick } from '@skerry/base';
 import type { Drawing, Option } from '../framework/option.ts';
 import type { Plan } from '../plan.ts';
 import { askForSplits } from '../splits.ts';
@@ -17,9 +17,9 @@ export const splits: Option = {
   help: 'an operator splits the partitions in two, once or several times',
   kind: 'disturbance',
   chance: 0.12,
-  fit: (plan, { random }) => ({
+  fit: (plan, { random, isShaped }) => ({
     ...plan,
-    partitionCount: randomChance(random, 0.6) ? 1 : Math.min(plan.partitionCount, 3),
+    partitionCount: Math.min(plan.partitionCount, isShaped ? 2 : randomPick(random, [1, 1, 1, 3, 3])),
     keyCount: Math.max(plan.keyCount, randomInt(random, 2, 6)),
   }),
   draw,
