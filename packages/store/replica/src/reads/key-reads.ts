@@ -102,7 +102,11 @@ export class KeyReads {
     };
     const ask = this.#peerRequests.add({ onResponse });
     this.#peerRequests.repeat(ask, responder.isOpen, () => {
-      if (partition.leader !== null && !partition.isLeader)
+      if (partition.isLeader) {
+        // This node has been elected meanwhile, so no other node will respond.
+        this.#peerRequests.open.delete(ask);
+        this.read(partition, operation, { timeoutMs: null, responder });
+      } else if (partition.leader !== null)
         this.#turn.send(partition.leader, { kind: 'readAsk', partition: partition.id, ask, key });
     });
   }
