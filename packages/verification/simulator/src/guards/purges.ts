@@ -56,6 +56,8 @@ export class Purges {
       fleet.system.trace.line(
         `guards: ${site.world.region} purges all but ${current}, and waits for ${waitsForAll ? 'all' : 'itself'}`,
       );
+      // The checker of `--history` reports a purged key unless it knows of the purge.
+      site.world.writers?.purges.set(key, '');
       const { valid, replicatedTo = [] } = await site.db.purge(key, { regions: waitsForAll ? 'all' : 1 });
       if (!valid) return;
       this.#purged = this.#sent.filter((secret) => secret !== current);
