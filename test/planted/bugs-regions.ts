@@ -14,7 +14,7 @@ export const regionBugs: readonly PlantedBug[] = [
         replace: 'return voter !== undefined;',
       },
     ],
-    caughtBy: plan('voters-2130'),
+    caughtBy: plan('voters-19337681'),
   },
   {
     name: 'majority-read-skips-reported-positions',
