@@ -53,7 +53,7 @@ export class IdentityRun {
     try {
       await this.#found(this.#judge.members, 'first');
       for (const event of this.#plan.events) {
-        const cast = randomShuffle(this.#random, [...this.#judge.members]) as unknown as Cast;
+        const cast = randomShuffle(this.#random, [...this.#judge.members]) as [World, World, World];
         this.#system.trace.line(`event ${event} ${cast.map(({ region }) => region).join(' ')}`);
         await this.#runWithFaults(event, cast);
         await this.#checkReplication();

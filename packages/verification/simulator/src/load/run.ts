@@ -1,6 +1,7 @@
 import { assertPresent, randomInt, type SeededRandom } from '@skerry/base';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
+import { copiesIn } from '../placement.ts';
 import type { Disturbance, LoadPlan } from '../plan-load.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
@@ -96,8 +97,16 @@ export class LoadRun implements Workload {
     await this.#expectRecovery('the start');
     this.#fleet.renewLate();
     for (const disturbance of this.#plan.disturbances)
-      if (this.#violations.length === 0) await this.#endure(disturbance, disturbances);
+      if (this.#violations.length === 0) await this.#endure(this.#endurable(disturbance), disturbances);
     await this.#fleet.stop();
+  }
+
+  /** A partition with fewer than three replicas has no majority without its leader, which is like a pause of all nodes. */
+  #endurable(disturbance: Disturbance): Disturbance {
+    const { kind, forMs } = disturbance;
+    const copies = copiesIn(this.#world) ?? this.#world.members.size;
+    const losesMajority = copies < 3 && (kind === 'pauseLeader' || kind === 'killLeader');
+    return losesMajority ? { kind: 'pauseAll', forMs, cpuShare: 1 } : disturbance;
   }
 
   async #endure(disturbance: Disturbance, disturbances: Disturbances): Promise<void> {

@@ -1,6 +1,6 @@
 import type { SeededRandom } from '@skerry/base';
 import { connectWith, SkerryError, type Client } from '@skerry/client';
-import { ClientListeners, Road, UserProcess } from '@skerry/testing/internal';
+import { Road, UserProcess, type ClientListeners } from '@skerry/testing/internal';
 import { until } from '../framework/time.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
