@@ -134,6 +134,14 @@ export class RegionClients {
     });
   }
 
+  /**
+   * `--history` compares each key's history with the watch feed. They differ by design if a program changes a key twice, which
+   * is one revision, and if a session releases a key, which is a revision without a write.
+   */
+  get #mustMatchFeed(): boolean {
+    return this.#system.plan.options.includes('history');
+  }
+
   get #revisions(): Revisions {
     const { firstLife, region } = this.world;
     const revisions = this.#lives.get(firstLife) ?? new Revisions(region);
@@ -169,7 +177,8 @@ export class RegionClients {
     const isSession = randomChance(random, 0.5);
     const lease = `${isSession ? 'consul' : 'etcd'}.${this.world.index + 1}0${++this.#sequence}`;
     const ttlMs = randomInt(random, 200, 1_500);
-    const session = { behavior: randomPick(random, ['release', 'delete'] as const), lockDelayMs: 0, description: '' };
+    const behavior = this.#mustMatchFeed ? 'delete' : randomPick(random, ['release', 'delete'] as const);
+    const session = { behavior, lockDelayMs: 0, description: '' };
     const grant = isSession
       ? sessionGrant(lease, session, ttlMs / 2)
       : ({ kind: 'leaseGrant', lease, ttlMs, key: '' } as const);
@@ -198,8 +207,7 @@ export class RegionClients {
       [put],
       [{ ...put, key: `${stem}3` }, put],
       [remove],
-      // A revision records one change per key, but `--history` expects one for each event of the watch feed.
-      this.#system.plan.options.includes('history') ? [put] : [remove, put],
+      this.#mustMatchFeed ? [put] : [remove, put],
     ]);
     const revisions = this.#revisions;
     const answer = await this.#write({ kind: 'program', steps, consistent: true }, false);
