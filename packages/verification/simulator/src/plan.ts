@@ -1,10 +1,10 @@
 import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/replica';
 import type { Range } from '@skerry/testing/internal';
-import type { AgePlan } from './plan-age.ts';
-import type { LoadPlan } from './plan-load.ts';
-import type { SlowLinksPlan } from './plan-slow-links.ts';
+import type { AgePlan } from './age/plan.ts';
+import type { LoadPlan } from './load/plan.ts';
+import type { SlowLinksPlan } from './slow-links/plan.ts';
 import type { RegionsPlan } from './plan-regions.ts';
-import type { UsersPlan } from './plan-users.ts';
+import type { UsersPlan } from './users/plan.ts';
 
 export const faultKinds = [
   'crash',

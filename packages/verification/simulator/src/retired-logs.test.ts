@@ -2,7 +2,7 @@ import { utf8Decode } from '@skerry/base';
 import type { Client, WholeWatchOptions } from '@skerry/client';
 import { followPrefix } from '@skerry/config';
 import { describe, expect, it } from 'vitest';
-import { loseDisks } from './lost-disks.ts';
+import { loseDisks } from './faults/lost-disks.ts';
 import { ScriptedCluster } from './testing/scripted-cluster.ts';
 
 function twoRegions(): ScriptedCluster {

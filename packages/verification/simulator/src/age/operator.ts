@@ -4,7 +4,7 @@ import { ask } from '../clients/retrying-read.ts';
 import { Faults } from '../faults/node-faults.ts';
 import { LinkFaults } from '../faults/link-faults.ts';
 import { unsettled } from '../liveness.ts';
-import type { IdleStep } from '../plan-age.ts';
+import type { IdleStep } from './plan.ts';
 import { askForSplits } from '../splits.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';

@@ -1,8 +1,8 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Drawing, Option } from '../framework/option.ts';
 import { someOf } from '../framework/streams.ts';
-import { dayMs, hourMs, minuteMs, type Cycle, type IdleStep } from '../plan-age.ts';
-import { userTaskKinds } from '../plan-users.ts';
+import { dayMs, hourMs, minuteMs, type Cycle, type IdleStep } from './plan.ts';
+import { userTaskKinds } from '../users/plan.ts';
 import { operationKinds, type Plan } from '../plan.ts';
 
 const seasonsMin = 4;

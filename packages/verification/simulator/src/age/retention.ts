@@ -1,7 +1,7 @@
 import { crc32 } from '@skerry/base';
 import { isTombstone } from '@skerry/crdt';
 import { defaultLimits, defaultTiming } from '@skerry/replica';
-import { dayMs, hourMs, minuteMs } from '../plan-age.ts';
+import { dayMs, hourMs, minuteMs } from './plan.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';
 import { replicasIn, type Partition } from './replicas.ts';

@@ -6,7 +6,7 @@ import { judgeHistories } from '../history/judge-history.ts';
 import type { Conflict } from '../judges/judge-merges.ts';
 import { conflictIn, judge } from '../judges/judge.ts';
 import { storedLedger } from '../placement.ts';
-import type { AgePlan, Cycle } from '../plan-age.ts';
+import type { AgePlan, Cycle } from './plan.ts';
 import type { System } from '../system.ts';
 import { Finalizer } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';

@@ -1,4 +1,4 @@
-import { dayMs } from '../plan-age.ts';
+import { dayMs } from './plan.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 

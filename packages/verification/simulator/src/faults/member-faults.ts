@@ -2,7 +2,7 @@ import { randomChance, randomPick, replicaId, type NodeId, type SeededRandom } f
 import { storedOutdatedBy, type ControlOperation, type MemberSpec, type Replica } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
-import { recordsOf } from '../lost-disks.ts';
+import { recordsOf } from './lost-disks.ts';
 import { copiesLeftWithout, holdersIn } from '../placement.ts';
 import type { World } from '../world.ts';
 import { partitionCountIn, stillSplitting } from '../splits.ts';

@@ -2,7 +2,7 @@ import { assertPresent, randomChance, randomInt, randomPick, randomShuffle, type
 import { Faults } from '../faults/node-faults.ts';
 import type { Run } from '../framework/option.ts';
 import { drive } from '../framework/time.ts';
-import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
+import { backupOf, loseDisks, type Disks } from '../faults/lost-disks.ts';
 import type { IdentityEvent, IdentityPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import { Finalizer, isFinalized } from '../upgrade.ts';

@@ -1,7 +1,7 @@
 import { regionId, SeededRandom } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { basePlan } from '../framework/base-plan.ts';
-import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
+import { backupOf, loseDisks, type Disks } from '../faults/lost-disks.ts';
 import { System } from '../system.ts';
 import type { World } from '../world.ts';
 import { withSites } from './option.ts';

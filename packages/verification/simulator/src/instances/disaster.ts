@@ -2,7 +2,7 @@ import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/
 import { ask } from '../clients/retrying-read.ts';
 import { cutOffRegion } from '../fleet/outages.ts';
 import { commit, storedValues } from '../fleet/values.ts';
-import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
+import { backupOf, loseDisks, type Disks } from '../faults/lost-disks.ts';
 import type { World } from '../world.ts';
 import type { Host } from './host.ts';
 import type { Write } from './ledger.ts';

@@ -3,7 +3,7 @@ import type { Client } from '@skerry/client';
 import type { Machine } from '@skerry/testing/internal';
 import { membersOf } from '../age/replicas.ts';
 import { sleep, until } from '../framework/time.ts';
-import type { Disturbance } from '../plan-load.ts';
+import type { Disturbance } from './plan.ts';
 import { Probes } from '../faults/probes.ts';
 import type { System } from '../system.ts';
 import type { Callers } from '../voters/callers.ts';

@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { asNewCluster, atLeast } from '../framework/needs.ts';
 import type { Drawing, Option } from '../framework/option.ts';
-import type { Disturbance } from '../plan-load.ts';
+import type { Disturbance } from './plan.ts';
 import { coarseTicks, type Plan } from '../plan.ts';
 
 const kinds: readonly Disturbance['kind'][] = [

@@ -2,7 +2,7 @@ import { assertPresent, randomInt, type SeededRandom } from '@skerry/base';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep, until } from '../framework/time.ts';
 import { copiesIn } from '../placement.ts';
-import type { Disturbance, LoadPlan } from '../plan-load.ts';
+import type { Disturbance, LoadPlan } from './plan.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { Callers, ignoreRejected } from '../voters/callers.ts';

@@ -1,6 +1,6 @@
 import { randomInt, type RegionId, type SeededRandom } from '@skerry/base';
 import { Line, type Break, type Links } from '@skerry/testing/internal';
-import type { SlowLinksPlan } from '../plan-slow-links.ts';
+import type { SlowLinksPlan } from './plan.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 

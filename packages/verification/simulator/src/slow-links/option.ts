@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { asNewCluster } from '../framework/needs.ts';
 import type { Drawing, Option } from '../framework/option.ts';
-import type { BreakEvent, LinePattern, Transfer } from '../plan-slow-links.ts';
+import type { BreakEvent, LinePattern, Transfer } from './plan.ts';
 import type { Plan } from '../plan.ts';
 
 const events: readonly BreakEvent[] = ['restartWriter', 'restartReader', 'evictReader'];

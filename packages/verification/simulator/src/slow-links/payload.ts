@@ -2,7 +2,7 @@ import { hashText, randomChance, type ReplicaId, type SeededRandom } from '@sker
 import type { Client } from '@skerry/client';
 import { isTombstone } from '@skerry/crdt';
 import { membersOf, replicasIn, type Partition } from '../age/replicas.ts';
-import type { Transfer } from '../plan-slow-links.ts';
+import type { Transfer } from './plan.ts';
 import { partitionCountIn } from '../splits.ts';
 import { partitionsOf } from '../topologies/judge.ts';
 import type { RunViolation } from '../violation.ts';

@@ -5,7 +5,7 @@ import { ask } from '../clients/retrying-read.ts';
 import type { Run, Workload } from '../framework/option.ts';
 import { sleep } from '../framework/time.ts';
 import { unsettled } from '../liveness.ts';
-import type { BreakEvent, SlowLinksPlan } from '../plan-slow-links.ts';
+import type { BreakEvent, SlowLinksPlan } from './plan.ts';
 import type { System } from '../system.ts';
 import { falseStatusIn, leftoverIn, unrestIn } from '../topologies/judge.ts';
 import { LocalWrites } from '../topologies/local-writes.ts';

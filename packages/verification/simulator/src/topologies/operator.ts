@@ -4,7 +4,7 @@ import { membersOf } from '../age/replicas.ts';
 import { ask } from '../clients/retrying-read.ts';
 import type { FaultControl } from '../framework/option.ts';
 import { sleep } from '../framework/time.ts';
-import { loseDisks } from '../lost-disks.ts';
+import { loseDisks } from '../faults/lost-disks.ts';
 import type { RegionEvent, TopologiesPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import { noteEviction } from '../voters/evictions.ts';

@@ -1,7 +1,7 @@
 import { assertPresent, randomChance, randomInt, randomPick } from '@skerry/base';
 import type { Drawing, Option, Run, Workload } from '../framework/option.ts';
 import { someOf } from '../framework/streams.ts';
-import { userFaultKinds, userTaskKinds } from '../plan-users.ts';
+import { userFaultKinds, userTaskKinds } from './plan.ts';
 import type { Plan } from '../plan.ts';
 
 export const users: Option = {

@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { election, getLastLog, lock, type Hold } from '@skerry/recipes';
-import type { UserTaskKind } from '../plan-users.ts';
+import type { UserTaskKind } from './plan.ts';
 import type { User } from './user.ts';
 import type { Evidence } from './evidence.ts';
 

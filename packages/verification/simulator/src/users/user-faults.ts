@@ -1,7 +1,7 @@
 import { randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Roads, UserProcess } from '@skerry/testing/internal';
 import { scheduleFaults } from '../faults/schedule.ts';
-import type { UserFaultKind, UsersPlan } from '../plan-users.ts';
+import type { UserFaultKind, UsersPlan } from './plan.ts';
 import type { System } from '../system.ts';
 
 interface Place {

@@ -5,7 +5,7 @@ import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
 import { streamOf } from '../framework/streams.ts';
 import { until } from '../framework/time.ts';
-import type { UsersPlan } from '../plan-users.ts';
+import type { UsersPlan } from './plan.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { Evidence } from './evidence.ts';

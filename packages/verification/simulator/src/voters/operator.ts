@@ -2,7 +2,7 @@ import { randomChance, randomInt, randomPick, type RegionId, type SeededRandom }
 import type { ControlOperation } from '@skerry/replica';
 import type { Links } from '@skerry/testing/internal';
 import { ask } from '../clients/retrying-read.ts';
-import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
+import { backupOf, loseDisks, type Disks } from '../faults/lost-disks.ts';
 import type { RegionChanges } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';

@@ -1,6 +1,6 @@
 import type { StorageRecord } from '@skerry/replica';
 import type { Machine } from '@skerry/testing/internal';
-import type { World } from './world.ts';
+import type { World } from '../world.ts';
 
 /** The records on each disk of a region. */
 export type Disks = ReadonlyMap<Machine, readonly StorageRecord[]>;
