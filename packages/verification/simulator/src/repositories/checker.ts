@@ -157,14 +157,16 @@ export class RepositoryChecker {
   ): string | null {
     const keys = rolloutKeys(prefix);
     const reportsIn = (all: Iterable<string>): string[] => [...all].filter((key) => key.startsWith(keys.report('')));
-    const isFirst = below(prefix, before).size === 0 && reportsIn(before.keys()).length === 0;
+    const now = stateOf(shape.world);
+    // A report can expire, or be deleted by an eviction, before the pipeline counts the instances.
+    const isFirst = below(prefix, before).size === 0 && !reportsIn(before.keys()).some((key) => now.has(key));
     if (shape.flag === 'no-stages' || isFirst) return null;
     if (rollout.hold === true) return 'the target has hold';
     if (promoted !== undefined && this.#services.some(({ candidates }) => candidates.has(promoted.id))) return null;
     const expected = rollout.minInstances ?? Number(this.seen.has(prefix) || before.has(keys.seen));
     // An eviction deletes the reports of a region, so its instances are not registered until they have noticed that.
     const isDeleted = ({ shape: { world } }: Service, key: string): boolean =>
-      this.#fleet.system.evicted.has(world.region) && (!listedReports.has(key) || !stateOf(shape.world).has(key));
+      this.#fleet.system.evicted.has(world.region) && (!listedReports.has(key) || !now.has(key));
     // A target that expects no instance need not wait for a region whose reports it lacks.
     const reader = [...registered].find(
       ([service, key]) =>
