@@ -46,14 +46,20 @@ function observeUnsaved({ machines, observer }: World): void {
 }
 
 function query(state: State, operation: Parameters<typeof answerQuery>[1]): Answer {
-  const steps = answerQuery(state, operation, { partitionCount: 1 });
+  const steps = answerQuery(state, operation, { partitionCount: state.partition + 1 });
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
 
 function changesOf(state: State, key: string, prefix: boolean): readonly HistoryEntry[] {
-  const answer = query(state, { kind: 'history', key, prefix, limit, consistent: false });
-  if (answer.kind !== 'history' || answer.next !== null) throw new Error(`cannot read the history: ${answer.kind}`);
-  return answer.entries;
+  const entries: HistoryEntry[] = [];
+  // Large values fill a page before the limit does.
+  for (let page: { before?: string } | null = {}; page !== null;) {
+    const answer = query(state, { kind: 'history', key, prefix, limit, consistent: false, ...page });
+    if (answer.kind !== 'history') throw new Error(`cannot read the history: ${answer.kind}`);
+    entries.push(...answer.entries);
+    page = answer.next === null ? null : { before: answer.next };
+  }
+  return entries;
 }
 
 function checkAgreement(state: State, known: Map<string, string>, report: Report): void {
@@ -70,19 +76,20 @@ function checkAgreement(state: State, known: Map<string, string>, report: Report
 /** Applying the changes to the oldest range must give each later range. */
 function checkReplay(state: State, report: Report): void {
   const { oldestRevision, revision: latest } = state.header.history;
-  const rangeAt = (revision: number): Map<string, string | null> => {
+  const rangeAt = (revision: number, after: string = ''): Map<string, string | null> => {
     const answer = query(state, {
       kind: 'range',
       key: '',
       prefix: true,
-      after: '',
+      after,
       limit,
       consistent: false,
       changedOnly: false,
       revision,
     });
     if (answer.kind !== 'range') throw new Error(`cannot read revision ${revision}: ${JSON.stringify(answer)}`);
-    return new Map(answer.entries.map(({ key, version }) => [key, version]));
+    const rest = answer.next === null ? [] : rangeAt(revision, answer.next);
+    return new Map([...answer.entries.map(({ key, version }) => [key, version] as const), ...rest]);
   };
   const replayed = rangeAt(oldestRevision);
   const compare = (revision: number): void => {

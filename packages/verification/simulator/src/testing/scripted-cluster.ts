@@ -1,6 +1,6 @@
 import { assertPresent, SeededRandom } from '@skerry/base';
 import type { Client, ConnectOptions } from '@skerry/client';
-import { ClientListeners } from '@skerry/testing/internal';
+import type { ClientListeners } from '@skerry/testing/internal';
 import { basePlan } from '../framework/base-plan.ts';
 import { asNewCluster } from '../framework/needs.ts';
 import type { Plan } from '../plan.ts';

@@ -1,6 +1,7 @@
 import { assert, assertPresent, randomChance, randomInt, type SeededRandom } from '@skerry/base';
 import { connectWith } from '@skerry/client';
-import { ClientListeners, Road, UserProcess, type Roads } from '@skerry/testing/internal';
+import type { ClientListeners } from '@skerry/testing/internal';
+import { Road, UserProcess, type Roads } from '@skerry/testing/internal';
 import type { Counts } from '../clients/caller.ts';
 import type { Journal } from '../clients/journal.ts';
 import { streamOf } from '../framework/streams.ts';
