@@ -33,7 +33,7 @@ describe('a simulator failure caused by a mutation', () => {
     try {
       if (bug === undefined) throw new Error('the bug is not planted any more');
       await copy.with([bug], async () => {
-        const first = await sim(copy.folder, ['--first', '1', '--seeds', '4']);
+        const first = await sim(copy.folder, ['--keys', '--first', '1', '--seeds', '4']);
         expect(first.code).toBe(1);
         const printed = first.lines.find((line) => line.startsWith('npm run sim') && line.includes('--shrink'));
         const [rerun, smaller] = (printed ?? '').split('# smaller:');
