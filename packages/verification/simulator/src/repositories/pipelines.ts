@@ -1,9 +1,12 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { abortRollout, promoteRollout, type TargetResult } from '@skerry/delivery';
+import { recordKey } from '@skerry/delivery-records';
 import { proxyOf } from '@skerry/testing/internal';
 import { commandOptions, type Fleet } from '../fleet/fleet.ts';
 import { openRollout, stateOf } from '../fleet/region-state.ts';
+import { below, type Values } from '../fleet/values.ts';
+import { storedLedger } from '../placement.ts';
 import type { SometimesName } from '../sometimes.ts';
 import type { World } from '../world.ts';
 import { RepositoryChecker } from './checker.ts';
@@ -64,6 +67,23 @@ export class Pipelines {
       const { db } = await this.#fleet.connect(world, this.#random.fork());
       const command = how === 'abort' ? abortRollout : promoteRollout;
       await this.#fleet.attempt(command(this.#tap(db), prefix, commandOptions(world)));
+      await db.close();
+    }
+  }
+
+  /**
+   * Of two concurrent applies, only one record survives. A key that only the other one wrote is not managed, so no pipeline
+   * prunes it, and an operator must delete it.
+   */
+  async deleteUnmanaged(world: World, files: Values): Promise<void> {
+    const lost = this.#fleet.system.worlds.flatMap(storedLedger).map(({ key }) => key);
+    for (const { prefix } of this.#targets) {
+      const [state, record] = [stateOf(world), recordKey('apply', prefix)];
+      const isUnmanaged = (path: string): boolean => !files.has(path) && state.get(record)?.includes(path) === false;
+      const paths = [...below(prefix, state).keys()].filter(isUnmanaged);
+      if (paths.length === 0 || !lost.includes(record)) continue;
+      const { db } = await this.#fleet.connect(world, this.#random.fork());
+      for (const path of paths) await db.delete(prefix + path);
       await db.close();
     }
   }

@@ -200,7 +200,7 @@ export class RepositoriesRun implements Workload {
     await this.#fleet.until(() => this.#difference() === null);
   }
 
-  /** After the faults, a good commit must reach every region and instance. Only drift, from concurrent applies, may need a flag. */
+  /** After the faults, a good commit must reach every region and instance. Only the effects of concurrent applies may need an operator. */
   async #converge(): Promise<void> {
     const [fleet, random] = [this.#fleet, this.#random];
     let problem: string | null = null;
@@ -208,6 +208,7 @@ export class RepositoriesRun implements Workload {
       const world = randomPick(random, fleet.system.worlds);
       await fleet.sleep(attempt === 1 ? 500 : reportLeaseMs / 2);
       await this.#pipelines.endOpen(world, 'abort');
+      if (attempt > 1) await this.#pipelines.deleteUnmanaged(world, this.#history.head.files);
       this.#history.commit('good');
       results = await this.#applyHead(
         world,
