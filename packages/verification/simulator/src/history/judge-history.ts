@@ -46,7 +46,7 @@ function observeUnsaved({ machines, observer }: World): void {
 }
 
 function query(state: State, operation: Parameters<typeof answerQuery>[1]): Answer {
-  const steps = answerQuery(state, operation, { partitionCount: state.partition + 1 });
+  const steps = answerQuery(state, operation, { partitionCount: 1 });
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
 

@@ -167,7 +167,7 @@ function judgeRegisters(
   const local = factsOf(
     journal.history((entry) => (isAlone(entry) ? entry.process : null), acknowledgedBy, { region }),
   );
-  violations.push(...checkOwnWrites(withFinalVersions(withoutFallen(local, fallen), journal)));
+  violations.push(...checkOwnWrites(withFinalVersions(withoutFallen(local, fallen), journal, committed)));
   const sessions = factsOf(
     journal.history(
       (entry) => (isAlone(entry) ? sessionAtNode(entry) : null),
@@ -175,7 +175,7 @@ function judgeRegisters(
       { region },
     ),
   );
-  violations.push(...checkSessions(withFinalVersions(withoutFallen(sessions, fallen), journal)));
+  violations.push(...checkSessions(withFinalVersions(withoutFallen(sessions, fallen), journal, committed)));
   if (worlds.length > 1) {
     const isPendingOf = pendingShown(journal, committed);
     const moving = factsOf(
@@ -186,7 +186,7 @@ function judgeRegisters(
         { region },
       ),
     );
-    violations.push(...checkSessions(withFinalVersions(withoutFallen(moving, fallen), journal)));
+    violations.push(...checkSessions(withFinalVersions(withoutFallen(moving, fallen), journal, committed)));
     violations.push(...judgeDiscarded(journal, { worlds, conflicts, dumps }));
   }
 
@@ -299,10 +299,16 @@ function passingIn(committed: readonly Committed[], journal: Journal, region: nu
  * Replaces the versions of reads with final ones, because a local read reports a pending write with the timestamp that
  * it was accepted with.
  */
-function withFinalVersions(facts: Facts, journal: Journal): Facts {
+function withFinalVersions(facts: Facts, journal: Journal, committed: readonly Committed[]): Facts {
   const finals = new Map<string, { final: string | undefined; accepted: string | null }>();
-  for (const { input, receipt, accepted } of journal.entries) {
-    if (accepted === null || input.op !== 'set') continue;
+  for (const { input, receipt, accepted, consistent } of journal.entries) {
+    if (consistent || input.op !== 'set') continue;
+    if (accepted === null) {
+      // A client that lost the response has no receipt, so only the log has the final version.
+      const final = committed.find(({ key, value }) => key === input.key && value === input.value)?.version;
+      if (final !== undefined) finals.set(`${input.key}=${input.value}`, { final, accepted: null });
+      continue;
+    }
     finals.set(`${input.key}=${input.value}`, {
       final: (receipt?.state === 'promoted' ? receipt.version : null) ?? undefined,
       accepted: accepted.version,
