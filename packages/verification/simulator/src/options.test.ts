@@ -16,6 +16,7 @@ const refusals: readonly (readonly [string, readonly string[], string])[] = [
   ['front-ends', ['sessions', 'splits', 'placement', 'bank'], 'need a region with one partition'],
   ['survivors', ['users', 'rollouts', 'repositories', 'restarts', 'guards'], 'loses acknowledged writes'],
   ['survivors', ['sessions', 'instances'], 'were lost'],
+  ['survivors', ['topologies'], 'without --force'],
   ['survivors', ['load'], 'ends its leases'],
   ['survivors', ['older-disks'], 'other disks of its region are intact'],
   ['survivors', ['placement'], 'holds every partition'],

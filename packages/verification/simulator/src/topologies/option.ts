@@ -34,7 +34,10 @@ export const topologies: Option = {
   cannotTolerate: {
     lateRegions: 'a region relays only for regions that it knows, so strangers without a working link never meet',
     unsafeRestore: 'a region that is restored without --restored no longer has the positions that it has reported',
+    regionLoss: 'the voters recover without --force only if a majority of them keeps its disks',
   },
+  // Its own operator loses a region only while the other voters are a majority.
+  accepts: ['topologies'],
   shape,
   draw,
   create: async (run) => new (await import('./run.ts')).TopologiesRun(run),
