@@ -47,7 +47,9 @@ describe("the simulator's command line", () => {
   it('refuses a combination that cannot run, with the reason', async () => {
     expect(await run(['--placement', '--survivors'])).toEqual({
       code: 2,
-      lines: ['--survivors cannot run with --placement: recovery from a sole survivor needs a node that holds every partition'],
+      lines: [
+        '--survivors cannot run with --placement: recovery from a sole survivor needs a node that holds every partition',
+      ],
     });
   });
 

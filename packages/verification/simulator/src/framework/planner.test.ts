@@ -51,13 +51,16 @@ describe('a new kind of fault', () => {
     const crashesAmong = (kinds: readonly string[]): number[][] => {
       const queue = new EventQueue();
       const crashes: number[][] = [];
-      scheduleFaults({ queue, plan: basePlan(1) }, {
-        kinds,
-        everyMs: 100 / kinds.length,
-        random: streamOf(1, 'faults'),
-        isStopped: () => false,
-        inject: (kind, random) => kind === 'crash' && crashes.push([queue.nowMs, random.uint32()]),
-      });
+      scheduleFaults(
+        { queue, plan: basePlan(1) },
+        {
+          kinds,
+          everyMs: 100 / kinds.length,
+          random: streamOf(1, 'faults'),
+          isStopped: () => false,
+          inject: (kind, random) => kind === 'crash' && crashes.push([queue.nowMs, random.uint32()]),
+        },
+      );
       while (queue.step(5_000));
       return crashes;
     };
@@ -71,7 +74,9 @@ describe('an option that cannot tolerate a fault', () => {
   const table: Option[] = [{ name: 'fragile', help: '', kind: 'workload', chance: 0, cannotTolerate }, ...options];
 
   it('runs without the fault if the seed merely drew it', () => {
-    const drawn = seeds.map(basePlan).filter(({ faults, link }) => faults.has('crash') && link.faults.has('regionEvict'));
+    const drawn = seeds
+      .map(basePlan)
+      .filter(({ faults, link }) => faults.has('crash') && link.faults.has('regionEvict'));
     expect(drawn).not.toEqual([]);
     for (const { seed, faults, link } of drawn) {
       const plan = planFrom(table, seed, ['fragile']);
@@ -81,6 +86,8 @@ describe('an option that cannot tolerate a fault', () => {
   });
 
   it('is refused with its reason if the fault was requested', () => {
-    expect(() => planFrom(table, 1, ['evictions', 'fragile'])).toThrow('--fragile cannot run with --evictions: it is sedentary');
+    expect(() => planFrom(table, 1, ['evictions', 'fragile'])).toThrow(
+      '--fragile cannot run with --evictions: it is sedentary',
+    );
   });
 });

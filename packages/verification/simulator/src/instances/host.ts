@@ -1,5 +1,12 @@
 import type { SeededRandom } from '@skerry/base';
-import { Instance, quickFailover, type InstanceDisk, type InstanceHooks, type InstanceShape, type Version } from '../fleet/instance.ts';
+import {
+  Instance,
+  quickFailover,
+  type InstanceDisk,
+  type InstanceHooks,
+  type InstanceShape,
+  type Version,
+} from '../fleet/instance.ts';
 import { directoriesOf, merge } from '../fleet/layers.ts';
 import { valuesText, type Values } from '../fleet/values.ts';
 import type { World } from '../world.ts';

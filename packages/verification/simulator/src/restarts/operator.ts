@@ -1,6 +1,17 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
-import { abortRollout, apply, plan, runRollout, startRollout, undoRollout, type Plan, type RolloutOptions, type RolloutOutcome, type Stage } from '@skerry/delivery';
+import {
+  abortRollout,
+  apply,
+  plan,
+  runRollout,
+  startRollout,
+  undoRollout,
+  type Plan,
+  type RolloutOptions,
+  type RolloutOutcome,
+  type Stage,
+} from '@skerry/delivery';
 import { startWallMs } from '@skerry/testing/internal';
 import type { Fleet } from '../fleet/fleet.ts';
 import { commit, filesOf, storedValues, valuesText, type Values } from '../fleet/values.ts';

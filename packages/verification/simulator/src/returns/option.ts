@@ -97,7 +97,7 @@ function drawReturns(plan: Plan, { random, allows }: Drawing): ReturnsPlan {
     region: randomInt(random, 0, others.length),
     backupAtMs,
     atMs: randomInt(random, backupAtMs, safetyMs - 1),
-mayBeUntold: allows('unsafeRestore'),
+    mayBeUntold: allows('unsafeRestore'),
   };
   return {
     knows: acquaintances(plan, () => randomChance(random, knowChance) || !allows('lateRegions')),

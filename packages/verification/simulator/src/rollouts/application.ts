@@ -1,6 +1,12 @@
 import type { SeededRandom } from '@skerry/base';
 import type { InstanceReport } from '@skerry/delivery-records';
-import { Instance, type InstanceDisk, type InstanceHooks, type InstanceShape, type Version } from '../fleet/instance.ts';
+import {
+  Instance,
+  type InstanceDisk,
+  type InstanceHooks,
+  type InstanceShape,
+  type Version,
+} from '../fleet/instance.ts';
 import { directoriesOf } from '../fleet/layers.ts';
 import { valuesText, type Values } from '../fleet/values.ts';
 import { fuseMsOf, hasQuality, tagOf } from './candidates.ts';

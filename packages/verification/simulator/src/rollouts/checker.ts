@@ -1,5 +1,11 @@
 import type { Txn } from '@skerry/client';
-import { decodeIndexes, parseRecordKey, type InstanceReport, type RolloutSelection, type RolloutStart } from '@skerry/delivery-records';
+import {
+  decodeIndexes,
+  parseRecordKey,
+  type InstanceReport,
+  type RolloutSelection,
+  type RolloutStart,
+} from '@skerry/delivery-records';
 import type { Fleet } from '../fleet/fleet.ts';
 import { nameOf } from '../fleet/layers.ts';
 import type { Changes, Values } from '../fleet/values.ts';

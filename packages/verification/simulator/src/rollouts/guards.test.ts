@@ -1,6 +1,12 @@
 import type { Client } from '@skerry/client';
 import { bindConfig, followPrefix } from '@skerry/config';
-import { abortRollout, promoteRollout, rolloutStatus, type RepositoryApplyOptions, type RolloutChoices } from '@skerry/delivery';
+import {
+  abortRollout,
+  promoteRollout,
+  rolloutStatus,
+  type RepositoryApplyOptions,
+  type RolloutChoices,
+} from '@skerry/delivery';
 import { expect, it } from 'vitest';
 import { Pipeline, prefix } from '../testing/pipeline.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';

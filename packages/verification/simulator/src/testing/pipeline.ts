@@ -1,6 +1,14 @@
 import { utf8Encode } from '@skerry/base';
 import type { Client } from '@skerry/client';
-import { applyRepository, planRepository, type RepositoryApplyOptions, type RepositoryPlan, type RolloutChoices, type Target, type TargetResult } from '@skerry/delivery';
+import {
+  applyRepository,
+  planRepository,
+  type RepositoryApplyOptions,
+  type RepositoryPlan,
+  type RolloutChoices,
+  type Target,
+  type TargetResult,
+} from '@skerry/delivery';
 import { startWallMs } from '@skerry/testing/internal';
 import type { ScriptedCluster } from './scripted-cluster.ts';
 

@@ -1,7 +1,13 @@
 import { assertPresent, utf8Encode } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { apply, plan, runRollout, startRollout, undoRollout, type Gate, type Plan } from '@skerry/delivery';
-import { readInstanceReport, recordKey, rolloutKeys, type InstanceReport, type RolloutKeys } from '@skerry/delivery-records';
+import {
+  readInstanceReport,
+  recordKey,
+  rolloutKeys,
+  type InstanceReport,
+  type RolloutKeys,
+} from '@skerry/delivery-records';
 import { startWallMs } from '@skerry/testing/internal';
 import { expect } from 'vitest';
 import { prefix, RestartingFleet, type Server, type ServerOptions } from './restarting-fleet.ts';
