@@ -1,14 +1,7 @@
-import { connectWith, type Client, type Socket, type SocketListener } from '@skerry/client';
-import { pacingFeature, type Answer, type ControlOperation, type Operation } from '@skerry/protocol';
-import {
-  ClientConnection,
-  defaultClientLimits,
-  MembersView,
-  OpenRequests,
-  type ClientSocket,
-  type ConnectionHost,
-} from '@skerry/node';
-import { FakeCluster, keyAnswer } from '../../../packages/store/client/src/testing/fake-cluster.ts';
+import { connectWith, type Client, type Host, type Socket, type SocketListener } from '@skerry/client';
+import type { ClientGateway, ClientSocket } from '@skerry/node';
+import { pacingFeature } from '@skerry/protocol';
+import type { VirtualCluster } from '@skerry/testing/internal';
 import { Lane, type LineQuality } from '../../support/lane.ts';
 
 export interface SlowLineOptions extends LineQuality {
@@ -20,110 +13,52 @@ export interface SlowLineOptions extends LineQuality {
 
 /** A receiver notices data in steps of this size. */
 const segmentBytes = 4_096;
-const version = '1'.padStart(28, '0');
 
 /**
- * The production client and the production connections of a node, joined by a line in virtual time. As with a kernel, the
- * sockets accept any amount of data immediately. A map of values replaces the replica.
+ * A client and the only node of a cluster, joined by a line in virtual time. As with a kernel, the sockets accept any
+ * amount of data immediately.
  */
 export class SlowLineNode {
-  readonly #fake = new FakeCluster();
-  readonly clock = this.#fake.host;
-  readonly values = new Map<string, Uint8Array>();
-  /** The keys of the writes, in the order in which the node received them. */
-  readonly written: string[] = [];
+  readonly cluster: VirtualCluster;
   readonly passed = { bytes: 0, frames: 0, dials: 0 };
   readonly lanes: { readonly up: Lane; readonly down: Lane };
   readonly #options: SlowLineOptions;
-  readonly #host: ConnectionHost;
-  readonly #leaseTtlsMs = new Map<string, number>();
-  /** The keys that each watch has yet to receive. */
-  readonly #watches = new Map<number, string[]>();
+  readonly #host: Host;
+  readonly #gateway: ClientGateway;
 
-  constructor(options: SlowLineOptions) {
-    const { clock } = this;
+  constructor(cluster: VirtualCluster, options: SlowLineOptions) {
+    this.cluster = cluster;
     this.#options = options;
     this.lanes = { up: new Lane(options), down: new Lane(options) };
-    const announced = new MembersView('region-1' as never, 1).features;
-    const isKept = (feature: string): boolean => feature !== pacingFeature || options.isUnpaced !== true;
-    const features = { ...announced, features: announced.features.filter(isKept) };
-    const schedule = (delayMs: number, run: () => void): void => void clock.setTimer(delayMs, run);
-    const requests = new OpenRequests(
-      {
-        request: (handle, { operation }) => this.#deliver(handle, this.#serve(handle, operation)),
-        watchReady: (handle) => this.#deliver(handle, this.#nextPage(handle)),
-        cancel: () => {},
-      },
-      { partitionCount: 4, nowMs: clock.nowMs, schedule },
-    );
-    this.#host = {
-      cluster: 'test',
-      limits: defaultClientLimits,
-      requests,
-      backlog: new Set(),
-      nowMs: clock.nowMs,
-      wallMs: Date.now,
-      turn: clock.nowMs,
-      schedule,
-      nextTurn: (run) => schedule(1, run),
-      paceSetup: (step) => step(),
-      welcome: () => this.#fake.welcomeOf('a'),
-      features: () => features,
-      seenVersion: () => -1,
-      seenSince: () => ({ kind: 'seen', partitions: [] }),
-      scheduleFlush: (connection) => clock.endOfTurn(() => connection.flush()),
-      countRequest: () => {},
-      countError: () => {},
-      countGoodbye: () => {},
-      onEnded: () => {},
-    };
+    this.#host = cluster.host('local');
+    const [machine] = cluster.regions[0]!.machines.values();
+    this.#gateway = machine!.node!.gateway;
+    if (options.isUnpaced !== true) return;
+    const announced = this.#gateway.features();
+    const unpaced = { ...announced, features: announced.features.filter((feature) => feature !== pacingFeature) };
+    this.#gateway.features = () => unpaced;
   }
 
   /** Both endpoints lead to this node, so a client that doubts its connection dials again. */
   connect(): Promise<Client> {
-    const { nowMs, setTimer, endOfTurn, random } = this.clock;
     const openSocket = (_: string, listener: SocketListener): Socket => this.#open(listener);
-    const host = { nowMs, setTimer, endOfTurn, random, openSocket };
-    return this.run(connectWith(host, { endpoints: ['ws://a', 'ws://b'], discover: false }));
+    return this.run(connectWith({ ...this.#host, openSocket }, { endpoints: ['ws://a', 'ws://b'], discover: false }));
   }
 
   /** Advances the clock until `work` has settled. */
-  async run<T>(work: Promise<T>): Promise<T> {
-    const state = { isSettled: false };
-    void work.catch(() => {}).finally(() => (state.isSettled = true));
-    for (const endMs = this.clock.nowMs() + 600_000; !state.isSettled; await this.clock.advance(50))
-      if (this.clock.nowMs() > endMs) throw new Error('the work did not finish within 10 minutes');
-    return work;
+  run<T>(work: Promise<T>): Promise<T> {
+    return this.cluster.finish(work, 600_000);
   }
 
-  #deliver(handle: number, answer: Answer): void {
-    this.clock.endOfTurn(() => this.#host.requests.deliver([{ handle, answer }]));
-  }
-
-  #serve(handle: number, operation: Operation | ControlOperation): Answer {
-    if (operation.kind === 'get') return keyAnswer({ value: this.values.get(operation.key) ?? null, version });
-    if (operation.kind === 'set') {
-      this.values.set(operation.key, operation.value);
-      this.written.push(operation.key);
-      return keyAnswer({ version, outcome: 'applied' });
-    }
-    if (operation.kind === 'watch') {
-      this.#watches.set(handle, [...this.values.keys()]);
-      return this.#nextPage(handle);
-    }
-    if (operation.kind === 'leaseGrant') this.#leaseTtlsMs.set(operation.lease, operation.ttlMs);
-    else if (operation.kind !== 'leaseKeepAlive') throw new Error(`the fake replica cannot serve ${operation.kind}`);
-    return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: this.#leaseTtlsMs.get(operation.lease) ?? 0 };
-  }
-
-  #nextPage(handle: number): Answer {
-    const keys = this.#watches.get(handle) ?? [];
-    const events = keys.splice(0, 4).map((key) => ({ key, value: this.values.get(key) ?? null, version }));
-    return { kind: 'watch', events, cursor: 'c', reset: keys.length > 0 ? 'more' : 'last' };
+  /** The stored keys under a prefix, in the order of their writes. The listing does not cross the line. */
+  async written(prefix: string): Promise<string[]> {
+    const { entries } = await (await this.cluster.connect()).list(prefix, { keysOnly: true });
+    return entries.toSorted((a, b) => a.version.localeCompare(b.version)).map(({ key }) => key);
   }
 
   #open(listener: SocketListener): Socket {
-    const { clock, lanes, passed } = this;
+    const { lanes, passed } = this;
+    const [clock, gateway] = [this.#host, this.#gateway];
     passed.dials++;
     const heard = { up: 0, down: 0 };
     const events = new Map<string, (...args: never[]) => void>();
@@ -174,14 +109,10 @@ export class SlowLineNode {
       terminate: close,
       on: (event: string, run: (...args: never[]) => void) => void events.set(event, run),
     };
-    const check = (connection: ClientConnection): void => {
-      connection.check(clock.nowMs());
-      if (isOpen) clock.setTimer(1_000, () => check(connection));
-    };
     // The TCP handshake and the upgrade take a round trip each.
     clock.setTimer(2 * (this.#options.roundTripMs ?? 0), () => {
       if (!isOpen) return;
-      check(new ClientConnection(served, this.#host, () => heard.up));
+      gateway.accept(served, () => heard.up, { caller: gateway.callerOf(null), knowsRemoval: true });
       listener.onOpen();
     });
     return {

@@ -1,4 +1,5 @@
 import type { Client } from '@skerry/client';
+import { startVirtualCluster } from '@skerry/testing/internal';
 import { describe, expect, test } from 'vitest';
 import { SlowLineNode, type SlowLineOptions } from './slow-line-node.ts';
 
@@ -26,11 +27,11 @@ async function read(db: Client, count: number, value: Uint8Array): Promise<void>
 
 async function loadPrefix(db: Client, count: number): Promise<void> {
   const keys: string[] = [];
-  for await (const { events, reset } of db.watch('k', { prefix: true, as: 'bytes' })) {
+  for await (const { events, reset } of db.watch('k', { prefix: true, as: 'bytes', cursor: '' })) {
     keys.push(...events.map(({ key }) => key));
     if (reset === 'last') break;
   }
-  expect(keys).toEqual(keysOf(count));
+  expect(keys).toEqual(keysOf(count).toSorted());
 }
 
 const small = valueOf(4_000);
@@ -61,8 +62,11 @@ const loads = {
 } satisfies Record<string, Load>;
 
 async function start(line: SlowLineOptions, { stored }: Pick<Load, 'stored'> = {}): Promise<[SlowLineNode, Client]> {
-  const node = new SlowLineNode(line);
-  if (stored !== undefined) for (const key of keysOf(stored[0])) node.values.set(key, stored[1]);
+  const cluster = await startVirtualCluster({ history: false });
+  const nearby = await cluster.connect();
+  if (stored !== undefined) for (const key of keysOf(stored[0])) await cluster.finish(nearby.set(key, stored[1]));
+  await nearby.close();
+  const node = new SlowLineNode(cluster, line);
   const db = await node.connect();
   Object.assign(node.passed, { bytes: 0, frames: 0, dials: 0 });
   return [node, db];
@@ -71,12 +75,12 @@ async function start(line: SlowLineOptions, { stored }: Pick<Load, 'stored'> = {
 async function expectLeaseKept(line: SlowLineOptions & typeof satellite, load: Load): Promise<void> {
   const [node, db] = await start(line, load);
   const lease = await node.run(db.lease(10_000, { key: 'lock' }));
-  const startMs = node.clock.nowMs();
+  const startMs = node.cluster.nowMs;
   await node.run(load.run(db));
   expect({ held: lease.held, dials: node.passed.dials }).toEqual({ held: true, dials: 0 });
   expect(node.passed.bytes).toBeLessThan(1.05 * load.bytes);
   const lineMs = load.bytes / (125 * line.mbitPerSecond);
-  expect(node.clock.nowMs() - startMs).toBeLessThan(1.15 * lineMs + 6 * line.roundTripMs);
+  expect(node.cluster.nowMs - startMs).toBeLessThan(1.15 * lineMs + 6 * line.roundTripMs);
 }
 
 describe('a client keeps its connection and a lease of 10 s, fills the line and repeats nothing (I29)', () => {
@@ -96,27 +100,27 @@ describe('on a slow line', () => {
   test('a lease is granted and a small value is read while a large response is arriving', async () => {
     const [node, db] = await start(satellite, { stored: [1, large] });
     const reading = read(db, 1, large);
-    await node.clock.advance(2_000);
-    const startMs = node.clock.nowMs();
+    await node.cluster.advance(2_000);
+    const startMs = node.cluster.nowMs;
     await node.run(Promise.all([db.lease(15_000, { key: 'report' }), db.get('absent')]));
-    expect(node.clock.nowMs() - startMs).toBeLessThan(2_500);
+    expect(node.cluster.nowMs - startMs).toBeLessThan(2_500);
     await node.run(reading);
   });
 
   test('a small write does not overtake a large one', async () => {
     const [node, db] = await start(satellite);
     const first = db.set('first', large);
-    await node.clock.advance(1_000);
+    await node.cluster.advance(1_000);
     await node.run(Promise.all([first, db.set('second', 'v')]));
-    expect(node.written).toEqual(['first', 'second']);
-    expect(node.values.get('first')).toEqual(large);
+    expect(await node.written('')).toEqual(['first', 'second']);
+    expect((await node.run(db.get('first', { as: 'bytes' }))).value).toEqual(large);
   });
 
   test('a lease survives although the line was fast during the previous transfer', async () => {
     const [node, db] = await start(fast, { stored: [2, large] });
     const { run } = loads['writes and reads 1 MB concurrently'];
     await node.run(run(db));
-    await node.clock.advance(2_000);
+    await node.cluster.advance(2_000);
     node.lanes.up.quality = node.lanes.down.quality = { ...fast, mbitPerSecond: 0.512 };
     const lease = await node.run(db.lease(10_000, { key: 'lock' }));
     await node.run(run(db));
@@ -130,7 +134,7 @@ describe('on a fast line', () => {
     for (const isUnpaced of [false, true]) {
       const [node, db] = await start({ ...fast, isUnpaced });
       await node.run(db.lease(15_000, { key: 'report' }));
-      await node.clock.advance(120_000);
+      await node.cluster.advance(120_000);
       frames.push(node.passed.frames);
     }
     expect(frames[0]).toBe(frames[1]);
@@ -144,17 +148,17 @@ describe('on a fast line', () => {
 
   test('a long round trip does not limit the throughput', async () => {
     const [node, db] = await start({ mbitPerSecond: 50, roundTripMs: 100 });
-    const startMs = node.clock.nowMs();
+    const startMs = node.cluster.nowMs;
     await node.run(write(db, 20, large));
-    expect(node.clock.nowMs() - startMs).toBeLessThan(1_600 + 7 * 100);
+    expect(node.cluster.nowMs - startMs).toBeLessThan(1_600 + 7 * 100);
   });
 
   test('a client that writes more than the node holds back, while its responses pile up, finishes', async () => {
     const [node, db] = await start(fast, { stored: [20, large] });
     node.lanes.down.quality = { ...fast, mbitPerSecond: 20 };
     const reading = read(db, 20, large);
-    await node.clock.advance(20);
+    await node.cluster.advance(20);
     await node.run(Promise.all([reading, write(db, 20, large)]));
-    expect([node.written.length, node.passed.dials]).toEqual([20, 0]);
+    expect([(await node.written('new/')).length, node.passed.dials]).toEqual([20, 0]);
   });
 });

@@ -80,7 +80,7 @@ describe('kv set, swap and del', () => {
   const undecided = 'undecided: the write may have been applied, or may be applied later.';
   const loseQuorum = (cli: TestCli): Promise<void> => takeDown(cli, 'region-1-2');
 
-  test.each([
+  test.each<[string, (cli: TestCli) => Promise<void> | void, string[], string]>([
     ['undecided', disconnectCommands, [], `${undecided} To get the outcome, run: skerry resolve \\S+`],
     ['undecided without a ticket', disconnectCommands, ['--local'], `${undecided} Retry the write`],
     [
