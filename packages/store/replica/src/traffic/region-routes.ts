@@ -61,9 +61,18 @@ export class RegionRoutes {
   /** Data of the region has arrived ahead of its overdue beats. It shows that the region, and a working link to it, still work. */
   recordData(region: RegionId): void {
     const { monoMs } = this.#turn.now;
-    if (this.#isNeighbor(region)) this.#heardMs.set(region, monoMs);
+    if (this.#isNeighbor(region) || this.#hasLinkResumed(region)) this.recordDirectBeat(region);
     this.#dataMs.set(region, monoMs);
     this.#excuse(region);
+  }
+
+  /**
+   * True if data keeps arriving from a former neighbor to which no other path leads. After a stall, its beats can wait
+   * behind that data for seconds, and the regions that depend on this link would have no path meanwhile (I29).
+   */
+  #hasLinkResumed(region: RegionId): boolean {
+    const isSustained = this.#turn.now.monoMs - (this.#dataMs.get(region) ?? -Infinity) <= congestedMs;
+    return isSustained && this.#heardMs.has(region) && this.lastRelaysTo(region).length === 0;
   }
 
   /** `relay` reports that it receives data from these neighbors, ahead of their beats. */
