@@ -34,6 +34,8 @@ export interface KeyAnswer {
   readonly version: string | null;
   /** The result of a `read` or an `update`, in which case `value` is null. Absent if the key does not exist. */
   readonly view?: ValueView;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
   readonly outcome?: Outcome;
   readonly receipt?: string;
   readonly ticket?: string;
@@ -102,6 +104,7 @@ export type Answer =
         readonly key: string;
         readonly value: Uint8Array | null;
         readonly version: string | null;
+        readonly expiresAtMs?: number;
       }[];
       readonly ticket?: string;
       readonly behind?: true;
@@ -169,6 +172,10 @@ export interface WatchEvent {
   /** The value, for every type except the register. */
   readonly view?: ValueView;
   readonly version: string;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
+  /** Set on a deletion if the value has reached its deadline. */
+  readonly expired?: true;
 }
 
 export interface ListEntry {
@@ -180,6 +187,10 @@ export interface ListEntry {
   readonly version: string;
   /** The flags of a register, in decimal. Absent if they are 0, and with `keysOnly`. */
   readonly flags?: string;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
+  /** Only with `withExpired`: the value has expired, so the entry omits it. */
+  readonly expired?: true;
 }
 
 /** A record in the conflict ledger, which holds the writes that merges discarded. */
@@ -192,6 +203,8 @@ export interface ConflictEntry {
   readonly reason: ConflictReason;
   /** The discarded value, or null if a delete was discarded. */
   readonly loser: ValueView | null;
+  /** The deadline of the discarded value, in milliseconds since the Unix epoch. Absent if it had none. */
+  readonly loserExpiresAtMs?: number;
   /** The version of the discarded write. */
   readonly loserVersion: string;
   /** The region where the discarded write was made, or null if it is unknown. */

@@ -86,8 +86,12 @@ export interface HistoryEntry {
   readonly version: string;
   /** Consul's flags of the value, in decimal. They are absent if they are 0. */
   readonly flags?: string;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
   /** True if the change deleted the register. */
   readonly deleted: boolean;
+  /** Set on a deletion if the value reached its deadline. */
+  readonly expired?: true;
   /** True if a purge has removed the value. */
   readonly purged: boolean;
   /** True if the value was written before the oldest change that is kept. Its region, author and message are unknown. */
@@ -113,7 +117,13 @@ export interface RangeEntry extends KeyState {
   readonly version: string | null;
   readonly purged: boolean;
   /** Present with `changedOnly`. Both fields are null if the key holds no register now. */
-  readonly current?: { readonly value: Uint8Array | null; readonly version: string | null };
+  readonly current?: {
+    readonly value: Uint8Array | null;
+    readonly version: string | null;
+    readonly expiresAtMs?: number;
+  };
+  /** The deadline that the value had at that revision. Absent if it had none, and with `select`. */
+  readonly expiresAtMs?: number;
   /** With `changedOnly`: the past or the current value is attached to a lease. */
   readonly leased?: true;
   /** With `changedOnly` and `timeMs`: this region lacked the key then, but another region may have had it. */

@@ -1,5 +1,6 @@
 import type { ClientId, NodeId, RegionId, ReplicaId } from '@skerry/base';
 import type { ChangesOperation, CompactOperation } from './changes.ts';
+import type { ExpireOperation, Expiry } from './expiry.ts';
 import type { HistoryOperation, RangeOperation } from './history.ts';
 import type { ProgramOperation } from './program.ts';
 import type { LeaseGrantOperation, LeasesOperation } from './leases.ts';
@@ -37,6 +38,8 @@ export type ReadOperation =
       readonly keysOnly: boolean;
       /** The caller will delete the listed keys, so the node refuses the listing as it would a range delete. The server removes this field. */
       readonly toDelete?: true;
+      /** Also lists the keys whose values have expired and are still stored, without those values, so that the caller can delete them. */
+      readonly withExpired?: true;
     }
   /**
    * Lists conflicts, newest first. `before` is the `next` of an earlier response, or a comma-separated list of
@@ -62,6 +65,8 @@ export type WriteOperation =
        * only.
        */
       readonly lease?: string;
+      /** Without it, the value has no deadline, here and in a swap or a transaction. It excludes `lease`. */
+      readonly expiry?: Expiry;
       /** A note that is shown in the key's history. A delete, swap or transaction can also have one. */
       readonly message?: string;
       /** Skips schema validation. An update, swap or transaction can also set it. The server removes this field. */
@@ -85,6 +90,8 @@ export type WriteOperation =
       readonly kind: 'update';
       readonly key: string;
       readonly change: ValueChange;
+      /** Without it, the value keeps its deadline. */
+      readonly expiry?: Expiry;
       readonly consistent: boolean;
       readonly w?: number;
       readonly skipSchema?: true;
@@ -95,6 +102,7 @@ export type WriteOperation =
       readonly key: string;
       readonly newValue: Uint8Array | null;
       readonly oldValue: Uint8Array | null;
+      readonly expiry?: Expiry;
       readonly lease?: string;
       readonly message?: string;
       readonly skipSchema?: true;
@@ -112,6 +120,7 @@ export type WriteOperation =
   /** Erases the key's past values from the history of every region. The server erases them from the rollout records too. */
   | { readonly kind: 'purge'; readonly key: string }
   | CompactOperation
+  | ExpireOperation
   | LeaseGrantOperation
   | { readonly kind: 'leaseKeepAlive'; readonly lease: string; readonly key: string }
   | { readonly kind: 'leaseRevoke'; readonly lease: string; readonly key: string };
@@ -138,6 +147,7 @@ export type TxnOperation =
       readonly value: Uint8Array;
       readonly lease?: string;
       readonly flags?: string;
+      readonly expiry?: Expiry;
     }
   | { readonly kind: 'delete'; readonly key: string };
 

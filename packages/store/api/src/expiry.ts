@@ -1,0 +1,29 @@
+/**
+ * The deadline that a write gives its value. It needs cluster version 0.7.
+ * - `in`: a duration, which the node that receives the write adds to its corrected wall clock.
+ * - `at`: a time in milliseconds since the Unix epoch. If it has passed, the value is hidden at once.
+ * - `never`: no deadline. Unlike an update that says nothing, it wins over concurrent deadlines.
+ */
+export type Expiry =
+  | { readonly kind: 'in'; readonly ms: number }
+  | { readonly kind: 'at'; readonly ms: number }
+  | { readonly kind: 'never' };
+
+/** The longest duration: 100 years. The shortest is 1 ms. */
+export const expiresInMsMax: number = 36_525 * 86_400_000;
+/** The latest deadline: the end of the year 9999. The earliest is 1. */
+export const expiresAtMsMax: number = 253_402_300_799_999;
+
+/**
+ * Changes only the deadline of the value that this region has. If the key is missing or has expired, the response has
+ * the outcome `refused`, and nothing changes.
+ */
+export interface ExpireOperation {
+  readonly kind: 'expire';
+  readonly key: string;
+  readonly expiry: Expiry;
+  readonly consistent: boolean;
+  readonly w?: number;
+  readonly message?: string;
+  readonly bypass?: string;
+}
