@@ -18,7 +18,8 @@ export function bypassProblem(reason: string): string | null {
 /** Adds a bypass to an operation that changes keys, and returns any other one unchanged. */
 export function bypassing<O extends Operation | ControlOperation>(operation: O, bypass: string): O {
   const { kind } = operation;
-  const changesKeys = kind === 'set' || kind === 'delete' || kind === 'swap' || kind === 'txn' || kind === 'update';
+  const changesKeys =
+    kind === 'set' || kind === 'delete' || kind === 'swap' || kind === 'txn' || kind === 'update' || kind === 'expire';
   return changesKeys ? { ...operation, bypass } : operation;
 }
 

@@ -118,6 +118,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
     consistent: yesOrNo,
     blocking: yesOrNo,
     keysOnly: yesOrNo,
+    withExpired: yesOrNo,
     all: yesOrNo,
     dryRun: yesOrNo,
     atomic: yesOrNo,

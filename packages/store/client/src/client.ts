@@ -7,11 +7,13 @@ import type { NodeId, RegionId } from '@skerry/base';
 import type { ChangeRule, ChangeRuleInput, ChangeRuleName } from '@skerry/delivery-records';
 import type {
   ClientLimits,
+  Expiry,
   HistoryStatus,
   LockRegionRule,
   Member,
   MemberSpec,
   NodeStatus,
+  Operation,
   RegionStatus,
   Validation,
 } from '@skerry/protocol';
@@ -21,6 +23,7 @@ import { DocumentEditors, DocumentOf, type DocumentOptions } from './crdts/docum
 import { TypedValues } from './crdts/typed-values.ts';
 import type { TypedCalls } from './crdts/typed.ts';
 import { SkerryError } from './errors.ts';
+import { expiryAt, expiryIn, expiryOf, registerExpiryOf } from './expiry.ts';
 import type { Regions } from './failover/regions.ts';
 import { listenForWrongCluster } from './failover/wrong-cluster.ts';
 import type { Host, Runtime } from './host.ts';
@@ -69,6 +72,7 @@ import type {
   DeletePrefixOptions,
   DeletePrefixResponse,
   Entry,
+  ExpireOptions,
   Form,
   GetOptions,
   ListOptions,
@@ -83,10 +87,24 @@ import type {
   Voters,
   WatchBatch,
   WatchOptions,
+  WriteResponse,
 } from './types.ts';
-import { checkKey, checkPrefix, checkRegion, formOf, toBytes, toBytesOrNull, toEntry, responseIn } from './values.ts';
+import {
+  checkKey,
+  checkPrefix,
+  checkRegion,
+  formOf,
+  toBytes,
+  toBytesOrNull,
+  toEntry,
+  responseIn,
+  responseOf,
+  type KeyResult,
+} from './values.ts';
 import type { WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
 
+type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
+type SetOperation = Writable<Extract<Operation, { readonly kind: 'set' }>>;
 type FormOf<V extends string | Uint8Array | null> = Extract<V, Uint8Array> extends never ? 'text' : 'bytes';
 
 /** A client whose calls all run in one region. See {@link Client.inRegion}. */
@@ -128,8 +146,14 @@ export class Client extends TypedValues {
       update: (key, change, options) => {
         const { consistent = true, w } = options;
         const operation = { kind: 'update' as const, key, change, consistent, ...(w === undefined ? {} : { w }) };
-        return this.#calls.call(operation, options, itself);
+        const expiry = expiryOf(options);
+        return this.#calls.call(
+          expiry === undefined ? operation : Object.assign(operation, { expiry }),
+          options,
+          itself,
+        );
       },
+      expire: (key, expiry, options) => this.#expire(key, expiry, options),
       confirm: (options) => this.#calls.confirm(options),
       watch: (key, options) => watchBatches({ regions, host }, key, options, (event) => event),
     };
@@ -169,11 +193,12 @@ export class Client extends TypedValues {
   ): Promise<Response<ValueOf<FormOf<V>>>> {
     try {
       const { consistent = true, w, lease } = options;
-      const plain = { kind: 'set' as const, key: checkKey(key), value: toBytes(value), consistent };
-      const operation =
-        w === undefined && lease === undefined
-          ? plain
-          : { ...plain, ...(w === undefined ? {} : { w }), ...(lease === undefined ? {} : { lease }) };
+      const expiry = registerExpiryOf(options);
+      const operation: SetOperation = { kind: 'set', key: checkKey(key), value: toBytes(value), consistent };
+      // Assigning the fields is faster than spreading them.
+      if (w !== undefined) operation.w = w;
+      if (lease !== undefined) operation.lease = lease;
+      if (expiry !== undefined) operation.expiry = expiry;
       return this.#calls.call(
         operation,
         options,
@@ -197,17 +222,46 @@ export class Client extends TypedValues {
   ): Promise<Response<ValueOf<FormOf<V | W>>>> {
     return promised(() => {
       const { lease } = options;
+      const expiry = registerExpiryOf(options);
       const bytes = {
         newValue: toBytesOrNull(newValue, 'newValue'),
         oldValue: toBytesOrNull(oldValue, 'oldValue'),
       };
       const form = formOf(newValue, oldValue) as FormOf<V | W>;
       return this.#calls.call(
-        { kind: 'swap', key: checkKey(key), ...bytes, ...(lease === undefined ? {} : { lease }) },
+        {
+          kind: 'swap',
+          key: checkKey(key),
+          ...bytes,
+          ...(lease === undefined ? {} : { lease }),
+          ...(expiry && { expiry }),
+        },
         options,
         responseIn(form),
       );
     });
+  }
+
+  /**
+   * Lets a key expire in `expiresInMs` milliseconds, or never if that is null, and leaves its value unchanged. If the key
+   * does not exist or has expired, `valid` is false and `outcome` is `refused`. A concurrent `set` or delete wins.
+   */
+  async expire(key: string, expiresInMs: number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
+    return responseOf<never>(await this.#expire(key, expiryIn(expiresInMs), options), null);
+  }
+
+  /** Like {@link expire}, with an absolute time: a `Date`, or milliseconds since the Unix epoch. */
+  async expireAt(key: string, time: Date | number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
+    return responseOf<never>(await this.#expire(key, expiryAt(time), options), null);
+  }
+
+  #expire(key: string, expiry: Expiry, options: ExpireOptions): Promise<KeyResult> {
+    const { consistent = true, w } = options;
+    return this.#calls.call(
+      { kind: 'expire', key: checkKey(key), expiry, consistent, ...(w === undefined ? {} : { w }) },
+      options,
+      itself,
+    );
   }
 
   /** Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. */

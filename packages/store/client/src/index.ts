@@ -20,6 +20,8 @@ export type {
   DeletePrefixOptions,
   DeletePrefixResponse,
   Entry,
+  ExpireOptions,
+  ExpiryOptions,
   Followed,
   FollowOptions,
   Form,

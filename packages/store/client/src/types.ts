@@ -27,6 +27,8 @@ export interface Response<V = string> {
   readonly version: string | null;
   /** The version as a hybrid logical clock timestamp, for display. */
   readonly stamp: Stamp | null;
+  /** When the value expires, in milliseconds since the Unix epoch. It is absent if the value has no deadline. */
+  readonly expiresAtMs?: number;
   /** The outcome of a write. Reads have none. */
   readonly outcome?: Outcome;
   /** Identifies a quorum-less write that a node has accepted. Pass it to `db.receipt()` to track the write. */
@@ -192,8 +194,19 @@ export interface BypassOptions {
 /** Options for `db.txn()`. */
 export interface TxnOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions {}
 
+/**
+ * Gives a value a deadline, from which it is absent in every region. Use one of the two options; null means never. Without
+ * either, `set` and `swap` remove the key's deadline, and an update of another type keeps it. It needs cluster version 0.7.
+ */
+export interface ExpiryOptions {
+  /** The value expires this many milliseconds after a node receives the write. The maximum is 100 years. */
+  readonly expiresInMs?: number | null | undefined;
+  /** The value expires at this time, in milliseconds since the Unix epoch. If that has passed, it expires immediately. */
+  readonly expiresAtMs?: number | null | undefined;
+}
+
 /** Options for writing a value of any type. */
-export interface UpdateOptions extends ConsistencyOptions, BypassOptions {
+export interface UpdateOptions extends ConsistencyOptions, BypassOptions, ExpiryOptions {
   /** The number of replicas that must store a quorum-less write durably before it returns. The default is 1; too many means all. */
   readonly w?: number;
 }
@@ -208,13 +221,16 @@ export interface SetOptions extends UpdateOptions, MessageOptions, SchemaOptions
 }
 
 /** Options for `db.swap()`. */
-export interface SwapOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions {
+export interface SwapOptions extends CallOptions, MessageOptions, SchemaOptions, BypassOptions, ExpiryOptions {
   /** The ID of a lease to attach the key to. The key is deleted when the lease expires or is revoked. */
   readonly lease?: string;
 }
 
 /** Options for `db.delete()`. */
-export interface DeleteOptions extends UpdateOptions, MessageOptions {}
+export interface DeleteOptions extends Omit<UpdateOptions, keyof ExpiryOptions>, MessageOptions {}
+
+/** Options for `db.expire()` and `db.expireAt()`. */
+export type ExpireOptions = DeleteOptions;
 
 /** Options for `db.deletePrefix()`. */
 export interface DeletePrefixOptions extends DeleteOptions {
@@ -267,6 +283,11 @@ export interface ListOptions<F extends Form = Form> extends ConsistencyOptions, 
   readonly after?: string;
   /** If true, the entries contain no values. The default is false. */
   readonly keysOnly?: boolean;
+  /**
+   * If true, the listing includes the keys that have expired but are still stored, with `expired` set and without their values.
+   * Use it to delete by listing, because an extension from another region can bring back a value that was not deleted.
+   */
+  readonly withExpired?: boolean;
 }
 
 /** A key and its value in a listing. */
@@ -281,6 +302,10 @@ export interface Entry<V = string> {
   readonly version: string;
   /** Consul's flags of a register, in decimal. They are absent if they are 0, and with `keysOnly`. */
   readonly flags?: string;
+  /** When the value expires, in milliseconds since the Unix epoch. It is absent if the value has no deadline. */
+  readonly expiresAtMs?: number;
+  /** Set with `withExpired` if the value has expired. */
+  readonly expired?: true;
   /** Set by `db.entries()` if the entry may be older than what this session has already seen. */
   readonly behind?: true;
 }
@@ -338,6 +363,10 @@ export interface WatchedChange<V = string> {
   readonly view?: View<V>;
   /** The version of the change. */
   readonly version: string;
+  /** When the value expires, in milliseconds since the Unix epoch. It is absent if the value has no deadline. */
+  readonly expiresAtMs?: number;
+  /** Set on a deletion if the value has reached its deadline. */
+  readonly expired?: true;
 }
 
 /** A batch of events from a watch. */
@@ -432,6 +461,10 @@ export interface Followed<V> {
   readonly value: V | null;
   /** The version of the value or of its deletion, or null if there is none. */
   readonly version: string | null;
+  /** When the value expires, in milliseconds since the Unix epoch. It is absent if the value has no deadline. */
+  readonly expiresAtMs?: number;
+  /** Set on a deletion if the value has reached its deadline. */
+  readonly expired?: true;
   /** Pass this as `cursor` to resume after this value. It is `''` while the current state is still arriving. */
   readonly cursor: string;
   /** The region that the value comes from. */

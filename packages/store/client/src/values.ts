@@ -101,6 +101,7 @@ export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
   if (ticket !== undefined) response.ticket = ticket;
   if (behind !== undefined) response.behind = behind;
   if (answer.stalenessMs !== undefined) response.stalenessMs = answer.stalenessMs;
+  if (answer.expiresAtMs !== undefined) response.expiresAtMs = answer.expiresAtMs;
   if (replicatedTo !== undefined) response.replicatedTo = replicatedTo;
   return response;
 }

@@ -33,6 +33,9 @@ export const schemasFeature = 'schemas';
 /** A client knows the codes `PROTECTED` and `FROZEN`. A node accepts `bypass` on a write, and `toDelete` on a listing. */
 export const rulesFeature = 'rules';
 
+/** A client can read the deadlines in responses. A node accepts `expire`, `expiry` on a write, and `withExpired` on a listing. */
+export const expiryFeature = 'expiry';
+
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
@@ -71,6 +74,7 @@ export const nodeFeatures: FeaturesMessage = {
     forceFeature,
     afterRevisionsFeature,
     rulesFeature,
+    expiryFeature,
   ],
 };
 

@@ -17,6 +17,7 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'set':
     case 'delete':
     case 'update':
+    case 'expire':
     case 'program':
       return operation.consistent ? firstPartitionQueue + (partition ?? 0) : localQueue;
     case 'swap':

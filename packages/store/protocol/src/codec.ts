@@ -90,6 +90,7 @@ export function isWrite(operation: Operation | ControlOperation): boolean {
     case 'set':
     case 'delete':
     case 'update':
+    case 'expire':
     case 'swap':
     case 'txn':
     case 'purge':

@@ -30,6 +30,7 @@ const limit = integer(1);
 const bytesOrNil = nullable(binary);
 const textOrNil = nullable(text);
 const behind = optional(yes);
+const expiresAtMs = added(uint);
 
 const change = record<HistoryEntry>('change of a key', {
   key: text,
@@ -45,8 +46,14 @@ const change = record<HistoryEntry>('change of a key', {
   purged: bool,
   baseline: bool,
   flags: optional(text),
+  expiresAtMs,
+  expired: added(yes),
 });
-const current = record<NonNullable<RangeEntry['current']>>('current value', { value: bytesOrNil, version: textOrNil });
+const current = record<NonNullable<RangeEntry['current']>>('current value', {
+  value: bytesOrNil,
+  version: textOrNil,
+  expiresAtMs,
+});
 const pastValue = record<RangeEntry>('past value', {
   ...keyStateFields,
   version: textOrNil,
@@ -55,6 +62,7 @@ const pastValue = record<RangeEntry>('past value', {
   leased: optional(yes),
   arrivedLate: optional(yes),
   otherType: optional(yes),
+  expiresAtMs,
 });
 const status = record<PartitionHistoryStatus>('history status', {
   partition: uint,

@@ -14,9 +14,9 @@ const depth = 3;
 /** The layouts as they were when this file was generated. */
 export const generatedShapes: Readonly<Record<string, string>> = {
   Get: '0 key consistent r?',
-  Set: '1 key value consistent w? lease? message+ skipSchema+ bypass+',
+  Set: '1 key value consistent w? lease? message+ skipSchema+ bypass+ expiry+',
   WriteId: '- client sequence answeredBelow retry',
-  KeyAnswer: '0 valid timeout value version outcome? receipt? ticket? view? behind? replicatedTo+ stalenessMs+',
+  KeyAnswer: '0 valid timeout value version outcome? receipt? ticket? view? behind? replicatedTo+ stalenessMs+ expiresAtMs+',
 };
 
 const keyOfGet = fieldAt(hotLayouts.Get, 0);
@@ -55,6 +55,7 @@ const leaseOfSet = fieldAt(hotLayouts.Set, 4);
 const messageOfSet = fieldAt(hotLayouts.Set, 5);
 const skipSchemaOfSet = fieldAt(hotLayouts.Set, 6);
 const bypassOfSet = fieldAt(hotLayouts.Set, 7);
+const expiryOfSet = fieldAt(hotLayouts.Set, 8);
 
 export function writeSet(writer: ByteWriter, given: object): void {
   const value = given as Fields;
@@ -62,6 +63,7 @@ export function writeSet(writer: ByteWriter, given: object): void {
   if (value['message'] !== undefined) count = 7;
   if (value['skipSchema'] !== undefined) count = 8;
   if (value['bypass'] !== undefined) count = 9;
+  if (value['expiry'] !== undefined) count = 10;
   writeArrayHead(writer, count);
   writeWire(writer, 1);
   writeWire(writer, value['key'] === undefined ? null : keyOfSet.write(value['key']));
@@ -75,10 +77,12 @@ export function writeSet(writer: ByteWriter, given: object): void {
   writeWire(writer, value['skipSchema'] === undefined ? null : skipSchemaOfSet.write(value['skipSchema']));
   if (count === 8) return;
   writeWire(writer, value['bypass'] === undefined ? null : bypassOfSet.write(value['bypass']));
+  if (count === 9) return;
+  writeWire(writer, value['expiry'] === undefined ? null : expiryOfSet.write(value['expiry']));
 }
 
 export function readSet(reader: WireReader, count: number): object | null {
-  if (count < 5 || count > 8) return null;
+  if (count < 5 || count > 9) return null;
   const key = reader.value(depth);
   const value = reader.value(depth);
   const consistent = reader.value(depth);
@@ -87,6 +91,7 @@ export function readSet(reader: WireReader, count: number): object | null {
   const message = count <= 5 ? null : reader.value(depth);
   const skipSchema = count <= 6 ? null : reader.value(depth);
   const bypass = count <= 7 ? null : reader.value(depth);
+  const expiry = count <= 8 ? null : reader.value(depth);
   const read: Fields = {
     kind: 'set',
     key: keyOfSet.read(key),
@@ -98,6 +103,7 @@ export function readSet(reader: WireReader, count: number): object | null {
   if (message !== null) read['message'] = messageOfSet.read(message);
   if (skipSchema !== null) read['skipSchema'] = skipSchemaOfSet.read(skipSchema);
   if (bypass !== null) read['bypass'] = bypassOfSet.read(bypass);
+  if (expiry !== null) read['expiry'] = expiryOfSet.read(expiry);
   return read;
 }
 
@@ -142,12 +148,14 @@ const viewOfKeyAnswer = fieldAt(hotLayouts.KeyAnswer, 7);
 const behindOfKeyAnswer = fieldAt(hotLayouts.KeyAnswer, 8);
 const replicatedToOfKeyAnswer = fieldAt(hotLayouts.KeyAnswer, 9);
 const stalenessMsOfKeyAnswer = fieldAt(hotLayouts.KeyAnswer, 10);
+const expiresAtMsOfKeyAnswer = fieldAt(hotLayouts.KeyAnswer, 11);
 
 export function writeKeyAnswer(writer: ByteWriter, given: object): void {
   const value = given as Fields;
   let count = 10;
   if (value['replicatedTo'] !== undefined) count = 11;
   if (value['stalenessMs'] !== undefined) count = 12;
+  if (value['expiresAtMs'] !== undefined) count = 13;
   writeArrayHead(writer, count);
   writeWire(writer, 0);
   writeWire(writer, value['valid'] === undefined ? null : validOfKeyAnswer.write(value['valid']));
@@ -163,10 +171,12 @@ export function writeKeyAnswer(writer: ByteWriter, given: object): void {
   writeWire(writer, value['replicatedTo'] === undefined ? null : replicatedToOfKeyAnswer.write(value['replicatedTo']));
   if (count === 11) return;
   writeWire(writer, value['stalenessMs'] === undefined ? null : stalenessMsOfKeyAnswer.write(value['stalenessMs']));
+  if (count === 12) return;
+  writeWire(writer, value['expiresAtMs'] === undefined ? null : expiresAtMsOfKeyAnswer.write(value['expiresAtMs']));
 }
 
 export function readKeyAnswer(reader: WireReader, count: number): object | null {
-  if (count < 9 || count > 11) return null;
+  if (count < 9 || count > 12) return null;
   const valid = reader.value(depth);
   const timeout = reader.value(depth);
   const value = reader.value(depth);
@@ -178,6 +188,7 @@ export function readKeyAnswer(reader: WireReader, count: number): object | null 
   const behind = reader.value(depth);
   const replicatedTo = count <= 9 ? null : reader.value(depth);
   const stalenessMs = count <= 10 ? null : reader.value(depth);
+  const expiresAtMs = count <= 11 ? null : reader.value(depth);
   const read: Fields = {
     kind: 'key',
     valid: validOfKeyAnswer.read(valid),
@@ -192,5 +203,6 @@ export function readKeyAnswer(reader: WireReader, count: number): object | null 
   if (behind !== null) read['behind'] = behindOfKeyAnswer.read(behind);
   if (replicatedTo !== null) read['replicatedTo'] = replicatedToOfKeyAnswer.read(replicatedTo);
   if (stalenessMs !== null) read['stalenessMs'] = stalenessMsOfKeyAnswer.read(stalenessMs);
+  if (expiresAtMs !== null) read['expiresAtMs'] = expiresAtMsOfKeyAnswer.read(expiresAtMs);
   return read;
 }

@@ -36,6 +36,7 @@ export {
 } from './messages.ts';
 export {
   afterFeature,
+  expiryFeature,
   historyFeature,
   indirectFeature,
   knowsRemovalHeader,
@@ -68,6 +69,7 @@ export {
   standardResponse,
 } from './login-providers.ts';
 export { detailsFeature, withoutDetails } from './error-details.ts';
+export { forNodeWithoutExpiry, withoutDeadlines } from './expiry-fields.ts';
 export { lifeField, lifeIn } from './announced-life.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';

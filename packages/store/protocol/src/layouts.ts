@@ -37,6 +37,7 @@ import type {
   ConflictEntry,
   ConflictReason,
   ControlOperation,
+  Expiry,
   FieldKinds,
   ListEntry,
   MemberSpec,
@@ -77,9 +78,18 @@ export const compareLayout: UnionField<Compare> = union<Compare>('compare', {
   version: [1, { key: keyText, relation: oneOf('<', '=', '>'), version: textOrNil }],
 });
 
+export const expiryLayout: UnionField<Expiry> = union<Expiry>('expiry', {
+  in: [0, { ms: positive }],
+  at: [1, { ms: positive }],
+  never: [2, {}],
+});
+const expiry = added(expiryLayout);
+const expiresAtMs = added(uint);
+const expired = added(yes);
+
 export const txnOperationLayout: UnionField<TxnOperation> = union<TxnOperation>('transaction operation', {
   get: [0, { key: keyText }],
-  set: [1, { key: keyText, value: binary, lease: optional(lease), flags: added(text) }],
+  set: [1, { key: keyText, value: binary, lease: optional(lease), flags: added(text), expiry }],
   delete: [2, { key: keyText }],
 });
 
@@ -150,16 +160,34 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
         message,
         skipSchema,
         bypass,
+        expiry,
       },
     ],
     swap: [
       2,
-      { key: keyText, newValue: bytesOrNil, oldValue: bytesOrNil, lease: optional(lease), message, skipSchema, bypass },
+      {
+        key: keyText,
+        newValue: bytesOrNil,
+        oldValue: bytesOrNil,
+        lease: optional(lease),
+        message,
+        skipSchema,
+        bypass,
+        expiry,
+      },
     ],
     delete: [3, { key: keyText, consistent: bool, w: optional(positive), message, remoteOnly: added(bool), bypass }],
     list: [
       4,
-      { prefix: keyText, after: keyText, limit: positive, consistent: bool, keysOnly: bool, toDelete: added(yes) },
+      {
+        prefix: keyText,
+        after: keyText,
+        limit: positive,
+        consistent: bool,
+        keysOnly: bool,
+        toDelete: added(yes),
+        withExpired: added(yes),
+      },
     ],
     txn: [
       5,
@@ -185,7 +213,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     read: [16, { key: keyText, type: valueType, consistent: bool, r: optional(positive) }],
     update: [
       17,
-      { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive), skipSchema, bypass },
+      { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive), skipSchema, bypass, expiry },
     ],
     regions: [18, {}],
     addRegion: [19, { region: regionName, urls: list(text) }],
@@ -197,6 +225,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     finalizeUpgrade: [33, {}],
     forceVoters: [31, { region: regionName, voting: bool }],
     replicated: [32, {}],
+    expire: [34, { key: keyText, expiry: expiryLayout, consistent: bool, w: optional(positive), message, bypass }],
     setVoting: [113, { region: regionName, voting: bool }],
     addNonVoter: [114, { region: regionName, urls: list(text) }],
     ...historyOperations,
@@ -248,17 +277,22 @@ const listEntry: RecordField<ListEntry> = record<ListEntry>('entry', {
   version: text,
   view,
   flags: added(text),
+  expiresAtMs,
+  expired,
 });
 const watchEvent: RecordField<WatchEvent> = record<WatchEvent>('event', {
   key: text,
   value: bytesOrNil,
   version: text,
   view,
+  expiresAtMs,
+  expired,
 });
-const txnResult = record<{ key: string; value: Uint8Array | null; version: string | null }>('result', {
+const txnResult = record<Extract<Answer, { kind: 'txn' }>['results'][number]>('result', {
   key: text,
   value: bytesOrNil,
   version: textOrNil,
+  expiresAtMs,
 });
 const conflictEntry: RecordField<ConflictEntry> = record<ConflictEntry>('conflict', {
   id: text,
@@ -271,6 +305,7 @@ const conflictEntry: RecordField<ConflictEntry> = record<ConflictEntry>('conflic
   winnerVersion: text,
   winnerRegion: nullable(regionName),
   timeMs: uint,
+  loserExpiresAtMs: expiresAtMs,
 });
 const regionNode = record<RegionStatus['nodes'][number]>('region node', {
   node: nodeName,
@@ -337,6 +372,7 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
       behind: optional(yes),
       replicatedTo,
       stalenessMs,
+      expiresAtMs,
     },
   ],
   list: [1, { entries: list(listEntry), next: textOrNil, timeout: bool, behind, stalenessMs }],

@@ -97,6 +97,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'set':
     case 'delete':
     case 'update':
+    case 'expire':
       if (!rights.may('write', operation.key)) return refuse('write', operation.key);
       // A caller that may write but not read must not learn the resulting value.
       return pass(request, rights.may('read', operation.key) ? null : withoutValue);

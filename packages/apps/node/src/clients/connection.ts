@@ -2,6 +2,7 @@ import { isRuleRefusal } from '@skerry/delivery-records';
 import {
   decodeClientFrame,
   detailsFeature,
+  expiryFeature,
   indirectFeature,
   isPacingMessage,
   isRenewal,
@@ -16,6 +17,7 @@ import {
   schemasFeature,
   smallPiecesFeature,
   withoutAddedFields,
+  withoutDeadlines,
   withoutDetails,
   withoutIndirect,
   type ClientMessage,
@@ -108,6 +110,7 @@ export class ClientConnection implements RequestOwner {
   #knowsRules = false;
   #knowsIndirect = false;
   #knowsDetails = false;
+  #knowsExpiry = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
@@ -160,7 +163,8 @@ export class ClientConnection implements RequestOwner {
     this.#host.scheduleFlush(this);
   }
 
-  onAnswer(requestId: RequestId, answer: NodeAnswer): void {
+  onAnswer(requestId: RequestId, full: NodeAnswer): void {
+    const answer = this.#knowsExpiry ? full : withoutDeadlines(full);
     if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
     // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.
     // Live events have no such flow control, so a client that falls too far behind is disconnected.
@@ -361,6 +365,7 @@ export class ClientConnection implements RequestOwner {
         this.#knowsSchemas = message.features.includes(schemasFeature);
         this.#knowsRules = message.features.includes(rulesFeature);
         this.#knowsIndirect = message.features.includes(indirectFeature);
+        this.#knowsExpiry = message.features.includes(expiryFeature);
         this.#knowsDetails = message.features.includes(detailsFeature);
         this.#outbox.isLegacyClient = false;
         if (message.features.includes(pacingFeature))

@@ -2,6 +2,7 @@ import {
   decodeServerFrame,
   detailsFeature,
   encodeFrame,
+  expiryFeature,
   indirectFeature,
   isPacingMessage,
   isRenewal,
@@ -108,6 +109,8 @@ export class Link {
   isRegionRemoved = false;
   /** The life of the node's region: 0 while it has none, and null if the node does not say. */
   life: number | null = null;
+  /** False for a node of 0.6, which cannot read a request with a deadline. */
+  knowsExpiry = false;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -261,7 +264,7 @@ export class Link {
 
   #sendFeatures(): void {
     this.#hasSentFeatures = true;
-    const features = [schemasFeature, indirectFeature, detailsFeature, rulesFeature];
+    const features = [schemasFeature, indirectFeature, detailsFeature, rulesFeature, expiryFeature];
     if (this.#pacer !== null) features.push(pacingFeature, ...(this.isShortSighted ? [smallPiecesFeature] : []));
     this.#queue.push({ kind: 'features', features });
   }
@@ -388,6 +391,7 @@ export class Link {
       this.#isSupported ||= message.features.includes(rulesFeature);
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
+      this.knowsExpiry = message.features.includes(expiryFeature);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));

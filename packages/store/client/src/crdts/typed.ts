@@ -1,4 +1,4 @@
-import type { ValueChange, ValueType, ValueView } from '@skerry/protocol';
+import type { Expiry, ValueChange, ValueType, ValueView, WatchEvent } from '@skerry/protocol';
 import { wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
@@ -20,19 +20,14 @@ export interface TypedCalls {
   readonly host: Host;
   readonly read: (key: string, type: ValueType, options: ReadOptions) => Promise<KeyResult>;
   readonly update: (key: string, change: ValueChange, options: UpdateOptions) => Promise<KeyResult>;
+  readonly expire: (key: string, expiry: Expiry, options: UpdateOptions) => Promise<KeyResult>;
   readonly confirm: (options: UpdateOptions) => Promise<Confirmation | null>;
   readonly watch: (key: string, options: RawWatchOptions) => AsyncGenerator<RawBatch, void, undefined>;
 }
 
 export type RawWatchOptions = Pick<WatchOptions, 'cursor' | 'signal' | 'failover'>;
 /** A watch batch whose values and views have not been converted from their wire form. */
-export type RawBatch = Omit<WatchBatch, 'events'> & { readonly events: readonly RawChange[] };
-
-interface RawChange {
-  readonly value: Uint8Array | null;
-  readonly view?: ValueView;
-  readonly version: string;
-}
+export type RawBatch = Omit<WatchBatch, 'events'> & { readonly events: readonly WatchEvent[] };
 
 export type ViewOf<T extends ValueType> = Extract<ValueView, { readonly type: T }>;
 
@@ -94,12 +89,12 @@ export abstract class Handle<T extends ValueType> {
     let missing = false;
     for await (const batch of this.#calls.watch(key, { cursor, ...options })) {
       if (batch.resetBegins === true) missing = true;
-      for (const { value, view, version } of batch.events) {
+      for (const { key: _, value, view, ...change } of batch.events) {
         missing = false;
         if (value !== null || (view !== undefined && view.type !== this.#type))
           throw new SkerryError({ code: 'WRONG_TYPE', detail: `${key} is now a ${view?.type ?? 'register'}` });
         const shown = view === undefined ? null : await valueOf(view as ViewOf<T>, batch.region);
-        yield { value: shown, version, ...placeOf(batch) };
+        yield { value: shown, ...change, ...placeOf(batch) };
       }
       if (batch.reset === 'last' && missing) yield { value: null, version: null, ...placeOf(batch) };
       if (batch.reset !== 'more') missing = false;

@@ -1,5 +1,11 @@
 import { LinkedList, unreachable, type RegionId } from '@skerry/base';
-import { type Answer, type MembersMessage, type ServerMessage, type WelcomeMessage } from '@skerry/protocol';
+import {
+  forNodeWithoutExpiry,
+  type Answer,
+  type MembersMessage,
+  type ServerMessage,
+  type WelcomeMessage,
+} from '@skerry/protocol';
 import { Alarm, graceMs } from '../alarm.ts';
 import { isOfNode, type CallAction, type Greeting, type Settlement } from './call.ts';
 import { afterOf, noteAnswer } from '../session/after.ts';
@@ -339,6 +345,11 @@ export class Dispatcher {
     const { request } = entry;
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
+    const operation = link.knowsExpiry ? request.operation : forNodeWithoutExpiry(request.operation);
+    if (operation === null) {
+      const detail = `a deadline needs cluster version 0.7, but node ${link.welcome?.node} runs Skerry 0.6`;
+      return this.#apply(entry, entry.call.refuse('UPGRADE_FIRST', detail));
+    }
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);
     // In a cluster of one region, a write ends with the life that got it, so a later life may apply it.
     const isOnlyRegion = this.welcome?.regions.length === 1;
@@ -346,7 +357,7 @@ export class Dispatcher {
     const requestId = this.#open.add(entry, nowMs);
     const after = afterOf(request, route.views, this.#options.catchUpMs);
     entry.awaited = after?.partitions ?? null;
-    const message = entry.message(requestId, { timeoutMs: action.timeoutMs, retry: action.retry, after });
+    const message = entry.message(requestId, { operation, timeoutMs: action.timeoutMs, retry: action.retry, after });
     link.send(request.regions === undefined ? message : { ...message, regions: request.regions }, request.bytes);
     if (request.unhurriedMs === undefined) this.#alarm.at(nowMs + this.#options.quietMs);
     this.#apply(entry, entry.call.tick(nowMs), nowMs);

@@ -92,6 +92,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'swap':
     case 'delete':
     case 'update':
+    case 'expire':
     case 'purge':
     case 'compact':
     case 'leaseGrant':
@@ -159,9 +160,8 @@ export function isForLeader({
 
 /** A write that is acknowledged without a quorum, and promoted later. */
 export function isQuorumless(operation: Operation | ControlOperation): boolean {
-  return (
-    (operation.kind === 'set' || operation.kind === 'delete' || operation.kind === 'update') && !operation.consistent
-  );
+  const { kind } = operation;
+  return (kind === 'set' || kind === 'delete' || kind === 'update' || kind === 'expire') && !operation.consistent;
 }
 
 function valueBytes(operation: Operation): number {

@@ -36,6 +36,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'list':
     case 'delete':
     case 'update':
+    case 'expire':
       return operation.consistent && !failover;
     // The record numbers by which `conflicts` pages through the ledger are specific to one region.
     case 'replicated':

@@ -54,7 +54,7 @@ function withMessage(operation: Operation | ControlOperation, message: string): 
   if (!isWellFormed(message))
     throw new SkerryError({ code: 'BAD_REQUEST', detail: 'the message has a lone surrogate' });
   const { kind } = operation;
-  return kind === 'set' || kind === 'delete' || kind === 'swap' || kind === 'txn'
+  return kind === 'set' || kind === 'delete' || kind === 'swap' || kind === 'txn' || kind === 'expire'
     ? { ...operation, message }
     : operation;
 }

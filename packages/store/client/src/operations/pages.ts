@@ -28,6 +28,7 @@ export async function listKeys<F extends Form>(
       limit: Math.min(limit, limitMax),
       consistent,
       keysOnly,
+      ...(options.withExpired === true && { withExpired: true }),
       ...(options.toDelete === true && { toDelete: true }),
     },
     options,

@@ -1,7 +1,8 @@
 import type { Compare, Operation, Outcome, TxnOperation } from '@skerry/protocol';
 import { expect } from '../answers.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
-import type { TxnOptions, View } from '../types.ts';
+import { registerExpiryOf } from '../expiry.ts';
+import type { ExpiryOptions, TxnOptions, View } from '../types.ts';
 import { checkKey, toBytes, toBytesOrNull, toEntry } from '../values.ts';
 
 /**
@@ -15,13 +16,13 @@ export type TxnCompare =
 /** An operation in a transaction. The `get`, `set` or `delete` field holds the key. */
 export type TxnAction =
   | { readonly get: string }
-  | {
+  | ({
       readonly set: string;
       readonly value: string | Uint8Array;
       readonly lease?: string;
       /** Consul's flags: an unsigned 64-bit integer in decimal. A write without them resets them to 0. */
       readonly flags?: string;
-    }
+    } & ExpiryOptions)
   | { readonly delete: string };
 
 /**
@@ -52,6 +53,8 @@ export interface TxnResponse<V = string> {
     readonly key: string;
     readonly value: V | null;
     readonly version: string | null;
+    /** When the value expires, in milliseconds since the Unix epoch. It is absent if the value has no deadline. */
+    readonly expiresAtMs?: number;
     /** Holds the value if it is not UTF-8. Pass it to `notText()` to get the bytes. */
     readonly view?: View<V>;
   }[];
@@ -159,5 +162,11 @@ function toTxnOperation(action: TxnAction): TxnOperation {
   if ('delete' in action) return { kind: 'delete', key: checkKey(action.delete) };
   const set = { kind: 'set' as const, key: checkKey(action.set), value: toBytes(action.value) };
   const { lease, flags } = action;
-  return { ...set, ...(lease !== undefined && { lease }), ...(flags !== undefined && { flags }) };
+  const expiry = registerExpiryOf(action);
+  return {
+    ...set,
+    ...(lease !== undefined && { lease }),
+    ...(flags !== undefined && { flags }),
+    ...(expiry && { expiry }),
+  };
 }

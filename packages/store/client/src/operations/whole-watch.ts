@@ -280,7 +280,9 @@ export class WholeWatcher implements WholeWatch {
 function toChange(event: WatchEvent): WatchedChange<Uint8Array> {
   const { key, value, version } = event;
   // The value is a view of its frame, which it would keep in memory.
-  return value === null ? toEntry(event, 'bytes') : { key, value: value.slice(), version };
+  return value === null || event.expiresAtMs !== undefined
+    ? toEntry(event, 'bytes')
+    : { key, value: value.slice(), version };
 }
 
 function commonPrefixOf([first = '', ...others]: readonly string[]): string {

@@ -28,6 +28,7 @@ export function targetsOf(operation: Operation, caller: Pick<Caller, 'rights'>):
       return targetsOfStep(operation, noKeys);
     case 'swap':
     case 'update':
+    case 'expire':
       return [{ kind: 'keys', interval: { key: operation.key } }];
     case 'txn':
       return [...targetsOfBranch(operation.then), ...targetsOfBranch(operation.otherwise)];

@@ -1,0 +1,52 @@
+/* Checks the deadlines that callers give, and converts them for a request. */
+import { expiresAtMsMax, expiresInMsMax, type Expiry } from '@skerry/protocol';
+import { wrongKind } from './arguments.ts';
+import { SkerryError } from './errors.ts';
+import type { ExpiryOptions } from './types.ts';
+
+/** A time in 1973. A smaller number is a time in seconds or a duration, and would hide the value immediately. */
+const expiresAtMsMin = 100_000_000_000;
+const never: Expiry = { kind: 'never' };
+
+/** Returns the deadline in the options of an update, or undefined if the value keeps its own. */
+export function expiryOf({ expiresInMs, expiresAtMs }: ExpiryOptions): Expiry | undefined {
+  if (expiresAtMs === undefined) return expiresInMs === undefined ? undefined : expiryIn(expiresInMs);
+  if (expiresInMs !== undefined) throw new TypeError('expiresInMs and expiresAtMs: give only one of them');
+  return expiryAt(expiresAtMs);
+}
+
+/** Like {@link expiryOf}, for a write that replaces a register and its deadline, so that "never" needs no field. */
+export function registerExpiryOf(options: ExpiryOptions & { readonly lease?: string }): Expiry | undefined {
+  const expiry = expiryOf(options);
+  if (expiry === undefined || expiry === never) return undefined;
+  if (options.lease != null) throw badRequest('a key cannot have both a lease and a deadline; give only one of them');
+  return expiry;
+}
+
+/** Converts a duration. A fraction is rounded up, so that the value never expires early. */
+export function expiryIn(ms: number | null): Expiry {
+  if (ms === null) return never;
+  if (typeof ms !== 'number') throw wrongKind('expiresInMs', 'a number of milliseconds, or null for never', ms);
+  if (ms > 0 && ms <= expiresInMsMax) return { kind: 'in', ms: Math.ceil(ms) };
+  throw badRequest(`expiresInMs must be above 0 and at most 100 years, got ${ms}; pass null for no deadline`);
+}
+
+/** Converts an absolute time, which may have passed. */
+export function expiryAt(time: Date | number | null): Expiry {
+  if (time === null) return never;
+  const ms: unknown = typeof time === 'object' ? time.valueOf() : time;
+  if (typeof ms !== 'number')
+    throw wrongKind('expiresAtMs', 'milliseconds since the Unix epoch, or null for never', time);
+  if (ms >= expiresAtMsMin && ms <= expiresAtMsMax) return { kind: 'at', ms: Math.ceil(ms) };
+  const remedy =
+    ms > 0 && ms < expiresAtMsMin
+      ? 'multiply a time in seconds by 1000, or use expiresInMs for a duration'
+      : 'pass null for no deadline';
+  throw badRequest(
+    `expiresAtMs must be a time from 1973 to 9999 in milliseconds since the Unix epoch, got ${ms}; ${remedy}`,
+  );
+}
+
+function badRequest(detail: string): SkerryError {
+  return new SkerryError({ code: 'BAD_REQUEST', detail });
+}

@@ -1,0 +1,52 @@
+/* Converts requests and responses for a peer that has not announced the feature `expiry`, and would reject its fields. */
+import { mapList, type Answer, type ControlOperation, type Operation } from '@skerry/api';
+
+/** Returns the operation as a node of 0.6 can read it, or null if that would drop a deadline. */
+export function forNodeWithoutExpiry(operation: Operation | ControlOperation): Operation | ControlOperation | null {
+  if (operation.kind === 'list') {
+    // No value can have expired while such a node is in the cluster.
+    const { withExpired: _, ...known } = operation;
+    return known;
+  }
+  const writes = operation.kind === 'txn' ? [...operation.then, ...operation.otherwise] : [operation];
+  return writes.some((write) => 'expiry' in write) ? null : operation;
+}
+
+/** Returns the response as a client of 0.6 or earlier can read it. An expiry then looks like any other delete. */
+export function withoutDeadlines<A extends Answer>(answer: A): A {
+  switch (answer.kind) {
+    case 'key':
+      return answer.expiresAtMs === undefined ? answer : (plainItem(answer) as A);
+    case 'watch':
+      return answer.events.some(hasExpiryField) ? { ...answer, events: plainItems(answer.events) } : answer;
+    case 'txn':
+      return answer.results.some(hasExpiryField) ? { ...answer, results: plainItems(answer.results) } : answer;
+    case 'list':
+    case 'history':
+    case 'range':
+    case 'conflicts':
+      return answer.entries.some(hasExpiryField) ? { ...answer, entries: plainItems(answer.entries) } : answer;
+    default:
+      return answer;
+  }
+}
+
+interface Item {
+  readonly expiresAtMs?: number;
+  readonly loserExpiresAtMs?: number;
+  readonly expired?: true;
+  readonly current?: Item;
+}
+
+function hasExpiryField({ expiresAtMs, loserExpiresAtMs, expired, current }: Item): boolean {
+  return (expiresAtMs ?? loserExpiresAtMs ?? expired ?? current?.expiresAtMs) !== undefined;
+}
+
+/** The copy of a shared list is shared too, so it is encoded once for all older clients, apart from the original. */
+function plainItems(items: readonly Item[]): readonly Item[] {
+  return mapList(items, 'without deadlines', plainItem);
+}
+
+function plainItem({ expiresAtMs: _, loserExpiresAtMs: __, expired: ___, ...known }: Item): Item {
+  return known.current === undefined ? known : { ...known, current: plainItem(known.current) };
+}
