@@ -73,6 +73,18 @@ export {
   type RefusedCall,
   type TwinsRead,
 } from './invariants/i14-no-trace.ts';
+export { checkExpiringReads, checkExpiry } from './invariants/i34-expiry.ts';
+export {
+  describeValue,
+  expiringTypes,
+  lateMsMax,
+  type DeadlineAction,
+  type DeadlineCall,
+  type ExpiringType,
+  type ExpiringValue,
+  type RegionClock,
+  type TimeRange,
+} from './models/deadlines/history.ts';
 
 export {
   judgeKey,
