@@ -188,6 +188,8 @@ it('I11: a log entry that arrives during a state exchange does not restore a key
   world.until(() => isAsked, 20_000, 'the page of k is through');
   connectOnly(world, 'r1r3', 'r2r3');
   world.run(6_000);
+  // The final state would not show an entry that has passed, because the exchange then fetches its key again.
+  expect(valueOf(world.ask('r3', get('k')))).toBeNull();
   // Block new anti-entropy runs, or the regions would notice that they differ and compare again.
   world.passes = (_from, _to, { kind }) => kind !== 'digestsAsk' && kind !== 'entries';
   isHeld = false;
