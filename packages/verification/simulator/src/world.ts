@@ -79,6 +79,8 @@ export class World extends Region {
   onWiped: (machine: Machine) => void = () => {};
   /** Called before a node's frames and entries leave for other regions. */
   onLinkEffects: (machine: Machine) => void = () => {};
+  /** Called before a node's response to {@link request} leaves. */
+  onAnswer: (machine: Machine) => void = () => {};
   /** The writes that originated in this region. Null unless the plan has `returns`. */
   readonly ownWrites: OwnWrites | null;
   /** The authors of this region's writes. Null if the region records no history. */
@@ -150,7 +152,7 @@ export class World extends Region {
     this.onWiped(machine);
   }
 
-  /** Replaces the disk of a stopped node with an older copy. No client calls the node until it is wiped. */
+  /** Replaces the disk of a stopped node with an older copy. Clients keep calling the node. */
   setBack(machine: Machine, records: readonly StorageRecord[]): void {
     this.trace.line(`set back ${machine.label}`);
     machine.putBack(records);
@@ -195,6 +197,15 @@ export class World extends Region {
     return handle;
   }
 
+  /** Passes the latest changes to the observer. It otherwise sees them when a node saves them, which a busy node delays for 2 s. */
+  observeUnsaved(): void {
+    for (const machine of this.machines.values())
+      for (const { state, appliedDurable } of machine.replica?.partitionsForTests ?? []) {
+        const unsaved = { ...state.keys.range('f'), from: state.keys.feed(appliedDurable + 1) };
+        this.observer.written(machine, [...state.store.scan(unsaved)]);
+      }
+  }
+
   /** Whether the data directory of the process `label` (`node#incarnation.life`) has been wiped. */
   isWipedSince(label: string): boolean {
     const [name, rest = ''] = label.split('#');
@@ -219,6 +230,7 @@ export class World extends Region {
     const open = this.#open.get(handle);
     this.trace.line(`${machine.name} > #${handle} ${describeAnswer(answer)}`);
     if (open === undefined || open.over) return;
+    this.onAnswer(machine);
     if (!isStreamed(answer)) this.#open.delete(handle);
     if (this.losesAnswers && this.#clientNet.uint32() % 8 === 0) {
       open.over = true;
@@ -227,7 +239,7 @@ export class World extends Region {
       if (this.#clientNet.uint32() % 2 === 0) this.queue.after(this.#clientDelayMs(), () => open.caller.onLost());
       return;
     }
-    const { label } = machine;
+    const label = machine.hasOlderDisk ? `${machine.label} (older disk)` : machine.label;
     const seen = this.plan.others.length > 0 ? (machine.replica?.seen() ?? null) : null;
     // Streamed responses use a fixed delay, so that they arrive in order, as on a real connection.
     this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>

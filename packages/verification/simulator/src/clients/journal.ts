@@ -46,7 +46,7 @@ export interface Entry extends Receipted {
   readonly timeMs: number;
   /** The number of nodes whose local views a read merged. It is 1 for all other calls. */
   readonly copies: number;
-  /** The process that responded, as `node#incarnation.life`. */
+  /** The process that responded, as `node#incarnation.life`, with a suffix if it runs on an older copy of its disk. */
   label: string | null;
   /** The call may have taken effect through a node other than the one that responded. */
   retried: boolean;

@@ -6,10 +6,7 @@ import { storedCopies } from '../placement.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 
-/**
- * The wait between checks. It is longer than a node waits to save its change feed, from which the observer learns of
- * commits.
- */
+/** The wait between checks. */
 const restMs = 400;
 const catchUpMsMax = 20_000;
 
@@ -25,7 +22,7 @@ export class Watchers {
     );
   }
 
-  /** Checks all watchers. Call it after the cluster has converged and all writes have stopped. */
+  /** Checks all watchers. Call it after the cluster has converged. Other workloads may still write, and leases may expire. */
   async check(): Promise<RunViolation[]> {
     if (this.#watchers.length === 0) return [];
     const { queue } = this.#system;
@@ -37,6 +34,7 @@ export class Watchers {
       stale = this.#watchers.flatMap((watcher) => judgeCopy(watcher, storedCopies(watcher.world)[0]?.found ?? []));
     } while (stale.length > 0 && queue.nowMs < endMs);
     for (const watcher of this.#watchers) watcher.stop();
+    for (const world of this.#system.worlds) world.observeUnsaved();
     return [...this.#watchers.flatMap(judgeWatch), ...stale].map((message) => ({ invariant: 'I16', message }));
   }
 }

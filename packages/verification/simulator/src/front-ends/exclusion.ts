@@ -45,6 +45,8 @@ export class Exclusion {
         earlier(machine);
         this.#observe(world, machine);
       };
+      // A region that has evicted all others may respond before it sends anything to them.
+      world.onAnswer = (machine) => this.#observe(world, machine);
     }
   }
 
@@ -81,7 +83,8 @@ export class Exclusion {
   }
 
   /**
-   * Records and checks a node's lock state. It runs before anything that the node has applied can reach another region.
+   * Records and checks a node's lock state. It runs before anything that the node has applied can reach a client or
+   * another region.
    */
   #observe(world: World, { replica }: Machine): void {
     const [partition] = replica?.partitionsForTests ?? [];

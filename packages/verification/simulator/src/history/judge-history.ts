@@ -19,7 +19,7 @@ const limit = 1_000_000;
 export function judgeHistories(system: System): RunViolation[] {
   const violations: RunViolation[] = [];
   for (const world of system.plan.history === undefined ? [] : system.worlds) {
-    observeUnsaved(world);
+    world.observeUnsaved();
     const revisions = new Map<string, string>();
     for (const name of world.members)
       for (const { state, hasState: isHere, slice } of world.machines.get(name)?.replica?.partitionsForTests ?? []) {
@@ -36,13 +36,6 @@ export function judgeHistories(system: System): RunViolation[] {
       }
   }
   return violations.slice(0, 20);
-}
-
-/** Passes the latest changes to the observer, which otherwise sees the change feed only when a node saves it. */
-function observeUnsaved({ machines, observer }: World): void {
-  for (const machine of machines.values())
-    for (const { state } of machine.replica?.partitionsForTests ?? [])
-      observer.written(machine, [...state.store.scan(state.keys.range('f'))]);
 }
 
 function query(state: State, operation: Parameters<typeof answerQuery>[1]): Answer {

@@ -46,6 +46,7 @@ export class JournalChecks implements Workload {
   check(): void {
     const { system, journal } = this.#run;
     noteRepairs(system);
+    for (const world of system.worlds) world.observeUnsaved();
     const { violations, unknown } = judge(system, journal, { sharesStore: this.#sharesStore });
     this.violations.push(...violations);
     this.unknown.push(...unknown);

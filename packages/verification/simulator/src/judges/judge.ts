@@ -352,9 +352,12 @@ function asksForSeen({ listed, end }: Entry): boolean {
   return !listed && end?.output?.outcome !== 'refused';
 }
 
-/** Returns the part of a label that identifies the data directory, for example `n1#1` for `n1#1.3`. */
+/**
+ * Returns the part of a label that identifies the data directory, for example `n1#1` for `n1#1.3`. An older copy counts
+ * as another directory, because it lacks the writes that the node has acknowledged since.
+ */
 function dataFolderOf(label: Entry['label']): string | undefined {
-  return label?.slice(0, label.indexOf('.'));
+  return label?.replace(/\.\d+/, '');
 }
 
 /** Lists all keys in a node's local view, page by page. */

@@ -19,6 +19,8 @@ const settleMsMax = 30_000;
 const steadyMs = 1_600;
 /** A dead region is down after 3 s, and relays may still hold its last beats. */
 const outageMs = { min: 4_000, max: 8_000 };
+/** Each slow line on its path adds up to 15 s (docs/slow-links.md), and a path through the far region has two. */
+const slowPathMsMax = 2 * 15_000;
 /** The load ends at this time, even if the operator is still waiting. */
 const loadMsMax = 16_000;
 
@@ -139,7 +141,7 @@ export class TopologiesRun implements Workload {
     await sleep(this.#system, Math.max(0, writtenMs + outageMs.min - queue.nowMs));
     await this.#expect(
       () => falseStatusIn(this.#system, { links, live, dead, writtenMs }),
-      outageMs.max - outageMs.min,
+      outageMs.max - outageMs.min + (this.#system.plan.slowLinks === undefined ? 0 : slowPathMsMax),
     );
     sometimes.saw('dead region checked');
     if (live.some((other) => other !== starved && !links.works(other.region, starved.region)))
