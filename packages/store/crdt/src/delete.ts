@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import type { Dot } from './dot.ts';
 import type { Stamp } from './stamp.ts';
-import { crdtOf, typeAtIndex, valueTypes, type DeletedPart } from './types/registry.ts';
+import { crdtOf, typeAtIndex, valueTypes, type DeletedPart, type Part } from './types/registry.ts';
 import { decodeParts, isLiving, type Value } from './value.ts';
 
 /**
@@ -14,6 +14,8 @@ export interface DeleteOperation {
   readonly type: 'delete';
   /** In the order of `valueTypes`, not empty. */
   readonly parts: readonly DeletedPart[];
+  /** Set if the value had expired in the deleting region, and no user asked for the delete. */
+  readonly isExpiry?: true;
 }
 
 /**
@@ -29,7 +31,11 @@ export function prepareDelete(state: Value | null): DeleteOperation {
 }
 
 export function deleteDelta(op: DeleteOperation, dot: Dot, stamp: Stamp): Value {
-  return { parts: op.parts.map((part) => crdtOf(part).deletion(part, dot, stamp)) };
+  const deletionOf = (deleted: DeletedPart): Part => {
+    const part = crdtOf(deleted).deletion(deleted, dot, stamp);
+    return op.isExpiry === true && part.type === 'register' ? { ...part, expiresAtMs: 0 } : part;
+  };
+  return { parts: op.parts.map(deletionOf) };
 }
 
 export function encodeDelete(w: ByteWriter, op: DeleteOperation): void {

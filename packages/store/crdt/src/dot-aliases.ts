@@ -4,6 +4,8 @@ import { compareDots, equalDots, type Dot } from './dot.ts';
 import type { Operation, OperationBody } from './operation.ts';
 import type { DotAlias, DotRenamer } from './type-description.ts';
 import { crdtOf } from './types/registry.ts';
+import { renameInDeadline } from './expiry/deadlines.ts';
+import type { DeleteOperation } from './delete.ts';
 
 /**
  * Maps the dots (write IDs) of duplicate writes to the dots of their originals (see `DotAlias`), and rewrites
@@ -38,7 +40,12 @@ export class DotAliases implements DotRenamer {
 
   /** Returns the operation with each duplicate's dot that it observed replaced by the original's. */
   rename(op: Operation): Operation {
-    return this.isEmpty ? op : { ...op, body: this.#renameBody(op.body) };
+    if (this.isEmpty) return op;
+    const body = this.#renameBody(op.body);
+    return {
+      ...op,
+      body: body.deadline === undefined ? body : { ...body, deadline: renameInDeadline(body.deadline, this) },
+    };
   }
 
   /** Returns the context, plus the original's dot for each duplicate's dot in it. */
@@ -62,7 +69,13 @@ export class DotAliases implements DotRenamer {
   }
 
   #renameBody(body: OperationBody): OperationBody {
-    if (body.type !== 'delete') return crdtOf(body).rename(body, this);
+    if (body.type === 'deadline') return body;
+    if (body.type === 'delete') return this.#renameDelete(body);
+    const renamed = crdtOf(body).rename(body, this);
+    return body.clears === undefined ? renamed : { ...renamed, clears: this.#renameDelete(body.clears) };
+  }
+
+  #renameDelete<T extends DeleteOperation>(body: T): T {
     return { ...body, parts: body.parts.map((part) => crdtOf(part).renameDeleted(part, this)) };
   }
 }

@@ -46,3 +46,12 @@ export function decodeDot(r: ByteReader): Dot {
   if (sequence === 0) throw new DecodeError('a dot sequence starts from 1');
   return { replica, sequence };
 }
+
+export function encodeOptionalDot(w: ByteWriter, dot: Dot | null): void {
+  w.bool(dot !== null);
+  if (dot !== null) encodeDot(w, dot);
+}
+
+export function decodeOptionalDot(r: ByteReader): Dot | null {
+  return r.bool() ? decodeDot(r) : null;
+}

@@ -58,20 +58,19 @@ export {
 export type { DiscardReason, DotAlias, WriterRegion, IncrementSum } from './type-description.ts';
 export type { RegisterState } from './types/register.ts';
 export { valueTypes, type Part, type PartView, type TypedRequest, type ValueType } from './types/registry.ts';
+export { decodeOperation, encodeOperation, isRegisterOperation } from './operation-codec.ts';
 export {
   applyOperation,
   adjustForPromotion,
   deleteOfOriginal,
   duplicateWasReplaced,
-  decodeOperation,
-  encodeOperation,
   counterGenerationOf,
-  isRegisterOperation,
   residualOperation,
   alsoReplacing,
   operationDelta,
   removedWrites,
   withOwnBytes,
+  writesContent,
   forCollectedKey,
   type Operation,
   type OperationBody,
@@ -108,3 +107,7 @@ export { withoutSeen } from './without-seen.ts';
 export { isOrphan, joinValues, knowsWrite, type JoinResult, type JoinSide } from './join.ts';
 export { skippedDotsMin, undoStaleWrites } from './stale-writes.ts';
 export { prepareRemoteRemoval } from './remote-removal.ts';
+export { hasLostTarget } from './expiry/changes.ts';
+export { prepareExpiryDelete, removesContent } from './expiry/clearing.ts';
+export { neverMs } from './expiry/deadlines.ts';
+export { deadlineOf, expiredForm, isExpired, valueAsOf, valueVersion } from './expiry/rules.ts';

@@ -4,7 +4,8 @@ import { compareStamps, equalStamps, type Stamp } from './stamp.ts';
 import type { RegisterState } from './types/register.ts';
 import { crdtOf, type Part } from './types/registry.ts';
 import { isLiving, mergeValues, partOf, valueStamp, type Discarded, type Value } from './value.ts';
-import type { Operation } from './operation.ts';
+import { writesContent, type Operation } from './operation.ts';
+import { filterDeadlines, hasDeadline } from './expiry/deadlines.ts';
 
 /** One region's state of a key, as input to {@link joinValues}. */
 export interface JoinSide {
@@ -52,7 +53,7 @@ export function knowsWrite(value: Value | null, type: Part['type'], write: Dot):
  * applied `seen` and stores `value`.
  */
 export function isOrphan({ body }: Operation, { value, seen }: Omit<JoinSide, 'collected'>): boolean {
-  if (body.type === 'delete') return false;
+  if (!writesContent(body)) return false;
   return crdtOf(body).isOrphan?.(body, { state: partOf(value, body.type), applied: seen }) === true;
 }
 
@@ -66,12 +67,21 @@ interface JoinOptions {
 function survivingValue(other: JoinSide, side: JoinSide, options: JoinOptions): Value | null {
   const { value } = side;
   if (value === null) return null;
-  const parts = value.parts.flatMap((part) => {
+  const parts = value.parts.flatMap((stored) => {
+    const part = withoutRemovedDeadlines(stored, other);
     if (part.type !== 'register') return [survivingPart(other, part, options)];
     return isRemovedByOther(part, side, other) ? [] : [part];
   });
   if (parts.length === 0) return null;
   return parts.length === value.parts.length && parts.every((part, at) => part === value.parts[at]) ? value : { parts };
+}
+
+/** Without this, a deadline whose value `other` has deleted and collected would apply to the value that it created since. */
+function withoutRemovedDeadlines(part: Part, { value, seen }: JoinSide): Part {
+  const theirs = partOf(value, part.type);
+  if (theirs === null || part.type === 'register') return part;
+  const deadlines = filterDeadlines(part.deadlines, ({ dot }) => !seen.has(dot) || hasDeadline(theirs.deadlines, dot));
+  return deadlines === part.deadlines ? part : { ...part, deadlines };
 }
 
 /**

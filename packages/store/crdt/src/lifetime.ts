@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import { mixStamp } from './digest-hash.ts';
-import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from './stamp.ts';
+import { compareStamps, decodeOptionalStamp, encodeOptionalStamp, stampMax, stampZero, type Stamp } from './stamp.ts';
+import { decodeDeadlines, encodeDeadlines, mergeDeadlines, mixDeadlines, type Deadlines } from './expiry/deadlines.ts';
 
 /**
  * When a value of an observed-remove type was last written and last deleted. Both timestamps merge by maximum. They
@@ -11,6 +12,7 @@ import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stam
 export interface Lifetime {
   readonly writtenAt: Stamp | null;
   readonly deletedAt: Stamp | null;
+  readonly deadlines?: Deadlines;
 }
 
 export function lifetimeOfWrite(stamp: Stamp): Lifetime {
@@ -22,7 +24,9 @@ export function lifetimeOfDelete(stamp: Stamp): Lifetime {
 }
 
 export function mergeLifetimes(a: Lifetime, b: Lifetime): Lifetime {
-  return { writtenAt: laterOf(a.writtenAt, b.writtenAt), deletedAt: laterOf(a.deletedAt, b.deletedAt) };
+  const stamps = { writtenAt: laterOf(a.writtenAt, b.writtenAt), deletedAt: laterOf(a.deletedAt, b.deletedAt) };
+  const deadlines = mergeDeadlines(a.deadlines, b.deadlines);
+  return deadlines === undefined ? stamps : { ...stamps, deadlines };
 }
 
 /** True if the value was written after its last delete. */
@@ -30,19 +34,22 @@ export function outlivesDelete({ writtenAt, deletedAt }: Lifetime): boolean {
   return writtenAt !== null && (deletedAt === null || compareStamps(writtenAt, deletedAt) > 0);
 }
 
-export function mixLifetime({ writtenAt, deletedAt }: Lifetime): void {
+export function mixLifetime({ writtenAt, deletedAt, deadlines }: Lifetime): void {
   mixStamp(writtenAt);
   mixStamp(deletedAt);
+  mixDeadlines(deadlines);
 }
 
 export function encodeLifetime(w: ByteWriter, lifetime: Lifetime): void {
+  encodeDeadlines(w, lifetime.deadlines);
   encodeOptionalStamp(w, lifetime.writtenAt);
   encodeOptionalStamp(w, lifetime.deletedAt);
 }
 
 export function decodeLifetime(r: ByteReader): Lifetime {
-  const writtenAt = decodeOptionalStamp(r);
-  return { writtenAt, deletedAt: decodeOptionalStamp(r) };
+  const deadlines = decodeDeadlines(r);
+  const stamps = { writtenAt: decodeOptionalStamp(r), deletedAt: decodeOptionalStamp(r) };
+  return deadlines === undefined ? stamps : { ...stamps, deadlines };
 }
 
 /** The timestamp of the latest write or delete. */
@@ -53,13 +60,4 @@ export function latestStamp({ writtenAt, deletedAt }: Lifetime): Stamp {
 function laterOf(a: Stamp | null, b: Stamp | null): Stamp | null {
   if (a === null || b === null) return a ?? b;
   return stampMax(a, b);
-}
-
-function encodeOptionalStamp(w: ByteWriter, stamp: Stamp | null): void {
-  w.bool(stamp !== null);
-  if (stamp !== null) encodeStamp(w, stamp);
-}
-
-function decodeOptionalStamp(r: ByteReader): Stamp | null {
-  return r.bool() ? decodeStamp(r) : null;
 }

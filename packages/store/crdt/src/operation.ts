@@ -1,12 +1,14 @@
-import { DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 import type { CausalContext } from './context.ts';
-import { decodeDelete, deleteDelta, encodeDelete, type DeleteOperation } from './delete.ts';
-import { decodeDot, encodeDot, type Dot } from './dot.ts';
-import { decodeStamp, encodeStamp, stampBytes, type Stamp } from './stamp.ts';
+import { deleteDelta, type DeleteOperation } from './delete.ts';
+import type { Dot } from './dot.ts';
+import { deadlineDelta, type DeadlineOperation } from './expiry/changes.ts';
+import { clearingDelta, residualOfClearing, type Clearing } from './expiry/clearing.ts';
+import type { DeadlineChange } from './expiry/deadlines.ts';
+import type { Stamp } from './stamp.ts';
 import type { RemovedWrites } from './type-description.ts';
 import { generationOfIncrement } from './types/counter/counter.ts';
 import { overwrites } from './types/register.ts';
-import { crdtOf, typeAtIndex, valueTypes, type Part, type TypedWrite } from './types/registry.ts';
+import { crdtOf, type Part, type TypedWrite } from './types/registry.ts';
 import { mergeValues, partOf, type Discarded, type MergeResult, type Value } from './value.ts';
 
 /*
@@ -15,7 +17,19 @@ import { mergeValues, partOf, type Discarded, type MergeResult, type Value } fro
  * discarded, which the conflict ledger lists. A tombstone is *collected* when it is removed from storage.
  */
 
-export type OperationBody = TypedWrite | DeleteOperation;
+/** Present if the operation sets, repeats or removes the deadline of a merging type. */
+interface WithDeadline {
+  readonly deadline?: DeadlineChange;
+}
+
+/** `clears` is present if the writer found an expired value. */
+export type ContentWrite = TypedWrite & WithDeadline & { readonly clears?: Clearing };
+
+export type OperationBody = ContentWrite | (DeleteOperation & WithDeadline) | DeadlineOperation;
+
+export function writesContent(body: OperationBody): body is ContentWrite {
+  return body.type !== 'delete' && body.type !== 'deadline';
+}
 
 /** A write in the form in which it is replicated. `prepareOperation` creates it from the state that the writer saw. */
 export interface Operation {
@@ -41,7 +55,7 @@ export function applyOperation(state: Value | null, op: Operation, applied: Caus
   const delta = applied === null ? fullDelta : withoutDeleted(fullDelta, { state, applied }, dropped);
   if (state === null) return { state: delta, discarded: dropped };
   const merged = mergeValues(state, delta);
-  const lost = op.body.type === 'delete' ? [] : lossesOf(op.body, state, merged.state);
+  const lost = writesContent(op.body) ? lossesOf(op.body, state, merged.state) : [];
   if (dropped.length + lost.length === 0) return merged;
   return { state: merged.state, discarded: [...dropped, ...merged.discarded, ...lost] };
 }
@@ -53,13 +67,26 @@ function isOverwrite({ parts }: Value, state: Value | null): boolean {
   if (parts.length !== 1 || state?.parts.length !== 1) return false;
   const write = parts[0] as Part;
   const before = state.parts[0] as Part;
-  return write.type === 'register' && before.type === 'register' && overwrites(write, before);
+  return (
+    write.type === 'register' &&
+    before.type === 'register' &&
+    before.deadlines === undefined &&
+    overwrites(write, before)
+  );
 }
 
 /** The smallest state that holds the operation's effect. */
 export function operationDelta({ body, dot, stamp }: Operation): Value {
-  if (body.type === 'delete') return deleteDelta(body, dot, stamp);
-  return { parts: [crdtOf(body).delta(body, dot, stamp)] };
+  if (body.type === 'deadline') return deadlineDelta(body, dot);
+  let delta =
+    body.type === 'delete' ? deleteDelta(body, dot, stamp) : { parts: [crdtOf(body).delta(body, dot, stamp)] };
+  if (body.deadline !== undefined) {
+    const deadlines = [{ ...body.deadline, dot, writtenAt: stamp }];
+    const withDeadline = (part: Part): Part => (part.type === 'register' ? part : { ...part, deadlines });
+    delta = { parts: delta.parts.map(withDeadline) };
+  }
+  if (body.type === 'delete' || body.clears === undefined) return delta;
+  return mergeValues(clearingDelta(body.clears, { type: body.type, dot, stamp }), delta).state;
 }
 
 /** Removes from the delta whatever `applied` shows this replica has already deleted. Adds the losses to `dropped`. */
@@ -89,7 +116,7 @@ function lossesOf(body: TypedWrite, before: Value, after: Value): readonly Disca
  */
 export function withOwnBytes(op: Operation): Operation {
   const { body } = op;
-  const copied = body.type === 'delete' ? body : (crdtOf(body).withOwnBytes?.(body) ?? body);
+  const copied = writesContent(body) ? (crdtOf(body).withOwnBytes?.(body) ?? body) : body;
   return copied === body ? op : { ...op, body: copied };
 }
 
@@ -99,7 +126,7 @@ export function withOwnBytes(op: Operation): Operation {
  */
 export function adjustForPromotion(op: Operation, state: Value | null): Operation {
   const { body } = op;
-  if (body.type === 'delete') return op;
+  if (!writesContent(body)) return op;
   const adjusted = crdtOf(body).adjustForPromotion?.(body, partOf(state, body.type), op.dot.replica) ?? body;
   return adjusted === body ? op : { ...op, body: adjusted };
 }
@@ -114,7 +141,9 @@ export function counterGenerationOf(value: Value | null, increment: Dot): number
 
 /** The writes that the operation removes or replaces. */
 export function removedWrites(body: OperationBody): RemovedWrites {
-  if (body.type !== 'delete') return crdtOf(body).removes(body);
+  if (body.type === 'deadline') return { dots: [] };
+  if (body.type !== 'delete')
+    return body.clears === undefined ? crdtOf(body).removes(body) : removedWrites(body.clears);
   const removed = body.parts.map((part) => crdtOf(part).removedByDelete(part));
   return { dots: removed.flatMap(({ dots }) => dots), sums: removed.flatMap(({ sums = [] }) => sums) };
 }
@@ -126,9 +155,10 @@ export function removedWrites(body: OperationBody): RemovedWrites {
  */
 export function residualOperation(op: Operation): Operation | null {
   const { dot, body } = op;
-  if (body.type === 'delete') return op;
+  if (!writesContent(body)) return op;
   const residual = crdtOf(body).residual(body, dot);
   if (residual === 'all') return op;
+  if (body.clears !== undefined) return { ...op, body: residualOfClearing(body.clears, residual) };
   return residual === null ? null : { ...op, body: { type: 'delete', parts: [residual] } };
 }
 
@@ -137,7 +167,7 @@ export function residualOperation(op: Operation): Operation | null {
  * does not recreate the key. It would not have done so with the tombstone in place either.
  */
 export function forCollectedKey(body: OperationBody): OperationBody {
-  const deleted = body.type === 'delete' ? null : (crdtOf(body).asDelete?.(body) ?? null);
+  const deleted = writesContent(body) && body.clears === undefined ? (crdtOf(body).asDelete?.(body) ?? null) : null;
   return deleted === null ? body : { type: 'delete', parts: [deleted] };
 }
 
@@ -151,7 +181,7 @@ export function forCollectedKey(body: OperationBody): OperationBody {
  * {@link deleteOfOriginal} instead.
  */
 export function duplicateWasReplaced(value: Value, { dot, body }: Operation, originalDot: Dot): boolean {
-  const part = body.type === 'delete' ? null : partOf(value, body.type);
+  const part = writesContent(body) ? partOf(value, body.type) : null;
   return part !== null && crdtOf(part).copies?.wasReplaced(part, dot, originalDot) === true;
 }
 
@@ -160,7 +190,7 @@ export function duplicateWasReplaced(value: Value, { dot, body }: Operation, ori
  * replace nothing, or replace by timestamp.
  */
 export function alsoReplacing(body: OperationBody, originalDot: Dot): OperationBody | null {
-  return body.type === 'delete' ? null : (crdtOf(body).copies?.observing(body, originalDot) ?? null);
+  return writesContent(body) ? (crdtOf(body).copies?.observing(body, originalDot) ?? null) : null;
 }
 
 /**
@@ -169,39 +199,8 @@ export function alsoReplacing(body: OperationBody, originalDot: Dot): OperationB
  * `DotAliases`). Returns null if `value` has nothing to remove.
  */
 export function deleteOfOriginal(value: Value, { dot, body }: Operation, originalDot: Dot): DeleteOperation | null {
-  if (body.type === 'delete') return null;
+  if (!writesContent(body)) return null;
   const part = partOf(value, body.type);
   const deleted = part && crdtOf(body).deleteOriginal?.(part, body, { from: dot, to: originalDot });
   return deleted ? { type: 'delete', parts: [deleted] } : null;
-}
-
-/**
- * In the encoding, a write's tag is the index of its type in `valueTypes`. Delete took tag 6 after the first six types,
- * so the tag of each later type is its index plus 1.
- */
-const deleteTag = 6;
-
-export function encodeOperation(w: ByteWriter, { dot, stamp, body }: Operation): void {
-  encodeDot(w, dot);
-  encodeStamp(w, stamp);
-  if (body.type === 'delete') return encodeDelete(w.u8(deleteTag), body);
-  const typeIndex = valueTypes.indexOf(body.type);
-  crdtOf(body).encodeWrite(w.u8(typeIndex < deleteTag ? typeIndex : typeIndex + 1), body);
-}
-
-/** True if the encoded operation sets a register. Reads no further than its type. */
-export function isRegisterOperation(r: ByteReader): boolean {
-  // Skip the dot: a 6-byte replica ID and a varint sequence number.
-  r.skip(6).varint();
-  return valueTypes[r.skip(stampBytes).u8()] === 'register';
-}
-
-/** Bytes inside the result are views of the input: copy the input first if it is reused. */
-export function decodeOperation(r: ByteReader): Operation {
-  const dot = decodeDot(r);
-  const stamp = decodeStamp(r);
-  const tag = r.u8();
-  if (tag === deleteTag) return { dot, stamp, body: decodeDelete(r) };
-  if (tag > valueTypes.length) throw new DecodeError(`unknown operation ${tag}`);
-  return { dot, stamp, body: typeAtIndex(tag < deleteTag ? tag : tag - 1).decodeWrite(r) };
 }

@@ -2,14 +2,23 @@ import type { ByteReader, ByteWriter } from '@skerry/base';
 import { prepareDelete } from './delete.ts';
 import type { Dot } from './dot.ts';
 import { defaultLimits, type ValueLimits } from './limits.ts';
-import type { Operation } from './operation.ts';
+import type { ContentWrite, Operation, OperationBody } from './operation.ts';
 import type { Stamp } from './stamp.ts';
 import type { WriterRegion, Writer } from './type-description.ts';
 import { crdtOf, typeByRequestCode, type TypedRequest, type ValueType } from './types/registry.ts';
-import { partOf, valueType, visiblePart, type Value } from './value.ts';
+import { mergeValues, partOf, valueType, visiblePart, type Value } from './value.ts';
+import { deadlineOfDelete, deadlineOfUpdate, prepareDeadline } from './expiry/changes.ts';
+import { clearingDelta, prepareClearing, prepareExpiryDelete } from './expiry/clearing.ts';
+import { isExpired } from './expiry/rules.ts';
 
 /** A user's write, before `prepareOperation` binds it to the state that the writer saw. */
-export type WriteRequest = TypedRequest | { readonly type: 'delete' };
+export type WriteRequest =
+  | ContentRequest
+  | { readonly type: 'delete' }
+  | { readonly type: 'deadline'; readonly expiresAtMs: number };
+
+/** `expiresAtMs` may be `neverMs`. Without it, a register has no deadline, and another type keeps its deadline. */
+type ContentRequest = TypedRequest & { readonly expiresAtMs?: number | undefined };
 
 /** The requests that an update command can carry. Registers have their own commands. */
 export type UpdateRequest = Exclude<TypedRequest, { readonly type: 'register' }>;
@@ -37,6 +46,8 @@ export interface WriteIdentity {
   readonly limits?: ValueLimits;
   /** The region that makes the write. Only consistent writes have it. */
   readonly home?: WriterRegion;
+  /** The time that decides whether the value has expired. By default, none has. */
+  readonly timeMs?: number;
 }
 
 /**
@@ -50,13 +61,44 @@ export function prepareOperation(
   request: WriteRequest,
   identity: WriteIdentity,
 ): Operation | null {
-  const { dot, stamp } = identity;
-  if (request.type === 'delete') return { dot, stamp, body: prepareDelete(state) };
+  const body = prepareBody(state, request, identity);
+  return body === null ? null : { dot: identity.dot, stamp: identity.stamp, body };
+}
+
+function prepareBody(state: Value | null, request: WriteRequest, identity: WriteIdentity): OperationBody | null {
+  const { dot, timeMs = 0 } = identity;
+  const part = state && visiblePart(state);
+  if (request.type === 'delete') {
+    const deadline = deadlineOfDelete(part, dot);
+    return deadline === undefined ? prepareDelete(state) : { ...prepareDelete(state), deadline };
+  }
+  if (state !== null && isExpired(state, timeMs))
+    return request.type === 'deadline' ? null : prepareOverExpired(state, request, identity);
+  const write = request.type === 'deadline' ? null : prepareContent(state, request, identity);
+  // An update that changes no content, such as the removal of an absent element, still sets its deadline.
+  if (write !== null || part === null || request.expiresAtMs === undefined) return write;
+  return prepareDeadline(part, request.expiresAtMs, dot);
+}
+
+/** The write starts from nothing, and removes the expired content, which a late extension would otherwise bring back. */
+function prepareOverExpired(state: Value, request: ContentRequest, identity: WriteIdentity): OperationBody | null {
+  // Clients compact documents by themselves, so a compaction must not remove a value that is alive elsewhere.
+  if (request.type === 'document' && request.action === 'compact') return null;
+  const clears = prepareClearing(state);
+  const cleared = mergeValues(state, clearingDelta(clears, { ...identity, type: request.type })).state;
+  const write = prepareContent(cleared, request, identity);
+  return write === null ? prepareExpiryDelete(state).body : { ...write, clears };
+}
+
+function prepareContent(state: Value | null, request: ContentRequest, identity: WriteIdentity): ContentWrite | null {
   const actual = valueType(state);
   if (actual !== null && actual !== request.type) throw new WrongTypeError(request.type, actual);
   const writer = identity.limits === undefined ? { limits: defaultLimits, ...identity } : (identity as Writer);
-  const body = crdtOf(request).prepare(partOf(state, request.type), request, writer);
-  return body === null ? null : { dot, stamp, body };
+  const part = partOf(state, request.type);
+  const write = crdtOf(request).prepare(part, request, writer);
+  if (write === null || write.type === 'register') return write;
+  const deadline = deadlineOfUpdate(part, request.expiresAtMs, identity.dot);
+  return deadline === undefined ? write : { ...write, deadline };
 }
 
 export function encodeRequest(w: ByteWriter, request: UpdateRequest): void {

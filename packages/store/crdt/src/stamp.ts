@@ -121,3 +121,24 @@ export function clampStamp(stamp: Stamp, limitMs: number, floor: Stamp | null): 
   if (floor === null || compareStamps(clamped, floor) > 0) return clamped;
   return stampAfter(floor, 0, stamp.replica);
 }
+
+export function encodeOptionalStamp(w: ByteWriter, stamp: Stamp | null): void {
+  w.bool(stamp !== null);
+  if (stamp !== null) encodeStamp(w, stamp);
+}
+
+export function decodeOptionalStamp(r: ByteReader): Stamp | null {
+  return r.bool() ? decodeStamp(r) : null;
+}
+
+/** The timestamp that lies `steps` places later in the total order, or earlier if `steps` is negative. */
+export function shiftStamp({ wallMs, counter, replica }: Stamp, steps: number): Stamp {
+  const carry = Math.floor((replica + steps) / (replicaIdMax + 1));
+  const carryMs = Math.floor((counter + carry) / (stampCounterMax + 1));
+  if (wallMs + carryMs < 0 || wallMs + carryMs > stampWallMsMax) return { wallMs, counter, replica };
+  return {
+    wallMs: wallMs + carryMs,
+    counter: counter + carry - carryMs * (stampCounterMax + 1),
+    replica: (replica + steps - carry * (replicaIdMax + 1)) as ReplicaId,
+  };
+}

@@ -126,6 +126,8 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   digest(state: State): void;
   /** The dots of the writes in the state. */
   dots(state: State): readonly Dot[];
+  /** The dots with which the content began that has not been deleted. They must not depend on compaction. The default is `dots`. */
+  contentDots?(state: State): readonly Dot[];
   /**
    * Returns another replica's `state` without the writes that the local replica has applied (`seen`) and no longer has
    * in `own`.

@@ -78,7 +78,8 @@ export function visiblePart(value: Value): Part | null {
   return visible;
 }
 
-function writeStamp(part: Part): Stamp {
+/** The timestamp of a live part's latest write. */
+export function writeStamp(part: Part): Stamp {
   return (part.type === 'register' ? part.stamp : part.writtenAt) ?? stampZero;
 }
 
@@ -87,7 +88,7 @@ export function valueType(value: Value | null): ValueType | null {
   return value === null ? null : (visiblePart(value)?.type ?? null);
 }
 
-/** The highest timestamp in a value, including deletes. This is the key's version, and it never decreases. */
+/** The highest timestamp in a value, including deletes. It never decreases, and `valueVersion` derives from it. */
 export function valueStamp(value: Value): Stamp {
   let highest = stampZero;
   for (const part of value.parts) highest = stampMax(partStamp(part), highest);

@@ -39,6 +39,8 @@ import { runAfterDisk, type AfterDisk } from './after-disk.ts';
 import { LinkCounters } from './group/core.ts';
 import { LogRetention } from './group/log-retention.ts';
 import { currentRelease, isAtLeast } from './state/cluster-version.ts';
+import { DeadlineSweep } from './writes/deadline-sweep.ts';
+import { ExpiryBarrier } from './writes/expiry-barrier.ts';
 
 export interface PartitionOptions {
   readonly id: PartitionId;
@@ -75,6 +77,8 @@ export class Partition implements OfflineCore {
   readonly views: LocalViews = new LocalViews(this);
   readonly receiver: SnapshotReceiver;
   readonly lockedKeyReads: LockedKeyReads = new LockedKeyReads(this);
+  readonly expiryBarrier: ExpiryBarrier = new ExpiryBarrier(this);
+  readonly deadlineSweep: DeadlineSweep = new DeadlineSweep(this, (region) => this.links.reports.timeOf(region));
   readonly staleness: Staleness = new Staleness(this);
   readonly turn: Turn;
   readonly regionState: RegionState;
@@ -304,17 +308,19 @@ export class Partition implements OfflineCore {
     this.split.step();
     if (this.isLeader) {
       this.proposals.expireIfDue();
+      this.deadlineSweep.tick();
       this.membership.reconcile();
     } else this.membership.replaceRemovedLeader();
     this.#compactIfDue();
     schedule.recordUpkeep(this.id, this.#ticksToUpkeep());
   }
 
-  /** Lease expiry, the timers of replication between regions and a takeover cannot wait for the regular upkeep. */
+  /** Leases, deadlines, the timers of replication between regions and a takeover cannot wait for the regular upkeep. */
   #ticksToUpkeep(): number {
     const { options } = this.turn;
     if (!this.isLeader) return this.membership.isReplacingLeader ? 1 : Number.POSITIVE_INFINITY;
-    const ticks = Math.floor((this.state.leases.earliestExpiryMs - this.proposals.clusterMs()) / options.timing.tickMs);
+    const leaseMs = this.state.leases.earliestExpiryMs - this.proposals.clusterMs();
+    const ticks = Math.floor(Math.min(leaseMs, this.deadlineSweep.dueInMs) / options.timing.tickMs);
     return Math.min(ticks, this.links.ticksToUpkeep);
   }
 
@@ -373,6 +379,7 @@ export class Partition implements OfflineCore {
     // 4. Send waiting consistent writes to the leader.
     this.writes.send();
     // 5. On the leader, propose all these commands in as few log entries as possible.
+    this.deadlineSweep.correctTimeIfAhead();
     this.proposals.propose();
     // 6. Start one ReadIndex round for all waiting consistent reads.
     this.#reads.ask(this.leader !== null);
@@ -480,6 +487,7 @@ export class Partition implements OfflineCore {
       const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
       this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
       if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands, batch.results);
+      this.deadlineSweep.onApplied(decoded.commands);
       this.links.antiEntropy.onApplied(decoded.commands);
       this.clock.observe(this.state.header.clock);
       this.turn.versions.raise(this.state.header.clusterVersion);
@@ -492,6 +500,7 @@ export class Partition implements OfflineCore {
       // disks.
       if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleApplied();
       this.lockedKeyReads.onApplied();
+      this.expiryBarrier.onApplied();
       this.#events.onApplied(this, batch);
       this.causality.wakeSatisfied();
     } else this.state.skip(entry.index, entry.term, config);
@@ -545,6 +554,7 @@ export class Partition implements OfflineCore {
       this.#ledTerm = this.raft.status().term;
       this.#continueTimeFromLog();
       this.proposals.onElected();
+      this.deadlineSweep.onElected();
       this.links.onElected();
     }
     this.#resendToLeader();
@@ -619,6 +629,7 @@ export class Partition implements OfflineCore {
     this.writes.onSnapshotInstalled();
     this.links.positionsChanged();
     this.lockedKeyReads.onApplied();
+    this.expiryBarrier.onApplied();
     this.causality.wakeSatisfied();
     this.#events.onInstalled(this);
   }

@@ -1,6 +1,6 @@
 import { compareText, partitionId, type RegionId } from '@skerry/base';
 import type { ConflictEntry, ListEntry } from '@skerry/api';
-import { stampToText, valueStamp } from '@skerry/crdt';
+import { stampToText, valueVersion } from '@skerry/crdt';
 import type { StorageReader } from './ports/storage.ts';
 import { keyFilterOf } from './state/header.ts';
 import { leaseOriginOf } from './state/leases/lease-owner.ts';
@@ -12,7 +12,7 @@ import { conflictEntry, decodeConflict } from './state/values/ledger.ts';
 import { BackupRecording, type RecordedKey } from './state/recording.ts';
 import type { StateMachine } from './state/state-machine.ts';
 import { storedHeaders, activeKeys, userRange } from './state/stored.ts';
-import { flagsOf, entryFieldsOf, viewOf } from './state/values/view.ts';
+import { flagsOf, entryFieldsOf, viewOf, deadlineFieldOf } from './state/values/view.ts';
 import type { StateKeys } from './store/keys.ts';
 import { scanOver } from './store/scan-over.ts';
 
@@ -49,7 +49,7 @@ const remoteLease = 'remote';
 /** A key with its value; `lease` is the lease that will delete it. A session that only releases the key does not count. */
 export type StoredEntry = ListEntry & { readonly lease: string | null };
 
-/** Yields the entries under `prefix` in key order. Finish iterating before the view is closed. */
+/** Yields the entries under `prefix` in key order, including expired ones. Finish iterating before the view is closed. */
 export function* storedEntries(
   view: StorageReader,
   { keys, owns, newer = [] }: StoredPartition,
@@ -75,9 +75,10 @@ export function* storedEntries(
     const outlivesLease = stored !== undefined && decodeLease(stored).keyless?.session?.behavior === 'release';
     yield {
       key,
-      version: stampToText(valueStamp(value)),
+      version: stampToText(valueVersion(value)),
       ...entryFieldsOf(valueView),
       ...flagsOf(value),
+      ...deadlineFieldOf(value),
       lease: outlivesLease ? null : (lease ?? (leaseOriginOf(key, decoded) === null ? null : remoteLease)),
     };
   }

@@ -97,6 +97,8 @@ export const metricGroups: readonly MetricGroup[] = [
       applied_entries_total: 'Log entries applied.',
       raft_log_bytes: 'Size of the Raft logs.',
       lease_overdue_seconds: 'How long ago the oldest remaining lease expired, in the partitions that this node leads.',
+      expiry_lag_seconds:
+        'How long ago the oldest deadline passed that watchers have not heard of, in the partitions that this node leads.',
       housekeeping_stalled_seconds:
         'The longest stall of expiry, collection or trimming in the partitions that this node leads; 0 without a stall.',
       history_bytes: 'Size of the history.',

@@ -117,6 +117,7 @@ export const document: TypeDescription<
   compact: (state, seen) => ({ ...state, writes: compactStore(state.writes, seen) }),
   digest: mixStore,
   dots: storeDots,
+  contentDots: generationsOf,
   withoutSeen: (state, own, seen) =>
     withoutDeleted(withoutSeenChunks(state, own, seen), { state: own, applied: seen }, []),
   withoutCollected: (state, other, losses) =>

@@ -1,10 +1,28 @@
 import { compareBytes, DecodeError, emptyBytes, type ByteReader, type ByteWriter } from '@skerry/base';
-import { compareDots, decodeDot, encodeDot, equalDots, type Dot } from '../dot.ts';
+import {
+  compareDots,
+  decodeDot,
+  decodeOptionalDot,
+  encodeDot,
+  encodeOptionalDot,
+  equalDots,
+  type Dot,
+} from '../dot.ts';
 import { checkLimit } from '../limits.ts';
-import { mixDot, mixStamp } from '../digest-hash.ts';
-import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
+import { mixDot, mixNumber, mixStamp } from '../digest-hash.ts';
+import { compareStamps, decodeStamp, encodeStamp, equalStamps, stampZero, type Stamp } from '../stamp.ts';
 import type { DotRenamer, RemovedWrites, TypeDescription } from '../type-description.ts';
 import { readUnsigned, writeUnsigned } from '../wide-integers.ts';
+import {
+  decodeDeadlines,
+  encodeDeadlines,
+  filterDeadlines,
+  mergeDeadlines,
+  mixDeadlines,
+  neverMs,
+  type Deadline,
+  type Deadlines,
+} from '../expiry/deadlines.ts';
 
 /**
  * A last-writer-wins register (Johnson and Thomas 1975): the write with the highest timestamp is the value. A delete
@@ -20,6 +38,10 @@ export interface RegisterState {
   readonly replaces: Dot | null;
   /** An unsigned 64-bit number that the writer stored with the value. It is absent if it is 0, and on a tombstone. */
   readonly flags?: bigint;
+  /** The deadline that the write gave. A tombstone has one if it deleted an expired value for good. */
+  readonly expiresAtMs?: number;
+  /** The changes of that deadline, and those for a later write that has not arrived yet. */
+  readonly deadlines?: Deadlines;
 }
 
 /** Set if `value` is bytes, delete if it is null. */
@@ -28,6 +50,7 @@ export interface RegisterOperation {
   readonly value: Uint8Array | null;
   readonly replaces: Dot | null;
   readonly flags?: bigint;
+  readonly expiresAtMs?: number;
 }
 
 export interface RegisterRequest {
@@ -35,6 +58,7 @@ export interface RegisterRequest {
   readonly value: Uint8Array;
   /** Version 0.2 cannot decode flags other than 0. */
   readonly flags?: bigint | undefined;
+  readonly expiresAtMs?: number | undefined;
 }
 
 export interface DeletedRegister {
@@ -58,14 +82,18 @@ export const register: TypeDescription<
   merge(a, b, losses) {
     const { state, loser } = mergeRegisters(a, b);
     if (loser !== null) losses.push({ reason: 'laterStamp', loser, stamp: loser.stamp, winnerStamp: state.stamp });
-    return state;
+    return (a.deadlines ?? b.deadlines) === undefined
+      ? state
+      : withDeadlines(state, mergeDeadlines(a.deadlines, b.deadlines));
   },
   isLiving: ({ value }) => value !== null,
   weight: () => 1,
   compact: (state) => state,
-  digest({ dot, stamp }) {
+  digest({ dot, stamp, expiresAtMs, deadlines }) {
     mixDot(dot);
     mixStamp(stamp);
+    if (expiresAtMs !== undefined) mixNumber(expiresAtMs);
+    mixDeadlines(deadlines);
   },
   dots: ({ dot }) => [dot],
   // Registers merge by timestamp, so nothing is removed here.
@@ -75,20 +103,27 @@ export const register: TypeDescription<
   encode(w, state) {
     encodeStamp(w, state.stamp);
     encodeDot(w, state.dot);
+    encodeDeadlines(w, state.deadlines);
     encodeWrite(w, state);
   },
   decode(r) {
     const stamp = decodeStamp(r);
     const dot = decodeDot(r);
-    return delta(decodeWrite(r), dot, stamp);
+    const deadlines = decodeDeadlines(r);
+    const state = delta(decodeWrite(r), dot, stamp);
+    return deadlines === undefined ? state : { ...state, deadlines };
   },
 
-  prepare(state, { value, flags }, { limits }) {
+  prepare(state, { value, flags, expiresAtMs = neverMs }, { limits }) {
     checkLimit(limits, 'valueBytesMax', value.length);
     const replaces = state?.dot ?? null;
-    if (flags === undefined || flags === 0n) return { type: 'register', value, replaces };
+    const write: RegisterOperation =
+      expiresAtMs === neverMs
+        ? { type: 'register', value, replaces }
+        : { type: 'register', value, replaces, expiresAtMs };
+    if (flags === undefined || flags === 0n) return write;
     if (!isValidFlags(flags)) throw new RangeError(`the flags ${flags} are not an unsigned 64-bit number`);
-    return { type: 'register', value, replaces, flags };
+    return { ...write, flags };
   },
   delta,
   removes: replacedWrites,
@@ -115,8 +150,34 @@ export const register: TypeDescription<
 };
 
 function delta(op: RegisterOperation, dot: Dot, stamp: Stamp): RegisterState {
-  const state: RegisterState = { type: 'register', stamp, dot, value: op.value, replaces: op.replaces };
+  const { value, replaces, expiresAtMs } = op;
+  const state: RegisterState =
+    expiresAtMs === undefined
+      ? { type: 'register', stamp, dot, value, replaces }
+      : { type: 'register', stamp, dot, value, replaces, expiresAtMs };
   return op.flags === undefined ? state : { ...state, flags: op.flags };
+}
+
+/** True if the deadline was set for the value that the register holds. */
+export function isBoundTo({ target }: Pick<Deadline, 'target'>, { dot, value }: RegisterState): boolean {
+  return value !== null && target !== null && equalDots(target, dot);
+}
+
+/** Keeps only the deadlines of writes that have not lost to `winner`. */
+function withDeadlines(winner: RegisterState, all: Deadlines): RegisterState {
+  const deadlines = filterDeadlines(
+    all,
+    (one) => isBoundTo(one, winner) || compareStamps(one.writtenAt, winner.stamp) > 0,
+  );
+  return deadlines === winner.deadlines ? winner : { ...winner, deadlines };
+}
+
+/**
+ * True for a tombstone that no user wrote, so that its loss is no conflict. It has either deleted an expired value, or
+ * only holds a deadline that arrived before its write.
+ */
+function isAutomatic({ value, stamp, expiresAtMs, deadlines }: RegisterState): boolean {
+  return value === null && (expiresAtMs !== undefined || (deadlines !== undefined && equalStamps(stamp, stampZero)));
 }
 
 function isValidFlags(flags: bigint): boolean {
@@ -148,7 +209,7 @@ function mergeRegisters(a: RegisterState, b: RegisterState): { state: RegisterSt
   const loser = order > 0 ? b : a;
   const knewLoser =
     equalDots(state.dot, loser.dot) || (state.replaces !== null && equalDots(state.replaces, loser.dot));
-  return { state, loser: knewLoser ? null : loser };
+  return { state, loser: knewLoser || isAutomatic(loser) ? null : loser };
 }
 
 /**
@@ -162,6 +223,7 @@ function compareRegisters(a: RegisterState, b: RegisterState): number {
     Number(a.value !== null) - Number(b.value !== null) ||
     compareBytes(a.value ?? emptyBytes, b.value ?? emptyBytes) ||
     Math.sign(Number((a.flags ?? 0n) - (b.flags ?? 0n))) ||
+    (a.expiresAtMs ?? neverMs) - (b.expiresAtMs ?? neverMs) ||
     Number(a.replaces !== null) - Number(b.replaces !== null) ||
     (a.replaces === null || b.replaces === null ? 0 : compareDots(a.replaces, b.replaces))
   );
@@ -169,8 +231,11 @@ function compareRegisters(a: RegisterState, b: RegisterState): number {
 
 /** Written instead of the boolean that marks the presence of a value. The flags and the value follow. */
 const flagsMarker = 2;
+/** Precedes the deadline of a write, which needs cluster version 0.7. */
+const deadlineMarker = 3;
 
 function encodeWrite(w: ByteWriter, op: Omit<RegisterOperation, 'type'>): void {
+  if (op.expiresAtMs !== undefined) w.u8(deadlineMarker).u48(op.expiresAtMs);
   if (op.flags === undefined) w.bool(op.value !== null);
   else writeUnsigned(w.u8(flagsMarker), op.flags);
   if (op.value !== null) w.bytes(op.value);
@@ -178,6 +243,13 @@ function encodeWrite(w: ByteWriter, op: Omit<RegisterOperation, 'type'>): void {
 }
 
 function decodeWrite(r: ByteReader): RegisterOperation {
+  if (!r.skipU8(deadlineMarker)) return decodeContent(r);
+  const expiresAtMs = r.u48();
+  const { type, value, replaces, flags } = decodeContent(r);
+  return flags === undefined ? { type, value, replaces, expiresAtMs } : { type, value, replaces, expiresAtMs, flags };
+}
+
+function decodeContent(r: ByteReader): RegisterOperation {
   if (r.skipU8(flagsMarker)) {
     const flags = readUnsigned(r);
     if (!isValidFlags(flags)) throw new DecodeError(`invalid flags of a register: ${flags}`);
@@ -185,13 +257,4 @@ function decodeWrite(r: ByteReader): RegisterOperation {
   }
   const value = r.bool() ? r.bytes() : null;
   return { type: 'register', value, replaces: decodeOptionalDot(r) };
-}
-
-function encodeOptionalDot(w: ByteWriter, dot: Dot | null): void {
-  w.bool(dot !== null);
-  if (dot !== null) encodeDot(w, dot);
-}
-
-function decodeOptionalDot(r: ByteReader): Dot | null {
-  return r.bool() ? decodeDot(r) : null;
 }

@@ -1,10 +1,10 @@
 import { prefixEnd } from '@skerry/api';
-import { valueStamp, valueType } from '@skerry/crdt';
+import { valueVersion, valueType } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import { leaseOriginOf } from '../state/leases/lease-owner.ts';
 import { versionOf } from '../state/public-ids.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import { viewKeyRecord, type KeyRecord } from '../state/values/key-record.ts';
+import { viewKeyRecord, publishedValue, type KeyRecord } from '../state/values/key-record.ts';
 
 export interface LastingKeysQuery {
   readonly prefix: string;
@@ -38,8 +38,8 @@ export function* lastingKeys(
       for (const { key: storageKey, value: stored } of state.keyRecords(range)) {
         const key: string = storageKey.slice(userFrom.length);
         const record = viewKeyRecord(stored);
-        if (valueType(record.value) !== null && !expiresWithin(ttlMsMax, { key, record }, state))
-          found.push({ key, version: versionOf(valueStamp(record.value)) });
+        if (valueType(publishedValue(record)) !== null && !expiresWithin(ttlMsMax, { key, record }, state))
+          found.push({ key, version: versionOf(valueVersion(record.value)) });
         after = `${key}\0`;
       }
       if (after !== null) yield found;

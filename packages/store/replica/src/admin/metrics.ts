@@ -22,6 +22,9 @@ export function partitionMetrics(
     raft_log_bytes: sum(({ counts }) => counts.logBytes),
     history_bytes: sum(({ state }) => state.header.history.bytes),
     lease_overdue_seconds: maxSeconds(monitors.map(({ leaseOverdueMs }) => leaseOverdueMs)),
+    expiry_lag_seconds: maxSeconds(
+      partitions.map(({ isLeader, deadlineSweep }) => (isLeader ? -deadlineSweep.dueInMs : 0)),
+    ),
     housekeeping_stalled_seconds: maxSeconds(monitors.flatMap(({ stalls }) => stalls.map(({ forMs }) => forMs))),
     applied_entries_total: sum(({ state }) => state.applied),
     conflicts_total: sum(({ state }) => state.header.conflicts.next),

@@ -1,10 +1,12 @@
-import { applyOperation, type Value } from '@skerry/crdt';
+import { applyOperation, deadlineOf, valueAsOf, type Value } from '@skerry/crdt';
 import type { HeldWrite, PendingWrites } from './pending.ts';
 import type { NewerRemoteValues } from './newer-remote-values.ts';
 import { deduplicationKey } from '../state/promotion/duplicate-writes.ts';
 import type { StateMachine } from '../state/state-machine.ts';
+import type { Turn } from '../turn/turn.ts';
 
 interface Parts {
+  readonly turn: Turn;
   readonly pending: PendingWrites;
   readonly newerRemoteValues: NewerRemoteValues;
   /** Replaced when a snapshot is installed. */
@@ -38,6 +40,17 @@ export class LocalViews {
 
   constructor(parts: Parts) {
     this.#parts = parts;
+  }
+
+  /** The time at which local calls see values. They need no quorum to find a value expired (I34). */
+  get timeMs(): number {
+    const { state, turn } = this.#parts;
+    return Math.max(state.values.expiry.timeMs, turn.clocks.wallMs());
+  }
+
+  /** The value for a local call, to which an expired value is a tombstone. */
+  shown(value: Value | null): Value | null {
+    return deadlineOf(value) === undefined ? value : valueAsOf(value, this.timeMs);
   }
 
   /** The view with all pending writes, including those that are not durable yet. */

@@ -1,11 +1,10 @@
 import type { Responder } from '../turn/responder.ts';
-import type { HybridClock } from '@skerry/crdt';
+import { deadlineOf, valueType, valueVersion, type HybridClock } from '@skerry/crdt';
 import { ByteReader, ByteWriter } from '@skerry/base';
 import {
   decodeStamp,
   defaultLimits,
   encodeStamp,
-  isTombstone,
   LimitError,
   prepareOperation,
   valueStamp,
@@ -16,7 +15,7 @@ import {
   type ValueLimits,
   type WriteRequest,
 } from '@skerry/crdt';
-import { errorAnswer, keyReusedError, reusedIdError, writeAnswer } from '../writes/answers.ts';
+import { errorAnswer, keyReusedError, reusedIdError, writeAnswer, withDeadline } from '../writes/answers.ts';
 import { nodeRecordKey } from '../store/keys.ts';
 import { limitRefusal } from '../writes/limit-detail.ts';
 import { formatReceipt, versionOf } from '../state/public-ids.ts';
@@ -29,11 +28,13 @@ import type { Answer, Idempotency, WriteId, WriteOperation } from '@skerry/api';
 import type { CommandId } from '../state/command-id.ts';
 import { noEarlierAttempt } from '../state/idempotency.ts';
 import { readList } from '../state/fields.ts';
-import { updateRequestOf } from '../state/values/write-request.ts';
+import { updateRequestOf, deadlineMsOf } from '../state/values/write-request.ts';
 import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/values/view.ts';
 import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
+import { refusalOfDeadline } from '../state/commands/writes.ts';
+import type { CommandResult } from '../state/result.ts';
 
 /** The components of a partition that a quorum-less write passes through. */
 export interface QuorumlessPartition extends OfflineCore {
@@ -47,7 +48,7 @@ const sessionIdleMsMin = 500;
 
 type RetryResult = Pick<WriteSettled, 'answer' | 'dot'>;
 
-type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
+type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' | 'expire' }>;
 
 /**
  * Accepts quorum-less writes. Each write gets a dot (a writer ID and a sequence number) and a timestamp above all that
@@ -116,6 +117,8 @@ export class QuorumlessWrites {
       const detail = `${held}; restore the quorum, or raise limits.pendingCountMax (${limits.pendingCountMax}) and limits.pendingBytesMax (${limits.pendingBytesMax})`;
       return answer(errorAnswer('PENDING_FULL', detail));
     }
+    const refusal = operation.kind === 'expire' ? refusalOfExpire(partition, operation.key) : null;
+    if (refusal !== null) return answer(writeAnswer('expire', '', refusal));
     const held = this.#hold(partition, operation, id);
     if (held === null) return answer({ kind: 'key', valid: true, timeout: false, value: null, version: null });
     if ('kind' in held) return answer(held);
@@ -153,6 +156,7 @@ export class QuorumlessWrites {
         dot,
         stamp,
         limits: this.#limits,
+        timeMs: partition.views.timeMs,
       });
     } catch (error) {
       if (error instanceof WrongTypeError)
@@ -167,7 +171,7 @@ export class QuorumlessWrites {
       key: operation.key,
       op,
       base: localView === null ? null : valueStamp(localView),
-      baseDeleted: localView !== null && isTombstone(localView),
+      baseDeleted: localView !== null && valueType(partition.views.shown(localView)) === null,
     };
     const { client, sequence, answeredBelow, idempotency, note } = id;
     return partition.pending.hold({ client, sequence, answeredBelow, idempotency, note, origin: node, write });
@@ -258,6 +262,10 @@ export class QuorumlessWrites {
   }
 }
 
+function refusalOfExpire({ views, state }: QuorumlessPartition, key: string): CommandResult | null {
+  return refusalOfDeadline(state, key, views.shown(views.latestView(key)));
+}
+
 /** True if promotion would reject the write. The client must learn that now, and retry in a new session. */
 function hasExpiredSession(partition: QuorumlessPartition, { client, retry }: WriteId): boolean {
   const { state, turn, clusterTime, regionState } = partition;
@@ -329,21 +337,29 @@ function acceptedAnswer(partition: QuorumlessPartition, { write }: HeldWrite): E
     version: body.type === 'delete' ? null : versionOf(stamp),
     receipt,
   } as const;
+  if (body.type === 'delete') return answer;
+  if (body.type === 'register') return withDeadline(answer, body.expiresAtMs);
   // Include the resulting local value only for types whose values are small.
-  if (body.type === 'register' || body.type === 'delete' || body.type === 'set' || body.type === 'document')
-    return answer;
-  const view = viewOf(partition.views.latestView(write.key));
-  return view === null || view.type !== body.type ? answer : { ...answer, view };
+  const isSmall = body.type !== 'set' && body.type !== 'document' && body.type !== 'deadline';
+  const value = isSmall || body.deadline !== undefined ? partition.views.latestView(write.key) : null;
+  const view = isSmall ? viewOf(value) : null;
+  const result = view?.type === body.type ? { ...answer, view } : answer;
+  if (value === null || body.deadline === undefined) return result;
+  return withDeadline({ ...result, version: versionOf(valueVersion(value)) }, deadlineOf(value));
 }
 
 /** Returns null if the operation has an invalid causal context. */
 function requestOf(operation: QuorumlessOperation): WriteRequest | null {
   switch (operation.kind) {
     case 'set':
-      return { type: 'register', value: operation.value };
+      return { type: 'register', value: operation.value, expiresAtMs: deadlineMsOf(operation.expiry) };
     case 'delete':
       return { type: 'delete' };
-    case 'update':
-      return updateRequestOf(operation.change);
+    case 'expire':
+      return { type: 'deadline', expiresAtMs: deadlineMsOf(operation.expiry) };
+    case 'update': {
+      const request = updateRequestOf(operation.change);
+      return request && { ...request, expiresAtMs: deadlineMsOf(operation.expiry) };
+    }
   }
 }

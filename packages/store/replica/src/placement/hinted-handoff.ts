@@ -45,7 +45,11 @@ export class HintedHandoff {
     const { operation } = request;
     if (id === undefined || others.length > 0) return false;
     if (isKeyRead(operation) && !operation.consistent) this.#read({ ...request, operation }, id, callbacks);
-    else if (!isQuorumlessWrite(operation) || (operation.kind === 'update' && isObservedRemove(operation.change)))
+    else if (
+      !isQuorumlessWrite(operation) ||
+      operation.kind === 'expire' ||
+      (operation.kind === 'update' && isObservedRemove(operation.change))
+    )
       return false;
     else if (!this.#sessionHasSeen(given, id)) this.#serveHere(request, id, callbacks);
     else this.#serveHere(request, id, { ...callbacks, onAnswer: (answer) => callbacks.onAnswer(markBehind(answer)) });

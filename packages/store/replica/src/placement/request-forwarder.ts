@@ -384,6 +384,7 @@ function timeoutAnswer(
       return writeAnswer('resolve', operation.ticket, { kind: 'undecided' });
     case 'set':
     case 'delete':
+    case 'expire':
     case 'update':
     case 'swap':
     case 'purge':

@@ -23,9 +23,15 @@ export function isKeyRead(operation: AnyOperation): operation is Extract<AnyOper
 /** A quorum-less write. */
 export function isQuorumlessWrite(
   operation: AnyOperation,
-): operation is Extract<AnyOperation, { kind: 'set' | 'delete' | 'update' }> & { readonly consistent: false } {
+): operation is Extract<AnyOperation, { kind: 'set' | 'delete' | 'update' | 'expire' }> & {
+  readonly consistent: false;
+} {
   return (
-    (operation.kind === 'set' || operation.kind === 'delete' || operation.kind === 'update') && !operation.consistent
+    (operation.kind === 'set' ||
+      operation.kind === 'delete' ||
+      operation.kind === 'update' ||
+      operation.kind === 'expire') &&
+    !operation.consistent
   );
 }
 
@@ -120,6 +126,7 @@ export function consistentKeysOf(operation: ClientRequest['operation']): readonl
     case 'read':
     case 'set':
     case 'delete':
+    case 'expire':
     case 'update':
       return operation.consistent ? [operation.key] : [];
     case 'swap':

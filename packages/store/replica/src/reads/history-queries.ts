@@ -1,5 +1,5 @@
 import { equalBytes, type RegionId } from '@skerry/base';
-import { equalStamps, stampToText, valueStamp, valueType } from '@skerry/crdt';
+import { equalStamps, stampToText, valueVersion, valueType } from '@skerry/crdt';
 import type { Answer, HistoryEntry, HistoryOperation, RangeEntry, RangeOperation } from '@skerry/api';
 import type { RegisterVersion } from '../state/history/chunk.ts';
 import { restoreGap, type HistoryMeta } from '../state/history/meta.ts';
@@ -18,6 +18,8 @@ import {
 import { isoTime } from './iso-time.ts';
 import { pageBytesMax } from './merge.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
+import { deadlineField } from '../state/values/view.ts';
+import { valueAt } from '../state/machine.ts';
 
 /* The response to a history query in a region that records no history. */
 
@@ -99,7 +101,7 @@ function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: numbe
         past === null &&
         timeMs !== undefined &&
         (yield* arrivedLate(reader, one, { region: state.regions.own, revision, timeMs }));
-      const isOtherType = entry.current?.version === null && valueType(state.values.read(one)?.value ?? null) !== null;
+      const isOtherType = entry.current?.version === null && valueType(valueAt(state, one)) !== null;
       entries.push({ ...entry, ...(isUnknown && { arrivedLate: true }), ...(isOtherType && { otherType: true }) });
       bytes += one.length + (entry.value?.length ?? 0) + (entry.current?.value?.length ?? 0);
     }
@@ -137,7 +139,9 @@ function changedEntry(key: string, past: RegisterVersion | null, current: Regist
   const isSame =
     past?.value == null || current?.value == null
       ? past === current
-      : past.flags === current.flags && equalBytes(past.value, current.value);
+      : past.flags === current.flags &&
+        past.expiresAtMs === current.expiresAtMs &&
+        equalBytes(past.value, current.value);
   if (isSame) return null;
   return {
     ...rangeEntry(key, past),
@@ -147,8 +151,12 @@ function changedEntry(key: string, past: RegisterVersion | null, current: Regist
 }
 
 /** Copies the value, because a view would keep its whole chunk in memory. */
-function valueFields(version: RegisterVersion | null): Pick<RangeEntry, 'value' | 'version'> {
-  return { value: version?.value?.slice() ?? null, version: version === null ? null : stampToText(version.stamp) };
+function valueFields(version: RegisterVersion | null): Pick<RangeEntry, 'value' | 'version' | 'expiresAtMs'> {
+  return {
+    value: version?.value?.slice() ?? null,
+    version: version === null ? null : stampToText(version.stamp),
+    ...deadlineField(version?.expiresAtMs),
+  };
 }
 
 function* historyPage(state: StateMachine, operation: HistoryOperation, partitionCount: number): Steps<Answer> {
@@ -243,7 +251,9 @@ function entryOf({ partition, header }: StateMachine, { change, version }: Histo
     value: version?.value?.slice() ?? null,
     version: stamp === undefined ? '' : stampToText(stamp),
     ...(version?.flags !== undefined && { flags: version.flags }),
+    ...deadlineField(version?.expiresAtMs),
     deleted: deletedAs !== null,
+    ...(change.isExpiry === true && { expired: true }),
     purged: version?.value === null,
     baseline: false,
   };
@@ -252,7 +262,7 @@ function entryOf({ partition, header }: StateMachine, { change, version }: Histo
 function baselineEntry(state: StateMachine, key: string, version: RegisterVersion): HistoryEntry {
   const { modRevision: revision, stamp } = version;
   const current = state.values.read(key);
-  const isCurrent = current !== null && equalStamps(valueStamp(current.value), stamp);
+  const isCurrent = current !== null && equalStamps(valueVersion(current.value), stamp);
   const change = {
     key,
     revision,

@@ -1,5 +1,5 @@
 import { Fifo, type PartitionId } from '@skerry/base';
-import { intervalOf, shareList, type Answer, type RangeOperation } from '@skerry/api';
+import { intervalOf, shareList, type Answer, type RangeOperation, type KeyInterval } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { buildBlocks } from '../state/history/block-reads.ts';
@@ -89,7 +89,8 @@ export class HistoryReads {
     if (operation.kind !== 'historyStatus' && !operation.consistent) return begin();
     const partitions = scope.map((id) => this.#partitions[id] as Partition);
     const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
-    whenLinearized(partitions, keys, { run: begin, isOpen: responder.isOpen });
+    const revisionsIn = operation.kind === 'historyStatus' ? [] : currentIntervalsOf(operation);
+    whenLinearized(partitions, keys, { run: begin, isOpen: responder.isOpen, revisionsIn });
   }
 
   /**
@@ -174,7 +175,9 @@ export class HistoryReads {
     if (!operation.consistent) return begin(true);
     const partition = this.#partitions[0] as Partition;
     const { isOpen } = responder;
-    whenReadable(partition, intervalOf(operation), { run: () => begin(false), isOpen });
+    const run = (): void =>
+      partition.expiryBarrier.whenPublished(currentIntervalsOf(operation), { run: () => begin(false), isOpen });
+    whenReadable(partition, intervalOf(operation), { run, isOpen });
     if (operation.orStale === true) whenWithoutQuorum(partition, this.#startedMs, { run: () => begin(true), isOpen });
   }
 
@@ -219,4 +222,10 @@ function* whileWanted<Result>(steps: Steps<Result>, callers: Caller[]): Steps<Re
     const step = steps.next();
     if (step.done === true) return step.value;
   }
+}
+
+/** The keys whose current state a query shows. A read at a revision never consults a clock. */
+function currentIntervalsOf(operation: Exclude<HistoryQuery, { kind: 'historyStatus' }>): KeyInterval[] {
+  const isPast = operation.kind === 'range' && operation.revision !== undefined && !operation.changedOnly;
+  return isPast ? [] : [intervalOf(operation)];
 }

@@ -4,7 +4,7 @@ import type { Responder } from '../turn/responder.ts';
 import type { Partition } from '../partition.ts';
 import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
-import type { Value } from '@skerry/crdt';
+import { valueAsOf, type Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { Turn } from '../turn/turn.ts';
 import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
@@ -75,15 +75,16 @@ export class KeyReads {
   ): void {
     if (!operation.consistent) {
       const { key, r = 1 } = operation;
-      const answerOf = (value: Value | null, { staleness }: Partition): Answer =>
-        localReadAnswer(value, typeOf(operation), staleness.ms);
+      const answerOf = (value: Value | null, { views, staleness }: Partition): Answer =>
+        localReadAnswer(views.shown(value), typeOf(operation), staleness.ms);
       return this.#replicaReads.read(partition, { key, r, timeoutMs, responder, answerOf });
     }
     if (timeoutMs !== null)
       this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutRead));
     if (this.#turn.storageFull && !partition.isLeader && partition.pending.ofKey(operation.key).length === 0)
       return this.#readAtLeader(partition, operation, responder);
-    const respond = (value: Value | null): void => responder.answer(readAnswer(value, typeOf(operation)));
+    const respond = (value: Value | null): void =>
+      responder.answer(readAnswer(valueAsOf(value, partition.expiryBarrier.timeMs), typeOf(operation)));
     readLinearizably(partition, operation.key, { isOpen: responder.isOpen, respond });
   }
 
@@ -98,7 +99,7 @@ export class KeyReads {
         applied: response.applied,
         positions: new Map(),
       });
-      responder.answer(readAnswer(response.value, typeOf(operation)));
+      responder.answer(readAnswer(partition.views.shown(response.value), typeOf(operation)));
     };
     const ask = this.#peerRequests.add({ onResponse });
     this.#peerRequests.repeat(ask, responder.isOpen, () => {
@@ -118,7 +119,10 @@ function readLinearizably(
   key: string,
   { isOpen, respond }: { readonly isOpen: () => boolean; readonly respond: (value: Value | null) => void },
 ): void {
-  const run = (): void => respond(partition.state.read(key)?.value ?? null);
+  const { expiryBarrier } = partition;
+  const serve = (): void => respond(partition.state.read(key)?.value ?? null);
+  const run = (): void =>
+    expiryBarrier.isNeeded ? expiryBarrier.whenDecided([{ key }], { run: serve, isOpen }) : serve();
   const read = (): void => partition.lockedKeyReads.whenReadable((one) => one === key, { run, isOpen });
   partition.pendingWriteBarriers.wait(partition.pending.ofKey(key), read, isOpen);
 }
@@ -128,7 +132,7 @@ function isLocal({ consistent, r = 1 }: KeyRead): boolean {
 }
 
 function localAnswer({ views, staleness }: Partition, operation: KeyRead): Answer {
-  return localReadAnswer(views.durableView(operation.key), typeOf(operation), staleness.ms);
+  return localReadAnswer(views.shown(views.durableView(operation.key)), typeOf(operation), staleness.ms);
 }
 
 function typeOf(operation: KeyRead): Extract<KeyRead, { kind: 'read' }>['type'] | null {

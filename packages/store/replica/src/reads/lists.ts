@@ -1,13 +1,13 @@
 import type { Responder } from '../turn/responder.ts';
 import { compareText, Fifo, type PartitionId } from '@skerry/base';
-import { isTombstone, stampToText, valueStamp, type Value } from '@skerry/crdt';
+import { isTombstone, stampToText, valueVersion, expiredForm, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
-import { contentBytes, shareList, type ListEntry, type ReadOperation } from '@skerry/api';
+import { contentBytes, shareList, intervalOf, type ListEntry, type ReadOperation, type KeyInterval } from '@skerry/api';
 import type { Steps } from '../state/history/reader.ts';
 import { userRange } from '../state/stored.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
 import type { Turn } from '../turn/turn.ts';
-import { flagsOf, entryFieldsOf, viewOf } from '../state/values/view.ts';
+import { flagsOf, entryFieldsOf, viewOf, deadlineFieldOf } from '../state/values/view.ts';
 import { listPage, mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
 import type { ReadCache, Reservation } from './read-cache.ts';
 import { eventBytes } from './watch-events.ts';
@@ -26,6 +26,8 @@ interface Query {
 
 interface Page extends Pick<ListPage, 'entries' | 'next'> {
   readonly bytes: number;
+  /** The earliest deadline of an entry. A cached page ends then, because an expiry may not have changed its key yet. */
+  readonly untilMs: number;
 }
 
 /** A page that is queued, being read or being sent. */
@@ -87,12 +89,12 @@ export class Lists {
 
   *#serve(listing: Listing): Steps<void> {
     const { operation, scope, callers } = listing;
-    const { prefix, after, limit, keysOnly } = operation;
+    const { prefix, after, limit, keysOnly, withExpired } = operation;
     this.#waiting.delete(queryKeyOf(listing));
     const parts = inScope(this.#partitions, scope).map((one) => new ListPart(one, operation));
-    const name = JSON.stringify(['list', prefix, after, limit, keysOnly, scope]);
+    const name = JSON.stringify(['list', prefix, after, limit, keysOnly, withExpired, scope]);
     let page = parts.some((part) => part.pendingKeys().length > 0) ? undefined : this.#cache.find<Page>(name);
-    if (page === undefined) {
+    if (page === undefined || hasExpired(page, parts)) {
       const reservation = this.#cache.reserve<Page>(name, { key: prefix, prefix: true });
       for (const part of parts) {
         while (!part.isDone) {
@@ -113,13 +115,25 @@ export class Lists {
   }
 }
 
+function hasExpired({ untilMs }: Page, parts: readonly ListPart[]): boolean {
+  return Number.isFinite(untilMs) && parts.some(({ timeMs }) => timeMs >= untilMs);
+}
+
 /** Merges the partitions' pages, and caches the result if it has only committed values. */
 function mergedPage(parts: readonly ListPart[], limit: number, reservation: Reservation<Page>): Page {
   const { entries, next } = mergeLists(parts, limit);
   const bytes = entries.reduce((sum, entry) => sum + eventBytes(entry), 0);
-  const page = { entries, next, bytes };
+  const untilMs = entries.reduce((ms, { expiresAtMs = ms }) => Math.min(ms, expiresAtMs), Number.POSITIVE_INFINITY);
+  const page = { entries, next, bytes, untilMs };
   if (!parts.some(({ hasPending }) => hasPending)) reservation.fill(page, { items: entries, bytes });
   return page;
+}
+
+interface LinearizedRead {
+  readonly run: () => void;
+  readonly isOpen: () => boolean;
+  /** The intervals that the read takes from the history, so that their due expiries need revisions first. */
+  readonly revisionsIn?: readonly KeyInterval[];
 }
 
 /**
@@ -129,14 +143,26 @@ function mergedPage(parts: readonly ListPart[], limit: number, reservation: Rese
 export function whenLinearized(
   partitions: readonly Partition[],
   keys: readonly string[] | string,
-  { run: read, isOpen }: { readonly run: () => void; readonly isOpen: () => boolean },
+  { run: read, isOpen, revisionsIn }: LinearizedRead,
 ): void {
   let left = partitions.length;
-  const run = (): void => {
-    if (--left === 0) read();
+  const done = {
+    isOpen,
+    run(): void {
+      if (--left === 0) read();
+    },
   };
   const isIncluded = (key: string): boolean => (typeof keys === 'string' ? key.startsWith(keys) : keys.includes(key));
-  for (const { pending, pendingWriteBarriers, lockedKeyReads } of partitions) {
+  for (const { pending, pendingWriteBarriers, lockedKeyReads, expiryBarrier } of partitions) {
+    const run = (): void => {
+      if (!expiryBarrier.isNeeded) done.run();
+      else if (revisionsIn !== undefined) expiryBarrier.whenPublished(revisionsIn, done);
+      else
+        expiryBarrier.whenDecided(
+          typeof keys === 'string' ? [intervalOf({ key: keys, prefix: true })] : keys.map((key) => ({ key })),
+          done,
+        );
+    };
     const held = (typeof keys === 'string' ? pending.keysWithPrefix(keys) : keys).flatMap((key) => [
       ...pending.ofKey(key),
     ]);
@@ -148,8 +174,8 @@ export function inScope(partitions: readonly Partition[], scope: Query['scope'])
   return scope === null ? partitions : partitions.filter(({ id }) => scope.includes(id));
 }
 
-function queryKeyOf({ operation: { prefix, after, limit, consistent, keysOnly }, scope }: Query): string {
-  return JSON.stringify([prefix, after, limit, consistent, keysOnly, scope]);
+function queryKeyOf({ operation: { prefix, after, limit, consistent, keysOnly, withExpired }, scope }: Query): string {
+  return JSON.stringify([prefix, after, limit, consistent, keysOnly, withExpired, scope]);
 }
 
 /** One partition's page: at most `limit` entries, and at most one entry beyond {@link pageBytesMax}. */
@@ -160,7 +186,7 @@ class ListPart implements ListPage {
   /** The page was truncated after this key; null: it is complete. */
   next: string | null = null;
   isDone = false;
-  /** The page shows pending writes. */
+  /** The page shows pending writes, or expiries that are not published yet. */
   hasPending = false;
   readonly stalenessMs?: number;
   readonly #partition: Partition;
@@ -177,6 +203,10 @@ class ListPart implements ListPage {
     if (stalenessMs !== undefined) this.stalenessMs = stalenessMs;
   }
 
+  get timeMs(): number {
+    return (this.#operation.consistent ? this.#partition.expiryBarrier : this.#partition.views).timeMs;
+  }
+
   /** Scans the next records. */
   step(): void {
     const { state } = this.#partition;
@@ -186,7 +216,10 @@ class ListPart implements ListPage {
     let at = 0;
     let count = 0;
     let bytes = 0;
-    for (const { key: storageKey, value, decode } of state.visibleRecords(range)) {
+    const { withExpired = false, keysOnly } = this.#operation;
+    for (const { key: storageKey, value, decode, record } of withExpired
+      ? state.allRecords(range)
+      : state.visibleRecords(range)) {
       const key = storageKey.slice(state.keys.userFrom.length);
       while (at < pending.length && !this.#isFull && compareText(pending[at] as string, key) < 0)
         this.#addView(pending[at++] as string);
@@ -196,7 +229,7 @@ class ListPart implements ListPage {
       if (pending[at] === key) {
         this.#addView(key);
         at++;
-      } else this.#add(key, decode(this.#operation.keysOnly));
+      } else this.#add(key, withExpired ? record(keysOnly).value : decode(keysOnly));
     }
     for (; at < pending.length; at++) {
       if (this.#isFull) return this.#truncate();
@@ -232,11 +265,23 @@ class ListPart implements ListPage {
   #add(key: string, value: Value | null): void {
     this.#after = key;
     if (value === null || isTombstone(value)) return;
+    const deadline = deadlineFieldOf(value);
+    if (deadline !== null && deadline.expiresAtMs <= this.timeMs) return this.#addExpired(key, value);
     const view = this.#operation.keysOnly ? null : viewOf(value);
     this.#bytes += key.length + contentBytes(view);
-    const version = stampToText(valueStamp(value));
+    const version = stampToText(valueVersion(value));
     this.entries.push(
-      view === null ? { key, version, value: null } : { key, version, ...entryFieldsOf(view), ...flagsOf(value) },
+      view === null
+        ? { key, version, value: null, ...deadline }
+        : { key, version, ...entryFieldsOf(view), ...flagsOf(value), ...deadline },
     );
+  }
+
+  #addExpired(key: string, value: Value): void {
+    this.hasPending = true;
+    if (this.#operation.withExpired !== true) return;
+    this.#bytes += key.length;
+    const version = stampToText(valueVersion(expiredForm(value)));
+    this.entries.push({ key, version, value: null, ...deadlineFieldOf(value), expired: true });
   }
 }

@@ -1,10 +1,11 @@
 import { isPurgeable } from '@skerry/delivery-records';
 import { contentBytes, type TxnMark, type WatchEvent, type WatchSpan, type WholeRequest } from '@skerry/api';
-import { compareStamps, stampToText, valueStamp, type Value } from '@skerry/crdt';
+import { compareStamps, stampToText, valueVersion, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import type { Change } from '../state/values/feed.ts';
-import { entryFieldsOf, viewOf } from '../state/values/view.ts';
+import { entryFieldsOf, viewOf, deadlineFieldOf } from '../state/values/view.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
+import { publishedValue } from '../state/values/key-record.ts';
 
 /** The keys that a watch covers. */
 export interface WatchTarget extends Narrowed {
@@ -29,14 +30,14 @@ export function eventOf(key: string, value: Value | null): WatchEvent | null {
   const view = viewOf(value);
   return value === null || view === null
     ? null
-    : { key, version: stampToText(valueStamp(value)), ...entryFieldsOf(view) };
+    : { key, version: stampToText(valueVersion(value)), ...entryFieldsOf(view), ...deadlineFieldOf(value) };
 }
 
 /** The event of a key in a watch's state. The state of a whole watch includes tombstones. */
 export function stateEventOf(key: string, value: Value | null, { whole }: WatchTarget): WatchEvent | null {
   const event = eventOf(key, value);
   if (event !== null || value === null || whole === undefined) return event;
-  return { key, value: null, version: stampToText(valueStamp(value)) };
+  return { key, value: null, version: stampToText(valueVersion(value)) };
 }
 
 /** A partition's records and feed can still contain keys that a split has moved to another partition. */
@@ -51,7 +52,14 @@ export function belongsTo({ id, turn: { slices } }: Partition, key: string): boo
 export function isOutdatedRecord({ state }: Partition, { key, value, stamp }: Change): boolean {
   if (value === null || !isPurgeable(key)) return false;
   const current = state.read(key)?.value ?? null;
-  return current === null || compareStamps(valueStamp(current), stamp) !== 0;
+  return current === null || compareStamps(valueVersion(current), stamp) !== 0;
+}
+
+/** The event of a register's value or of a deletion, which the feed holds completely. */
+function storedEventOf({ key, value, stamp, expiresAtMs }: Change): WatchEvent {
+  const event = { key, value, version: stampToText(stamp) };
+  if (expiresAtMs === undefined) return event;
+  return value === null ? { ...event, expired: true } : { ...event, expiresAtMs };
 }
 
 /** A change to deliver. All watchers of the key share one, because building the view of a large value is slow. */
@@ -76,13 +84,14 @@ export class PendingEvent {
    * change reports it. Reporting it here too would repeat it, ahead of the changes in between.
    */
   event(): WatchEvent | null {
-    const { key, value, stamp, typed } = this.change;
-    if (!typed) return (this.#event ??= { key, value, version: stampToText(stamp) });
+    const { key, stamp, typed } = this.change;
+    if (!typed) return (this.#event ??= storedEventOf(this.change));
     const { state } = this.#partition;
     if (this.#readAtIndex !== state.applied) {
       this.#readAtIndex = state.applied;
-      const current = state.read(key)?.value ?? null;
-      const event = current !== null && compareStamps(valueStamp(current), stamp) === 0 ? eventOf(key, current) : null;
+      const current = publishedValue(state.read(key));
+      const event =
+        current !== null && compareStamps(valueVersion(current), stamp) === 0 ? eventOf(key, current) : null;
       this.#event = event?.view === undefined ? null : event;
     }
     return this.#event;

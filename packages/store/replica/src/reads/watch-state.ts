@@ -5,7 +5,7 @@ import type { Partition } from '../partition.ts';
 import { userRange } from '../state/stored.ts';
 import type { ScannedRecord } from '../state/values/deleted-ranges.ts';
 import type { AppliedChange } from '../state/values/feed.ts';
-import { decodeKeyRecord } from '../state/values/key-record.ts';
+import { publishedValue } from '../state/values/key-record.ts';
 import type { CursorPositions } from './cursors.ts';
 import { isWithin } from './narrowed.ts';
 import type { ReadCache } from './read-cache.ts';
@@ -169,7 +169,7 @@ export class WatchState {
     const { key: watched, prefix } = this.#target;
     if (!prefix) {
       if (belongsTo(partition, watched))
-        yield { event: stateEventOf(watched, state.read(watched)?.value ?? null, this.#target), bytes: 0 };
+        yield { event: stateEventOf(watched, publishedValue(state.read(watched)), this.#target), bytes: 0 };
       return;
     }
     if (this.#after !== null) {
@@ -207,14 +207,11 @@ function* recordsAfter(
   { state }: Partition,
   { key, within = [key], whole }: WatchTarget,
   after: string,
-): Iterable<Omit<ScannedRecord, 'record'>> {
+): Iterable<ScannedRecord> {
   for (const prefix of within) {
     const range = userRange(state.keys, prefix, after);
     if (compareText(range.from, range.to) >= 0) continue;
-    if (whole === undefined) yield* state.visibleRecords(range);
-    else
-      for (const record of state.keyRecords(range))
-        yield { ...record, decode: () => decodeKeyRecord(record.value).value };
+    yield* whole === undefined ? state.visibleRecords(range) : state.allRecords(range);
   }
 }
 

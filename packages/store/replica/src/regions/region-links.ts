@@ -64,7 +64,7 @@ export class RegionLinks {
   readonly #returning: ReturningRegions;
   readonly #earlierIncarnations: EarlierIncarnations;
   readonly #lostLogs: LostLogs;
-  readonly #reports: ReportCollector;
+  readonly reports: ReportCollector;
   readonly #retirement: LogRetirement;
   readonly #removed: RemovedRegions;
   /** The regions whose next beat the followers must get complete, because one of them has no copy to apply it to. */
@@ -111,7 +111,7 @@ export class RegionLinks {
       }),
       streamCount: (to) => this.#logSender.streamCount(to),
     });
-    this.#reports = new ReportCollector(partition);
+    this.reports = new ReportCollector(partition);
     const { heartbeats, logReceiver, beats } = this;
     this.#retirement = new LogRetirement(partition, { heartbeats, logReceiver, copies: beats.copies });
     this.#removed = new RemovedRegions(partition, (region) => {
@@ -147,7 +147,7 @@ export class RegionLinks {
     this.#transfers.clear();
     if (this.#partition.id === 0) this.#partition.turn.liveness.clearMeasurements();
     this.beats.clear();
-    this.#reports.clear();
+    this.reports.clear();
     this.#retirement.clear();
     this.#returning.clear();
     this.#lostLogs.clear();
@@ -306,7 +306,7 @@ export class RegionLinks {
       this.#reconciledMs = monoMs;
       this.#reconcileRegions();
     }
-    this.#reports.tick();
+    this.reports.tick();
     this.#publisher.tick();
   }
 
@@ -442,10 +442,11 @@ export class RegionLinks {
     this.outbound.onBeat(from, beat);
     this.logReceiver.onStreamCount(from, beat.streamCount);
     this.logReceiver.onArriving(from, copy.items.arriving);
-    this.#onHeartbeat(from, copy.heartbeat);
+    this.#onHeartbeat(from, copy.heartbeat, beat.wallMs);
   }
 
-  #onHeartbeat(from: RegionId, message: Heartbeat): void {
+  /** Beats without news share one `message`, whose time is then outdated. */
+  #onHeartbeat(from: RegionId, message: Heartbeat, wallMs: number = message.wallMs): void {
     const { state, isLeader, id } = this.#partition;
     const received = state.regions.isEvicted(from) ? null : this.heartbeats.record(from, message);
     if (received === null) this.heartbeats.forget(from);
@@ -460,7 +461,11 @@ export class RegionLinks {
     if (this.#returning.detectRestore(origin, taken.get(origin) ?? 0)) return;
     this.logReceiver.openSources(message.positions);
     if (this.#returning.checkCurrentLog(record, message))
-      this.#reports.add(from, { origin: message.origin, head: positions.get(message.origin) ?? 0, positions: taken });
+      this.reports.add(
+        from,
+        { origin: message.origin, head: positions.get(message.origin) ?? 0, positions: taken },
+        wallMs,
+      );
     this.#compareDigests(from, received);
     if (this.antiEntropy.isRunning) this.#wake();
   }

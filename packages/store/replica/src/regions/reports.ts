@@ -9,6 +9,14 @@ import { laterPositions } from '../state/values/tombstones.ts';
 
 const commitEveryMs = 500;
 
+/** The wall clock of a region in its report, and this partition's cluster time when the report arrived. */
+export interface ReportedTime {
+  readonly wallMs: number;
+  readonly clusterMs: number;
+}
+
+type TimedReport = RegionReport & { readonly time: ReportedTime };
+
 /**
  * Turns the positions that other regions report into the commands that trim logs and let tombstones be collected. It runs on
  * the leader.
@@ -22,9 +30,9 @@ export class ReportCollector {
    * Reports that wait until this region has applied all that the reporting region had written. At most two are kept per
    * region, oldest first.
    */
-  readonly #waiting: Map<RegionId, RegionReport[]> = new Map();
+  readonly #waiting: Map<RegionId, TimedReport[]> = new Map();
   /** The latest report of each region that has stopped waiting. */
-  readonly #counted: Map<RegionId, RegionReport> = new Map();
+  readonly #counted: Map<RegionId, TimedReport> = new Map();
   #committedMs = 0;
 
   constructor(partition: PartitionCore) {
@@ -36,10 +44,18 @@ export class ReportCollector {
     this.#counted.clear();
   }
 
-  add(region: RegionId, report: RegionReport): void {
+  add(region: RegionId, positions: RegionReport, wallMs: number): void {
+    const report = { ...positions, time: { wallMs, clusterMs: this.#partition.proposals.clusterMs() } };
     const oldest = this.#waiting.get(region)?.[0];
     // Keep the oldest report, because under steady load this region never catches up with the newest.
     this.#waiting.set(region, oldest === undefined ? [report] : [oldest, report]);
+  }
+
+  /** The time of the region's latest report under its committed log. All that it had written by then is applied here. */
+  timeOf(region: RegionId): ReportedTime | null {
+    const counted = this.#counted.get(region);
+    const committed = this.#partition.state.header.regions.get(region)?.report;
+    return counted !== undefined && counted.origin === committed?.origin ? counted.time : null;
   }
 
   tick(): void {
@@ -119,7 +135,7 @@ function isNewer(known: RegionReport | null, report: RegionReport): boolean {
 }
 
 /** Positions under one log never decrease, in whatever order the reports arrive. */
-function mergedReport(known: RegionReport | undefined, report: RegionReport): RegionReport {
+function mergedReport(known: TimedReport | undefined, report: TimedReport): TimedReport {
   if (known?.origin !== report.origin) return report;
   const isCovered = Array.from(known.positions).every(
     ([log, sequence]) => (report.positions.get(log) ?? 0) >= sequence,

@@ -1,4 +1,10 @@
-import { programWrites, type ClientRequest, type ProgramOperation } from '@skerry/api';
+import {
+  programWrites,
+  programAccesses,
+  type ClientRequest,
+  type ProgramOperation,
+  type KeyInterval,
+} from '@skerry/api';
 import { assertPresent, Fifo } from '@skerry/base';
 import type { Partition } from '../partition.ts';
 import { consistentKeysOf } from '../placement/scope.ts';
@@ -16,6 +22,10 @@ import type { OpenRequest } from './open-request.ts';
 function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
   const isRetry = id?.retry === true;
   return turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry) ? severalPartitionsRejection : null;
+}
+
+function intervalsOf({ steps }: ProgramOperation): KeyInterval[] {
+  return programAccesses(steps).map(({ interval }) => interval);
 }
 
 /**
@@ -70,14 +80,39 @@ export class Programs {
     if (history.generation === 0 && !wantsHistory && !id.retry) return historyDisabledRejection;
     if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };
     const keys = consistentKeysOf(operation);
-    partition.writes.submit({
-      command: { kind: 'program', id: commandIdOf(withNote(id, request)), steps },
-      keys: typeof keys === 'string' ? partition.pending.keysWithPrefix(keys) : keys,
-      retry: id.retry,
-      timeoutMs,
-      waiter: open,
-    });
+    const submit = (leftMs: number | null): void =>
+      partition.writes.submit({
+        command: { kind: 'program', id: commandIdOf(withNote(id, request)), steps },
+        keys: typeof keys === 'string' ? partition.pending.keysWithPrefix(keys) : keys,
+        retry: id.retry,
+        timeoutMs: leftMs,
+        waiter: open,
+      });
+    if (typeof keys === 'string' && !id.retry && partition.expiryBarrier.isNeeded)
+      this.#afterExpiries(open, operation, { timeoutMs, submit });
+    else submit(timeoutMs);
     return null;
+  }
+
+  /** The command would publish all due expiries in its ranges within one entry, so the leader's small steps go first. */
+  #afterExpiries(
+    open: OpenRequest,
+    operation: ProgramOperation,
+    { timeoutMs, submit }: { readonly timeoutMs: number | null; readonly submit: (leftMs: number | null) => void },
+  ): void {
+    const turn = this.#turn;
+    const untilMs = turn.now.monoMs + (timeoutMs ?? 0);
+    let isSubmitted = false;
+    const isOpen = (): boolean => open.open && !isSubmitted;
+    const run = (): void => {
+      isSubmitted = true;
+      submit(timeoutMs === null ? null : Math.max(0, untilMs - turn.now.monoMs));
+    };
+    this.#partition.expiryBarrier.whenPublished(intervalsOf(operation), { run, isOpen });
+    if (timeoutMs === null) return;
+    turn.atDeadline(untilMs, isOpen, () => {
+      if (isOpen()) open.answer(writeAnswer('program', '', { kind: 'timedOut' }));
+    });
   }
 
   #read(open: OpenRequest, operation: ProgramOperation, timeoutMs: number | null): void {
@@ -87,7 +122,12 @@ export class Programs {
       if (isOpen()) answer(writeAnswer('program', '', readProgram(this.#partition.state, steps)));
     };
     const run = needsScan(steps) ? (): void => this.#scans.push(read) : read;
-    if (operation.consistent) whenLinearized([this.#partition], consistentKeysOf(operation), { run, isOpen });
+    if (operation.consistent)
+      whenLinearized([this.#partition], consistentKeysOf(operation), {
+        run,
+        isOpen,
+        revisionsIn: intervalsOf(operation),
+      });
     else run();
     if (timeoutMs !== null && isOpen())
       this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>

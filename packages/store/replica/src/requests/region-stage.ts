@@ -214,7 +214,13 @@ export class RegionStage {
   #unservedAnswer({ operation, id }: ClientRequest): Answer {
     if (operation.kind === 'list') return { kind: 'list', entries: [], next: null, timeout: true };
     if (isHistoryQuery(operation)) return timedOutQuery(operation);
-    if (id === undefined || (operation.kind !== 'swap' && operation.kind !== 'txn' && operation.kind !== 'update'))
+    if (
+      id === undefined ||
+      (operation.kind !== 'swap' &&
+        operation.kind !== 'txn' &&
+        operation.kind !== 'update' &&
+        operation.kind !== 'expire')
+    )
       return timedOutRead;
     const { options, slices } = this.#turn;
     const partition = slices.partitionOf(consistentKeysOf(operation)[0] ?? '') % slices.roots;
@@ -238,7 +244,7 @@ function acceptsRegionsOption(operation: Operation): boolean {
 /** True for reads and conditional writes. */
 function readsFirst(operation: Operation): boolean {
   if (operation.kind !== 'update')
-    return ['get', 'read', 'list', 'history', 'range', 'swap', 'txn'].includes(operation.kind);
+    return ['get', 'read', 'list', 'history', 'range', 'swap', 'txn', 'expire'].includes(operation.kind);
   return operation.change.type === 'boundedCounter' && operation.change.action === 'take';
 }
 

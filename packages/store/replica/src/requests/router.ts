@@ -23,6 +23,7 @@ import { partitionsOf, routeOf, type Route } from './route.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { LocalVisibility } from './local-visibility.ts';
 import { WaitStage, type WaitParts } from './wait-stage.ts';
+import { refusalOfDeadlines, withAbsoluteDeadlines } from '../validation/deadlines.ts';
 
 /** The delay before an unlimited wait is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
@@ -127,7 +128,10 @@ export class RequestRouter {
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
   request(handle: RequestHandle, original: ClientRequest, isAdmitted = false): void {
     const id = original.id && idAtVersion(original.id, this.#turn.versions.cluster);
-    const request = id === undefined || id === original.id ? original : { ...original, id };
+    const request = withAbsoluteDeadlines(
+      id === undefined || id === original.id ? original : { ...original, id },
+      this.#turn.clocks,
+    );
     const split = regionCallOf(request);
     const open = new OpenRequest(this.#table, handle, split?.request ?? request, null);
     open.regionCall = split?.call ?? null;
@@ -151,6 +155,7 @@ export class RequestRouter {
     const call = open.regionCall;
     const refusal =
       refusalOf(open.request.operation, this.#turn.options.limits) ??
+      refusalOfDeadlines(open.request.operation, this.#turn.versions.cluster) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);

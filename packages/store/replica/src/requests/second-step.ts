@@ -4,7 +4,7 @@ import type { Partition } from '../partition.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { ClientCommand, CommandId } from '../state/command.ts';
 import { isLocalWrite } from '../state/commands/remove-remote.ts';
-import { valueAt } from '../state/machine.ts';
+import { storedValueAt } from '../state/machine.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
 import { tell, type WriteWaiter } from '../writes/waiting-writes.ts';
 
@@ -68,7 +68,7 @@ function commandOf({ state, writes }: Partition, { operation, id: first }: Remot
   const idempotency = first.idempotency && { ...first.idempotency, name: `${first.idempotency.name}+` };
   const nextId = (): CommandId => ({ ...writes.ownIds.next(), idempotency, note: first.note });
   if (operation.kind === 'purge') return { kind: 'purge', id: nextId(), key };
-  const value = valueAt(state, key);
+  const value = storedValueAt(state, key);
   const request = operation.kind === 'update' ? updateRequestOf(operation.change) : ({ type: 'delete' } as const);
   const remover = { dot: state.values.own.nextDot(), isLocal: isLocalWrite.bind(null, state) };
   const ops = value === null || request === null ? [] : prepareRemoteRemoval(value, request, remover);

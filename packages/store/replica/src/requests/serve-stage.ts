@@ -121,6 +121,7 @@ export class ServeStage {
     switch (operation.kind) {
       case 'set':
       case 'delete':
+      case 'expire':
       case 'swap':
       case 'update':
       case 'txn':

@@ -22,6 +22,7 @@ import { legacy, type LegacyCommand } from './legacy/commands.ts';
 import type { ChangeDefinition, ChangeDefinitions, WriteDefinition, WriteDefinitions } from './machine.ts';
 import { fieldListOf, readFields, writeFields, type FieldList } from './record.ts';
 import { skipTagged } from './tagged.ts';
+import { deadlineCommands, type DeadlineCommand } from './commands/deadlines.ts';
 
 export type { CommandId } from './command-id.ts';
 
@@ -39,6 +40,7 @@ type InternalCommand =
   | PromoteCommand
   | ExactDeleteCommand
   | ExpireCommand
+  | DeadlineCommand
   | MemberCommand
   | RegionCommand
   | AntiEntropyCommand
@@ -64,6 +66,7 @@ const types: WriteDefinitions<ClientCommand> & ChangeDefinitions<InternalCommand
   ...promoteCommands,
   ...exactDeleteCommands,
   ...expireCommands,
+  ...deadlineCommands,
   ...memberCommands,
   ...crossRegionCommands,
   ...antiEntropyCommands,

@@ -76,11 +76,11 @@ export function storedValuesCost(keys: readonly string[], records: KeyRecords): 
 
 /** The keys that a command changes or deletes, and whose values may need decoding because they may not be registers. */
 export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefined): readonly string[] {
-  if (kind === 'update' || kind === 'delete' || kind === 'txn') {
+  if (kind === 'update' || kind === 'setDeadline' || kind === 'delete' || kind === 'txn') {
     const decoded = decodeCommand(new ByteReader(command));
     if (decoded.kind === 'txn')
       return [...decoded.then, ...decoded.otherwise].flatMap((one) => (one.kind === 'delete' ? [one.key] : []));
-    return decoded.kind === 'update' || decoded.kind === 'delete' ? [decoded.key] : noKeys;
+    return 'key' in decoded ? [decoded.key] : noKeys;
   }
   // A `promote` command commits a quorum-less write, which needs no decoding if it sets a register.
   if (kind !== 'promote' || promotesRegister(command)) return noKeys;

@@ -125,11 +125,20 @@ export interface StateHeader {
   stable?: Positions | undefined;
   /** For each lost log, its first entry that went to the conflict ledger instead of being applied. Only from cluster version 0.6. */
   discardedFrom?: Positions | undefined;
+  /** Absent until the partition stores its first deadline, which needs cluster version 0.7. */
+  expiry?: ExpiryState | undefined;
   /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
   removals?: Removals | undefined;
   retired?: RetiredLogs | undefined;
   /** Only in partition 0 from cluster version 0.6. It is stored in the directory. */
   removedLives?: RemovedLivesByName | undefined;
+}
+
+interface ExpiryState {
+  /** The time that decides which values have expired: the highest wall time of any entry since the last correction. */
+  readonly timeMs: number;
+  /** After a correction, the place in the index of hidden values at which the search for returning ones continues. */
+  readonly returnFrom: string | null;
 }
 
 /** Anti-entropy has merged values that the state's own log positions may not cover yet (I13). */
@@ -220,6 +229,7 @@ type TaggedFields = Pick<
   | 'dotTerm'
   | 'stable'
   | 'discardedFrom'
+  | 'expiry'
 >;
 
 const taggedFields = tagged<TaggedFields>({
@@ -231,6 +241,7 @@ const taggedFields = tagged<TaggedFields>({
   dotTerm: [10, count],
   stable: [15, positionsLayout],
   discardedFrom: [16, positionsLayout],
+  expiry: [17, record<ExpiryState>({ timeMs: uint48, returnFrom: optional(text) })],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });
@@ -284,8 +295,9 @@ const versionWithLaterFacts = 7;
 const versionWithTags = 8;
 const featureList = list(text);
 
-function headerVersionOf({ features, clusterVersion }: StateHeader): number {
-  if (isAtLeast(clusterVersion, 4)) return versionWithTags;
+function headerVersionOf({ features, clusterVersion, expiry }: StateHeader): number {
+  // A new region can receive a deadline just before it commits the cluster's version.
+  if (isAtLeast(clusterVersion, 4) || expiry !== undefined) return versionWithTags;
   if (features.has(revisionsFeature)) return versionWithLaterFacts;
   return features.size === 0 ? baseVersion : versionWithFeatures;
 }

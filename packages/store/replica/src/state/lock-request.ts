@@ -1,3 +1,4 @@
+import { programAccesses, type KeyInterval } from '@skerry/api';
 import { dotToText } from '@skerry/crdt';
 import type { Command } from './command.ts';
 import { lockOfLease, locksToEndLease, type LockSet } from './transactions/locks.ts';
@@ -28,6 +29,7 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
       });
     case 'delete':
     case 'update':
+    case 'setDeadline':
     case 'purge':
     case 'removeRemote':
       return clientLockRequest(command, { writes: [command.key], reads: [] });
@@ -52,6 +54,13 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
     default:
       return null;
   }
+}
+
+/** The keys and ranges that a command of this region reads or writes. */
+export function intervalsOf(machine: Machine, command: Command): KeyInterval[] {
+  if (command.kind === 'program') return programAccesses(command.steps).map(({ interval }) => interval);
+  const { reads = [], writes = [] } = lockRequestOf(machine, command)?.touch ?? {};
+  return [...reads, ...writes].map((key) => ({ key }));
 }
 
 function clientLockRequest({ kind, id }: Extract<Command, { id: unknown }>, touch: LockSet): LockRequest {

@@ -1,5 +1,5 @@
 import type { ByteReader, PartitionId } from '@skerry/base';
-import { isTombstone, registerValue, valueStamp, type Dot, type Value } from '@skerry/crdt';
+import { isTombstone, registerValue, valueAsOf, valueVersion, type Dot, type Value } from '@skerry/crdt';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { CommandId } from './command-id.ts';
@@ -19,6 +19,7 @@ import type { Session, Sessions } from './sessions.ts';
 import type { CrossPartitionTxn, TxnAttemptName } from './transactions/cross-partition-txn.ts';
 import type { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { Values } from './values/values.ts';
+import { deadlineFieldOf } from './values/view.ts';
 
 /** The results of one log entry's commands, apart from the changes to values. */
 export interface EntryOutcome {
@@ -100,8 +101,13 @@ export type ChangeDefinitions<C extends { readonly kind: string }> = {
   readonly [Kind in C['kind']]: ChangeDefinition<Extract<C, { readonly kind: Kind }>>;
 };
 
-/** The committed value; null if the key never existed or its tombstone was collected. */
-export function valueAt({ values }: Machine, key: string): Value | null {
+/** The value for consistent calls, to which an expired value is a tombstone. */
+export function valueAt(machine: Machine, key: string): Value | null {
+  return valueAsOf(storedValueAt(machine, key), machine.values.expiry.timeMs);
+}
+
+/** The committed value, even if it has expired; null if the key never existed or its tombstone was collected. */
+export function storedValueAt({ values }: Machine, key: string): Value | null {
   return values.read(key)?.value ?? null;
 }
 
@@ -109,9 +115,14 @@ export function valueAt({ values }: Machine, key: string): Value | null {
 export function registerAt(machine: Machine, key: string): Omit<TxnResult, 'key'> {
   const current = valueAt(machine, key);
   const value = registerValue(current);
-  return { value, stamp: current === null || value === null ? null : valueStamp(current) };
+  return {
+    value,
+    stamp: current === null || value === null ? null : valueVersion(current),
+    ...deadlineFieldOf(current),
+  };
 }
 
+/** Also removes an expired value, which an extension from another region would otherwise bring back. */
 export function deleteKey({ values }: Machine, key: string): void {
   const existing: KeyRecord | null = values.read(key);
   if (existing !== null && !isTombstone(existing.value)) values.write(key, { type: 'delete' }, null);

@@ -88,6 +88,22 @@ export function undefinable<T>(field: Field<T>): Field<T> {
   };
 }
 
+/**
+ * An optional field that was added to an existing record, and takes no space when it is absent. The next field must never
+ * begin with the byte `marker`.
+ */
+export function marked<T>(marker: number, field: Field<T>): Field<T> {
+  return {
+    write(w, value: T | undefined) {
+      if (value !== undefined) field.write(w.u8(marker), value);
+    },
+    read: (r) => (r.skipU8(marker) ? field.read(r) : undefined) as T,
+  };
+}
+
+/** A deadline, which needs cluster version 0.7. */
+export const deadline: Field<number> = marked(0x40, uint48);
+
 export function list<T>(field: Field<T>): Field<readonly T[]> {
   return {
     write(w, values) {

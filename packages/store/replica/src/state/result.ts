@@ -5,6 +5,7 @@ import {
   bool,
   bytes,
   count,
+  deadline,
   dot,
   list,
   oneOf,
@@ -25,9 +26,14 @@ import { programResultFields, type ProgramResult } from './program/layout.ts';
  * same result.
  */
 export type CommandResult =
-  | { readonly kind: 'applied'; readonly stamp: Stamp | null }
-  /** A swap whose expected value did not match, with the current value. */
-  | { readonly kind: 'refused'; readonly value: Uint8Array | null; readonly stamp: Stamp | null }
+  | { readonly kind: 'applied'; readonly stamp: Stamp | null; readonly expiresAtMs?: number }
+  /** A swap whose expected value did not match, with the current value, or a change of the deadline of a missing key. */
+  | {
+      readonly kind: 'refused';
+      readonly value: Uint8Array | null;
+      readonly stamp: Stamp | null;
+      readonly expiresAtMs?: number;
+    }
   | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnResult[] }
   | ProgramResult
   | { readonly kind: 'lease'; readonly ttlMs: number }
@@ -42,7 +48,7 @@ export type CommandResult =
    * A write to a type other than register, with the new value. `value` is null for sets and documents, which may be
    * large.
    */
-  | { readonly kind: 'updated'; readonly stamp: Stamp; readonly value: Value | null }
+  | { readonly kind: 'updated'; readonly stamp: Stamp; readonly value: Value | null; readonly expiresAtMs?: number }
   /** A write that would have taken more than is available, with the current value, or null if the key has none. */
   | { readonly kind: 'declined'; readonly stamp: Stamp | null; readonly value: Value | null }
   /** `revision` is the latest one. A compaction is refused if its revision is `compacted` already, or lies in the `future`. */
@@ -99,6 +105,7 @@ export interface TxnResult {
   readonly key: string;
   readonly value: Uint8Array | null;
   readonly stamp: Stamp | null;
+  readonly expiresAtMs?: number;
 }
 
 export type CommandErrorCode = Extract<
@@ -126,13 +133,14 @@ export const errorCodes: readonly CommandErrorCode[] = [
 
 export const txnResultLayout: Field<TxnResult> = record<TxnResult>({
   key: text,
+  expiresAtMs: deadline,
   stamp: optional(stamp),
   value: optional(bytes),
 });
 
 export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of result', {
-  applied: [0, { stamp: optional(stamp) }],
-  refused: [1, { stamp: optional(stamp), value: optional(bytes) }],
+  applied: [0, { expiresAtMs: deadline, stamp: optional(stamp) }],
+  refused: [1, { expiresAtMs: deadline, stamp: optional(stamp), value: optional(bytes) }],
   txn: [
     2,
     {
@@ -144,7 +152,7 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   notApplied: [4, {}],
   error: [5, { code: oneOf('error code', errorCodes) }],
   promoted: [6, { stamp: optional(stamp), dot }],
-  updated: [7, { stamp, value: optional(keyValue) }],
+  updated: [7, { stamp, expiresAtMs: deadline, value: optional(keyValue) }],
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
   leaseOrder: [9, { lease: text, ttlMs: count, order: count, atMs: count, isFound: bool }],
   keyReused: [20, {}],

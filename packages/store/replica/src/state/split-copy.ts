@@ -30,7 +30,7 @@ export const splitGeneration = 1;
  */
 function userKeyOf(name: string): string | null {
   if (name.startsWith('k/')) return name.slice(2);
-  return name.startsWith('q/') ? name.slice(name.indexOf('/', 2) + 1) : null;
+  return /^[qEX]\//.test(name) ? name.slice(name.indexOf('/', 2) + 1) : null;
 }
 
 /** Copies of the next records of a range, up to the limits of one step. */

@@ -26,7 +26,7 @@ import { encodeChanges, type AppliedChange } from './values/feed.ts';
 import { emptyHeader, keyFilterOf, type StateHeader } from './header.ts';
 import { HeaderWriter, readHeader } from './stored-header.ts';
 import { IdempotencyRecords } from './idempotency.ts';
-import type { KeyRecord } from './values/key-record.ts';
+import { decodeKeyRecord, publishedValue, type KeyRecord } from './values/key-record.ts';
 import { Leases } from './leases/leases.ts';
 import { decodeConflict } from './values/ledger.ts';
 import type { Machine, EntryOutcome, WriteDefinition } from './machine.ts';
@@ -40,8 +40,9 @@ import { sessionCreatedMs, Sessions, type Session } from './sessions.ts';
 import { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { ConflictCount } from './values/conflict-recorder.ts';
 import { Values } from './values/values.ts';
-import { hasMovedKey, lockRequestOf } from './lock-request.ts';
+import { hasMovedKey, intervalsOf, lockRequestOf } from './lock-request.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
+import { publishExpiriesIn } from './expired-values.ts';
 
 /** The result of applying one log entry. */
 export interface AppliedBatch extends Readonly<EntryOutcome> {
@@ -135,9 +136,17 @@ export class StateMachine implements Machine {
     return this.header.split.modulus === 0 ? this.store.scan(range) : this.#ownedRecords(range);
   }
 
-  /** Like {@link keyRecords}, for readers that have no use for tombstones: it may omit them. */
+  /** Like {@link keyRecords}, for readers that have no use for tombstones and hidden values: it may omit them. */
   visibleRecords(range: Pick<StorageRange, 'from' | 'to'>): Iterable<ScannedRecord> {
     return this.values.records.deletedRanges.scan(range, (part) => this.keyRecords(part));
+  }
+
+  /** Like {@link visibleRecords}, but omits nothing. */
+  *allRecords(range: StorageRange): Iterable<ScannedRecord> {
+    for (const { key, value } of this.keyRecords(range)) {
+      const record = (): KeyRecord => decodeKeyRecord(value);
+      yield { key, value, record, decode: () => publishedValue(record()) };
+    }
   }
 
   /** Skips the keys that a split has moved away, because they are deleted only gradually. */
@@ -257,6 +266,7 @@ export class StateMachine implements Machine {
 
   #execute(command: Command): void {
     const type = commandTypeOf(command);
+    if (this.values.expiry.hasUnpublished) publishExpiriesIn(this, intervalsOf(this, command));
     if ('id' in command) this.values.history.note = command.id.note ?? null;
     if ('apply' in type) type.apply(this, command as Parameters<typeof type.apply>[1]);
     else this.#executeClientWrite(command as ClientCommand, type);

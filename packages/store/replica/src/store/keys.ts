@@ -30,6 +30,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * The applied state, under `s/P/G/`, where G is the generation:
  * - `h`: the header, with its parts `h/d` and `h/r`
  * - `k/KEY`: a value
+ * - `E/DEADLINE/KEY`, `X/TIME/KEY`: a value by its deadline, and an expired value by the cluster time at which it was hidden
  * - `c/CLIENT`, `c/CLIENT/SEQ`: a session, and the result of one of its commands
  * - `x/TIME/CLIENT`, `z/TIME/CLIENT`: sessions by last activity
  * - `r/CLIENT/PAGE`: the old sequence numbers of a session

@@ -14,6 +14,7 @@ import {
 import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Writes } from '../writes/writes.ts';
 import type { TransactionRelay, PartitionLocator } from './transaction-relay.ts';
+import { currentAttempt } from '../state/transactions/one-time.ts';
 
 /** The parts of a partition that a transaction needs. */
 export interface Participant extends OfflineCore {
@@ -30,7 +31,9 @@ interface Submission {
 }
 
 interface Call {
-  readonly txn: CrossPartitionTxn;
+  txn: CrossPartitionTxn;
+  /** The home partition's applied index when `txn` was last found to be the current attempt. */
+  checkedIndex: number;
   readonly waiter: WriteWaiter;
   /** Receives the result from the home partition's log. */
   readonly homeWaiter: WriteWaiter;
@@ -94,6 +97,7 @@ export class CrossPartitionCalls {
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs;
     const call: Call = {
       txn,
+      checkedIndex: -1,
       waiter,
       homeWaiter: {
         open: true,
@@ -136,6 +140,7 @@ export class CrossPartitionCalls {
     });
     for (const call of this.#calls) {
       const { now, options } = call.home.turn;
+      followRestarts(call);
       if (now.monoMs - call.sentMs < options.timing.forwardRetryMs || this.#awaitsPromotion(call)) continue;
       if (!participantsOf(call.txn).every((id) => this.#relay.canReach(id)) || !this.#ensureReplicationFeature(call))
         continue;
@@ -178,6 +183,7 @@ export class CrossPartitionCalls {
   #onOutcome(call: Call, outcome: WriteOutcome): void {
     const { waiter, home, deadlineMs } = call;
     if (outcome.kind !== 'txn') return tell(waiter, outcome);
+    followRestarts(call);
     const withheld: WithheldResult = { call, outcome, sinceMs: home.turn.now.monoMs, confirmingReads: new Map() };
     if (this.#isVisible(withheld)) return tell(waiter, outcome);
     this.#withheld.push(withheld);
@@ -255,4 +261,14 @@ export class CrossPartitionCalls {
       waiter: homeWaiter,
     });
   }
+}
+
+/** Continues with the next attempt, without delay, if an expiry has ended the last one. */
+function followRestarts(call: Call): void {
+  const { state } = call.home;
+  if (call.checkedIndex === state.applied) return;
+  call.checkedIndex = state.applied;
+  const txn = currentAttempt(state, call.txn);
+  if (txn !== call.txn) call.sentMs = Number.NEGATIVE_INFINITY;
+  call.txn = txn;
 }

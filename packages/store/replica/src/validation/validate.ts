@@ -56,6 +56,7 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
     case 'purge':
     case 'read':
     case 'delete':
+    case 'expire':
       return refusalOfKey(operation.key, limits);
     case 'update':
       return refusalOfKey(operation.key, limits) ?? refusalOfChange(operation.change, limits);

@@ -1,4 +1,4 @@
-import { registerValue, valueStamp, valueType, type Stamp, type Value } from '@skerry/crdt';
+import { registerValue, valueVersion, valueType, deadlineOf, type Stamp, type Value } from '@skerry/crdt';
 import { versionOf } from '../state/public-ids.ts';
 import type {
   Answer,
@@ -22,8 +22,14 @@ export function errorAnswer(code: ReplicaErrorCode, detail: string): Answer {
 
 /** The same as {@link readAnswer} with the replica's staleness. A register's response is built in one step, since local gets are hot. */
 export function localReadAnswer(value: Value | null, type: ValueType | null, stalenessMs: number | undefined): Answer {
-  if (stalenessMs !== undefined && type === null && value !== null && valueType(value) === 'register') {
-    const version = versionOf(valueStamp(value));
+  if (
+    stalenessMs !== undefined &&
+    type === null &&
+    value !== null &&
+    valueType(value) === 'register' &&
+    deadlineOf(value) === undefined
+  ) {
+    const version = versionOf(valueVersion(value));
     return { kind: 'key', valid: true, timeout: false, value: registerValue(value), version, stalenessMs };
   }
   const answer = readAnswer(value, type);
@@ -39,9 +45,18 @@ export function readAnswer(value: Value | null, type: ValueType | null): Answer 
     return { kind: 'key', valid: true, timeout: false, value: null, version: null };
   if (actual !== (type ?? 'register'))
     return { kind: 'error', code: 'WRONG_TYPE', detail: `the key is a ${actual}`, details: { type: actual } };
-  const version = versionOf(valueStamp(value));
-  if (type === null) return { kind: 'key', valid: true, timeout: false, value: registerValue(value), version };
-  return { kind: 'key', valid: true, timeout: false, value: null, version, ...viewField(value) };
+  const version = versionOf(valueVersion(value));
+  const answer: KeyAnswer =
+    type === null
+      ? { kind: 'key', valid: true, timeout: false, value: registerValue(value), version }
+      : { kind: 'key', valid: true, timeout: false, value: null, version, ...viewField(value) };
+  return withDeadline(answer, deadlineOf(value));
+}
+
+/** Extends the response in place, because a copy would take as long as building it. */
+export function withDeadline(answer: KeyAnswer, expiresAtMs: number | undefined): KeyAnswer {
+  if (expiresAtMs !== undefined) (answer as { expiresAtMs?: number }).expiresAtMs = expiresAtMs;
+  return answer;
 }
 
 function viewField(value: Value | null): { view?: ValueView } {
@@ -100,6 +115,7 @@ export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperatio
     case 'program':
       return operation.kind !== 'program';
     case 'refused':
+      if (operation.kind === 'expire') return result.stamp !== null;
       return operation.kind !== 'swap' || (resultKeyOf(result) ?? operation.key) !== operation.key;
     case 'updated':
     case 'declined':
@@ -136,22 +152,25 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
     case 'undecided':
       return { ...withoutEffect(operation, 'undecided', true), ticket } as Answer;
     case 'applied':
-      return keyAnswer(result.stamp, 'applied');
+      return withDeadline(keyAnswer(result.stamp, 'applied'), result.expiresAtMs);
     case 'updated':
-      return Object.assign(keyAnswer(result.stamp, 'applied'), viewField(result.value));
+      return Object.assign(
+        withDeadline(keyAnswer(result.stamp, 'applied'), result.expiresAtMs),
+        viewField(result.value),
+      );
     case 'declined':
       return Object.assign(keyAnswer(result.stamp, 'refused'), viewField(result.value));
     case 'promoted':
       return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(result.stamp) };
     case 'refused':
-      return keyAnswer(result.stamp, 'refused', result.value);
+      return withDeadline(keyAnswer(result.stamp, 'refused', result.value), result.expiresAtMs);
     case 'txn':
       return {
         kind: 'txn',
         timeout: false,
         outcome: 'applied',
         succeeded: result.succeeded,
-        results: result.results.map(({ key, value, stamp }) => ({ key, value, version: versionOf(stamp) })),
+        results: result.results.map(({ stamp, ...read }) => ({ ...read, version: versionOf(stamp) })),
       };
     case 'lease':
       return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: result.ttlMs };

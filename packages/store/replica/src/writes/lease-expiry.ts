@@ -1,5 +1,5 @@
 import { ByteReader, clientId } from '@skerry/base';
-import { stampToText, valueStamp } from '@skerry/crdt';
+import { stampToText, valueVersion } from '@skerry/crdt';
 import { ExactDeletes } from './exact-deletes.ts';
 import { InternalCommandIds } from './internal-client.ts';
 import { StallBackoff } from './stall-backoff.ts';
@@ -316,7 +316,7 @@ export class LeaseExpiry {
   #delete(key: string): void {
     const record = this.#partition.state.read(key);
     if (record === null) return;
-    const version = stampToText(valueStamp(record.value));
+    const version = stampToText(valueVersion(record.value));
     this.#propose((id) => ({
       kind: 'txn',
       id,

@@ -197,7 +197,9 @@ export class Proposals implements ProposalQueue {
     if (expiry.isRecovering && expiry.resumeRevocations()) this.#releaseFences();
     if (expiry.isRunning && !expiry.isRecovering && !expiry.step()) this.#releaseHeldBack();
     // Until this term has committed an entry, a later leader may commit entries of earlier terms under the dots that this term skips.
-    if (state.header.dotTerm !== undefined && state.header.term < this.#partition.currentTerm) return;
+    // Those entries may also carry the time of a wrong clock, which must be corrected before the next write.
+    if ((state.header.dotTerm ?? state.header.expiry) !== undefined && state.header.term < this.#partition.currentTerm)
+      return;
     if (!this.#isOutboxDue) return;
     if (this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs, turn.runningTime.isStarved)) return;
     const { batchBytesMax, batchCommandsMax } = turn.options.limits;

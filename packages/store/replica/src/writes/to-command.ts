@@ -1,7 +1,7 @@
 import { noKey, type ClientRequest, type WriteId, type WriteOperation } from '@skerry/api';
 import { commandIdOf } from '../state/command-id.ts';
 import type { Command, CommandId } from '../state/command.ts';
-import { updateRequestOf } from '../state/values/write-request.ts';
+import { updateRequestOf, deadlineMsOf } from '../state/values/write-request.ts';
 
 /** The distinct keys that a write touches. */
 export function keysOf(operation: WriteOperation): string[] {
@@ -16,7 +16,7 @@ export function withNote(id: WriteId, { operation, author }: ClientRequest): Wri
   return { ...id, note: { author: author ?? null, message: message ?? null } };
 }
 
-const registerWriteKinds: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn', 'program']);
+const registerWriteKinds: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'expire', 'txn', 'program']);
 
 /** Converts a write operation to its log command. Returns null if an update carries an invalid causal context. */
 export function toCommand(
@@ -27,15 +27,26 @@ export function toCommand(
   const id = commandIdOf(writeId);
   switch (operation.kind) {
     case 'set':
-      return { kind: 'set', id, key: operation.key, value: operation.value, lease: operation.lease ?? null };
+      return {
+        kind: 'set',
+        id,
+        key: operation.key,
+        value: operation.value,
+        expiresAtMs: deadlineMsOf(operation.expiry),
+        lease: operation.lease ?? null,
+      };
     case 'delete':
     case 'purge':
       return { kind: operation.kind, id, key: operation.key };
+    case 'expire':
+      return { kind: 'setDeadline', id, key: operation.key, expiresAtMs: deadlineMsOf(operation.expiry) };
     case 'compact':
       return { kind: 'compact', id, revision: operation.revision };
     case 'update': {
       const request = updateRequestOf(operation.change);
-      return request === null ? null : { kind: 'update', id, key: operation.key, request };
+      return request === null
+        ? null
+        : { kind: 'update', id, key: operation.key, expiresAtMs: deadlineMsOf(operation.expiry), request };
     }
     case 'swap':
       return {
@@ -44,6 +55,7 @@ export function toCommand(
         key: operation.key,
         newValue: operation.newValue,
         oldValue: operation.oldValue,
+        expiresAtMs: deadlineMsOf(operation.expiry),
         lease: operation.lease ?? null,
       };
     case 'txn':

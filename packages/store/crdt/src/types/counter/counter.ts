@@ -113,6 +113,10 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
   compact,
   digest: mixState,
   dots,
+  contentDots: ({ entries }) =>
+    [...entries].flatMap(([replica, { generations }]) =>
+      [...generations].flatMap(([sequence, generation]) => (isReset(generation) ? [] : { replica, sequence })),
+    ),
   withoutSeen,
   withoutCollected,
   knows: (state, write) => generationOfIncrement(state, write) !== null,

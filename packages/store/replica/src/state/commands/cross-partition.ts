@@ -31,6 +31,8 @@ import type { ReleaseHeldWrite, CrossPartitionOperation } from '../transactions/
 import type { WriteResult } from '../values/values.ts';
 import { writeSetLayout, type TxnWriteSet } from '../regions/write-set.ts';
 import { isAtLeast } from '../cluster-version.ts';
+import { expiredAttempt, haveOneTime, validityOf } from '../transactions/one-time.ts';
+import { deadlineMsOf } from '../values/write-request.ts';
 
 /**
  * The commands of the two-phase commit of a cross-partition transaction, in protocol order. The home partition is its
@@ -138,22 +140,21 @@ function queryOutcome(machine: Machine, name: TxnAttemptName, holders: readonly 
     const result = session === null ? null : machine.resultOf(session, id);
     const code = session === null || session.revived ? 'SESSION_EXPIRED' : 'SEQUENCE_ANSWERED';
     machine.outcome.results.push({ id, result: result ?? { kind: 'error', code } });
-  } else if (!wasAbortedBySplit(machine, name)) return;
+  } else if (!wasRestarted(machine, name)) return;
   if (holders.length > 0) abort(machine, name, holders);
 }
 
-/** True if the home partition aborted this attempt because of a split. The client's write is then still undecided. */
-function wasAbortedBySplit({ sessions }: Machine, name: TxnAttemptName): boolean {
+/** True if the home partition aborted this attempt because of a split or an expiry. The client's write is then still undecided. */
+function wasRestarted({ sessions }: Machine, name: TxnAttemptName): boolean {
   return sessions.outcomeOf(attemptId(name)) !== null;
 }
 
 /**
  * Records in the session that the attempt has ended, so that commands for it that are still in flight have no effect.
  */
-function recordAttemptEnded(machine: Machine, id: CommandId): void {
+function recordAttemptEnded(machine: Machine, id: CommandId, result: CommandResult = { kind: 'notApplied' }): void {
   const session = machine.internalSessionOf(id);
-  if (!session.done.has(id.sequence))
-    machine.sessions.finish(id.client, session, { sequence: id.sequence, result: { kind: 'notApplied' } });
+  if (!session.done.has(id.sequence)) machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
 }
 
 function applyDecision(machine: Machine, { id, name, end }: EndFields, writeSet: TxnWriteSet | undefined): void {
@@ -182,7 +183,7 @@ function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly 
   const session =
     localPartition === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.internalSessionOf(id);
   const participants = participantsOf(txn);
-  if (session === null || hasEnded(session, id) || (localPartition === txn.home && wasAbortedBySplit(machine, txn))) {
+  if (session === null || hasEnded(session, id) || (localPartition === txn.home && wasRestarted(machine, txn))) {
     // Either the client has fenced the transaction, or this is a late duplicate. In the second case the participants
     // already know the outcome, and only confirm it.
     if (localPartition === txn.home) abort(machine, txn, participants);
@@ -228,6 +229,10 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   const refusal = votes.map((vote) => vote[branch].refusal).find((code) => code !== null) ?? null;
   if (refusal === 'MOVED' || votes.some((vote) => vote.then.refusal === 'MOVED')) {
     recordAttemptEnded(machine, attemptId(txn));
+    return abort(machine, txn, participantsOf(txn));
+  }
+  if (!haveOneTime(machine, votes)) {
+    recordAttemptEnded(machine, attemptId(txn), expiredAttempt);
     return abort(machine, txn, participantsOf(txn));
   }
   const evaluatedResult: CommandResult =
@@ -289,6 +294,7 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
   };
   return {
     partition: machine.partition,
+    validity: validityOf(machine, txn),
     holds:
       new NativeTxn(machine, { compares, then: [], otherwise: [] }).succeeded &&
       then.every((one) => hasArrived(machine, one)),
@@ -332,6 +338,7 @@ function recordWriteSet(
 function applyBranch(machine: Machine, { txn, votes }: Preparation, end: Ending): void {
   const vote = votes.find((one) => one.partition === machine.partition);
   if (end === 'neither' || vote === undefined) return;
+  if (machine.values.expiry.hasUnpublished) machine.values.publishExpiriesOf(txn[end]);
   machine.values.history.note = txn.id.note ?? null;
   machine.outcome.txnParts.push({ txn, branch: end });
   const lastWrites: Map<string, Exclude<TxnOperation, { kind: 'get' }> | ReleaseHeldWrite> = new Map();
@@ -348,10 +355,10 @@ function applyBranch(machine: Machine, { txn, votes }: Preparation, end: Ending)
 
 function applyPreparedSet(
   machine: Machine,
-  { key, value, lease, flags = '0' }: Extract<TxnOperation, { kind: 'set' }>,
+  { key, value, lease, expiry, flags = '0' }: Extract<TxnOperation, { kind: 'set' }>,
   stamp: Stamp,
 ): void {
-  const request = { type: 'register', value, flags: BigInt(flags) } as const;
+  const request = { type: 'register', value, flags: BigInt(flags), expiresAtMs: deadlineMsOf(expiry) } as const;
   const write = (): WriteResult => machine.values.write(key, request, lease ?? null, stamp);
   if ('stamp' in write()) return;
   // Another region has changed the key to another type since the vote.

@@ -1,4 +1,4 @@
-import { isTombstone, valueStamp } from '@skerry/crdt';
+import { isTombstone, valueStamp, valueVersion } from '@skerry/crdt';
 import type { ReplicaId } from '@skerry/base';
 import { isAtLeast } from '../cluster-version.ts';
 import { commandId, type CommandId } from '../command-id.ts';
@@ -9,6 +9,7 @@ import { scrub } from '../history/scrub.ts';
 import { trim } from '../history/trimming.ts';
 import { valueAt, type ChangeDefinitions, type WriteDefinitions } from '../machine.ts';
 import { bool, count, replica, text } from '../record.ts';
+import { deleteIfHidden } from '../expired-values.ts';
 
 /** The client writes that erase or hide past revisions. */
 export type PurgeCommand =
@@ -44,12 +45,14 @@ export const purgeCommands: WriteDefinitions<PurgeCommand> = {
     fields: { id: commandId, key: text },
     answer(machine, { key }) {
       const { values, header } = machine;
+      // An expired value is a past value for the caller, so it must not stay in backups or return.
+      deleteIfHidden(machine, key);
       const current = valueAt(machine, key);
       const below = current === null ? values.nextStamp() : valueStamp(current);
       recordFeature(revisionsFeature, header);
       values.history.purge(key, below);
       values.own.purge({ key, below });
-      return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : below };
+      return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : valueVersion(current) };
     },
   },
   compact: {

@@ -1,8 +1,9 @@
-import type { Dot } from '@skerry/crdt';
+import { writesContent, type Dot } from '@skerry/crdt';
 import type { Machine, ChangeDefinitions } from '../machine.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { mayDropRepeated, type FirstAttempt } from '../idempotency.ts';
 import { promotionLayout, type Promotion } from '../promotion/promotion.ts';
+import { deleteIfHidden } from '../expired-values.ts';
 
 /** A promotion: commits a quorum-less write, which one node has accepted and stored as pending. */
 export interface PromoteCommand {
@@ -55,6 +56,8 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
       ? settleIdempotentRetry(machine, write, earlier)
       : reject(machine, write, 'IDEMPOTENCY_KEY_REUSED');
   const renamed = machine.duplicates.resolveAliases(op);
+  // The accepting node did not know the expired value, so its update could not remove it.
+  if (writesContent(op.body) && op.body.type !== 'register' && write.base === null) deleteIfHidden(machine, key);
   const receipt = values.promote(renamed === op ? write : { ...write, op: renamed });
   receipts.add({ dot, receipt, write: id }, key);
   sessions.recordPromotion(id.client, session, { sequence: id.sequence, superseded: receipt.state === 'superseded' });

@@ -8,7 +8,7 @@ import {
   type Operation,
 } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
-import { valueAt, type Machine, type WriteDefinitions } from '../machine.ts';
+import { storedValueAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { list, text } from '../record.ts';
 
 /**
@@ -39,7 +39,7 @@ export const removeRemoteCommands: WriteDefinitions<RemoveRemoteCommand> = {
 
 /** False if a write since the preparation has deleted or replaced the value, or has changed the document that `op` would end. */
 function isStillApplicable(machine: Machine, key: string, op: Operation): boolean {
-  const value = valueAt(machine, key);
+  const value = storedValueAt(machine, key);
   if (value === null || isTombstone(value)) return false;
   const lost = applyOperation(value, op).discarded.flatMap(({ loser }) => valueDots({ parts: [loser] }));
   return !lost.some((dot) => isLocalWrite(machine, dot));

@@ -1,10 +1,12 @@
 import { equalBytes } from '@skerry/base';
-import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest } from '@skerry/crdt';
+import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest, type Value } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
 import { deleteKey, valueAt, registerAt, type Machine, type WriteDefinitions } from '../machine.ts';
-import { bytes, optional, text } from '../record.ts';
-import type { CommandResult } from '../result.ts';
+import { bytes, optional, text, deadline, uint48 } from '../record.ts';
+import type { CommandResult, Rejection } from '../result.ts';
 import type { WriteResult } from '../values/values.ts';
+import { leaseOriginOf } from '../leases/lease-owner.ts';
+import { sameRegister } from '../values/value-comparison.ts';
 
 /**
  * Consistent writes of one key. If `lease` is not null, the key is attached to that lease and is deleted when it ends.
@@ -15,6 +17,7 @@ export type WriteCommand =
       readonly id: CommandId;
       readonly key: string;
       readonly value: Uint8Array;
+      readonly expiresAtMs?: number | undefined;
       readonly lease: string | null;
     }
   | { readonly kind: 'delete'; readonly id: CommandId; readonly key: string }
@@ -25,21 +28,31 @@ export type WriteCommand =
       readonly key: string;
       readonly newValue: Uint8Array | null;
       readonly oldValue: Uint8Array | null;
+      readonly expiresAtMs?: number | undefined;
       readonly lease: string | null;
     }
-  | { readonly kind: 'update'; readonly id: CommandId; readonly key: string; readonly request: UpdateRequest }
+  | {
+      readonly kind: 'update';
+      readonly id: CommandId;
+      readonly key: string;
+      readonly expiresAtMs?: number | undefined;
+      readonly request: UpdateRequest;
+    }
+  /** Changes only the deadline. It needs cluster version 0.7, as does `expiresAtMs` in the other commands. */
+  | { readonly kind: 'setDeadline'; readonly id: CommandId; readonly key: string; readonly expiresAtMs: number }
   /** Ensures that the write `id` is never applied, unless it already was. */
   | { readonly kind: 'fence'; readonly id: CommandId };
 
 export const writeCommands: WriteDefinitions<WriteCommand> = {
   set: {
     code: 1,
-    fields: { id: commandId, key: text, value: bytes, lease: optional(text) },
+    fields: { id: commandId, key: text, value: bytes, expiresAtMs: deadline, lease: optional(text) },
     read: (r) => ({
       kind: 'set',
       id: commandId.read(r),
       key: r.text(),
       value: r.bytes(),
+      expiresAtMs: deadline.read(r),
       lease: r.bool() ? r.text() : null,
     }),
     answer: setKey,
@@ -56,13 +69,20 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
 
   swap: {
     code: 3,
-    fields: { id: commandId, key: text, newValue: optional(bytes), oldValue: optional(bytes), lease: optional(text) },
-    answer(machine, { key, newValue, oldValue, lease }) {
+    fields: {
+      id: commandId,
+      key: text,
+      newValue: optional(bytes),
+      oldValue: optional(bytes),
+      expiresAtMs: deadline,
+      lease: optional(text),
+    },
+    answer(machine, { key, newValue, oldValue, lease, expiresAtMs }) {
       const current = valueAt(machine, key);
       const type = valueType(current);
       if (type !== null && type !== 'register') return { kind: 'error', code: 'WRONG_TYPE' };
       if (!sameValue(registerValue(current), oldValue)) return { kind: 'refused', ...registerAt(machine, key) };
-      if (newValue !== null) return setKey(machine, { key, value: newValue, lease });
+      if (newValue !== null) return setKey(machine, { key, value: newValue, lease, expiresAtMs });
       if (lease !== null && machine.leases.find(lease) === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
       deleteKey(machine, key);
       return { kind: 'applied', stamp: null };
@@ -71,10 +91,15 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
 
   update: {
     code: 20,
-    fields: { id: commandId, key: text, request: { write: encodeRequest, read: decodeRequest } },
-    answer(machine, { key, request }) {
+    fields: { id: commandId, key: text, expiresAtMs: deadline, request: { write: encodeRequest, read: decodeRequest } },
+    answer(machine, { key, request, expiresAtMs }) {
       const isDeclined = machine.values.declines(key, request);
-      const written = machine.values.write(key, machine.duplicates.resolveContext(request), null);
+      const resolved = machine.duplicates.resolveContext(request);
+      const written = machine.values.write(
+        key,
+        expiresAtMs === undefined ? resolved : { ...resolved, expiresAtMs },
+        null,
+      );
       if ('error' in written) return toCommandResult(written);
       if (isDeclined) {
         const value = valueAt(machine, key);
@@ -82,7 +107,18 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
       }
       // A set or a document may be large, so the result omits it. A client that needs the value reads it.
       const isLarge = request.type === 'set' || request.type === 'document';
-      return { kind: 'updated', stamp: written.stamp, value: isLarge ? null : valueAt(machine, key) };
+      return { ...written, kind: 'updated', value: isLarge ? null : valueAt(machine, key) };
+    },
+  },
+
+  setDeadline: {
+    code: 50,
+    fields: { id: commandId, key: text, expiresAtMs: uint48 },
+    answer(machine, { key, expiresAtMs }) {
+      return (
+        refusalOfDeadline(machine, key, valueAt(machine, key)) ??
+        toCommandResult(machine.values.write(key, { type: 'deadline', expiresAtMs }, null))
+      );
     },
   },
 
@@ -91,10 +127,21 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
 
 function setKey(
   { leases, values }: Machine,
-  { key, value, lease }: { readonly key: string; readonly value: Uint8Array; readonly lease: string | null },
+  { key, value, lease, expiresAtMs }: Omit<Extract<WriteCommand, { kind: 'set' }>, 'kind' | 'id'>,
 ): CommandResult {
   if (lease !== null && leases.find(lease) === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
-  return toCommandResult(values.write(key, { type: 'register', value }, lease));
+  return toCommandResult(values.write(key, { type: 'register', value, expiresAtMs }, lease));
+}
+
+/** Why `value`, which the caller sees under the key, cannot have a deadline; null if it can. */
+export function refusalOfDeadline({ values }: Machine, key: string, value: Value | null): CommandResult | null {
+  if (valueType(value) === null) return { kind: 'refused', value: null, stamp: null };
+  const reject = (detail: string): Rejection => ({ kind: 'rejected', code: 'BAD_REQUEST', detail });
+  if (valueType(value) === 'boundedCounter') return reject('a bounded counter cannot have a deadline');
+  const record = values.read(key);
+  if (record === null || !sameRegister(value, record.value) || (record.lease ?? leaseOriginOf(key, record)) === null)
+    return null;
+  return reject('the key is attached to a lease, so it cannot have a deadline; set it again, without the lease');
 }
 
 function toCommandResult(written: WriteResult): CommandResult {

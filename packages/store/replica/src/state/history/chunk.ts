@@ -12,6 +12,7 @@ export interface RegisterVersion extends KeyRevisions {
   readonly value: Uint8Array | null;
   /** The value was attached to a lease, in any region. */
   readonly isLeased: boolean;
+  readonly expiresAtMs?: number | undefined;
   /** As in `KeyState`. */
   readonly lease?: string | undefined;
   readonly flags?: string | undefined;
@@ -35,6 +36,8 @@ export interface LoggedChange {
   readonly note: Note | null;
   /** The timestamp of the deletion, or null if the change wrote a value. */
   readonly deletedAs: Stamp | null;
+  /** Set on a deletion if the value reached its deadline. */
+  readonly isExpiry?: true | undefined;
   /** The value that the change replaced, or null if the change created the key. */
   readonly previous: RegisterVersion | null;
 }
@@ -74,6 +77,7 @@ const noteOrNull = optional(noteLayout);
  * The bits of a change's first byte.
  * - `newSource`: the region and note follow. Otherwise they are those of the change before.
  * - `hasHolding`: the previous version's lease, flags and lock index follow.
+ * - `hasExpiry`: a number ends the change, which is twice the previous version's deadline, plus 1 for an expiry.
  */
 const flags = {
   newSource: 1,
@@ -83,6 +87,7 @@ const flags = {
   leased: 16,
   hasWriter: 32,
   hasHolding: 64,
+  hasExpiry: 128,
 } as const;
 
 /** An upper bound on the encoded size of a change, not counting its key, value, note, lease and flags. */
@@ -125,6 +130,7 @@ export class ChunkWriter {
           .text(previous.flags ?? '')
           .varint(previous.lockIndex ?? 0);
     }
+    if ((bits & flags.hasExpiry) !== 0) w.varint(2 * (previous?.expiresAtMs ?? 0) + Number(change.isExpiry === true));
     if (isIndexed(change)) this.#indexed.push({ key, revision });
     this.#last = change;
     this.#count++;
@@ -139,13 +145,17 @@ export class ChunkWriter {
   }
 }
 
-function flagsOf({ region: from, note, writer, deletedAs, previous }: LoggedChange, last: LoggedChange | null): number {
+function flagsOf(
+  { region: from, note, writer, deletedAs, isExpiry, previous }: LoggedChange,
+  last: LoggedChange | null,
+): number {
   const isSameSource =
     last !== null && last.region === from && last.note?.author === note?.author && last.note?.message === note?.message;
   let bits = isSameSource ? 0 : flags.newSource;
   if (writer !== null) bits |= flags.hasWriter;
   if (deletedAs !== null) bits |= flags.deleted;
   if (previous === null) return bits;
+  if ((isExpiry ?? previous.expiresAtMs) !== undefined) bits |= flags.hasExpiry;
   if ((previous.lease ?? previous.flags ?? previous.lockIndex) !== undefined) bits |= flags.hasHolding;
   return (
     bits | flags.hasPrevious | (previous.value === null ? flags.purged : 0) | (previous.isLeased ? flags.leased : 0)
@@ -200,7 +210,7 @@ function decodeChange(r: ByteReader, last: LoggedChange | null, lastStamp: Stamp
   const prefixLength = r.varint();
   const key = (last?.key.slice(0, prefixLength) ?? '') + r.text();
   const sameSource = (bits & flags.newSource) === 0 ? last : null;
-  return {
+  const change = {
     key,
     revision,
     region: sameSource === null ? regionOrNull.read(r) : sameSource.region,
@@ -220,6 +230,12 @@ function decodeChange(r: ByteReader, last: LoggedChange | null, lastStamp: Stamp
             ...((bits & flags.hasHolding) !== 0 && readLeaseAndFlags(r)),
           },
   };
+  return (bits & flags.hasExpiry) === 0 ? change : withExpiry(change, r.varint());
+}
+
+function withExpiry(change: LoggedChange, packed: number): LoggedChange {
+  const previous = change.previous && { ...change.previous, expiresAtMs: Math.floor(packed / 2) || undefined };
+  return { ...change, previous, isExpiry: packed % 2 === 1 || undefined };
 }
 
 function readLeaseAndFlags(r: ByteReader): Pick<RegisterVersion, 'lease' | 'flags' | 'lockIndex'> {

@@ -1,5 +1,15 @@
 import { equalBytes, type RegionId } from '@skerry/base';
-import { equalStamps, partOf, registerValue, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
+import {
+  equalStamps,
+  partOf,
+  registerValue,
+  visiblePart,
+  deadlineOf,
+  expiredForm,
+  valueVersion,
+  type Stamp,
+  type Value,
+} from '@skerry/crdt';
 import { isAtLeast } from '../cluster-version.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
@@ -25,6 +35,11 @@ export function hasHistory(key: string): boolean {
 /** How a change alters the number of registers. */
 export function countDeltaOf({ previous, deletedAs }: LoggedChange): number {
   return Number(deletedAs === null) - Number(previous !== null);
+}
+
+function markDeleted(change: OpenChange, tombstone: Value): KeyRevisions {
+  change.deletedAs = valueVersion(tombstone);
+  return { modRevision: change.revision, createRevision: 0, changeCount: 0 };
 }
 
 /** Assigns revisions to the changes of one partition's registers, and appends them to the log. */
@@ -87,12 +102,12 @@ export class History {
 
   /** The register version that is visible in a key's record, or null if there is none. */
   versionOf(key: string, record: KeyRecord | null): RegisterVersion | null {
-    const part = record === null ? null : visiblePart(record.value);
+    const part = record === null || record.hiddenAtMs !== undefined ? null : visiblePart(record.value);
     if (record === null || part?.type !== 'register') return null;
     const { value } = part;
     const { revisions } = record;
     const { baseRevision } = this.meta;
-    const stamp = valueStamp(record.value);
+    const stamp = valueVersion(record.value);
     // Only the region that wrote the value has its lease.
     const isLeased =
       record.lease !== null || (part.dot.replica !== this.#header.origin && leaseOriginOf(key, record) !== null);
@@ -104,6 +119,7 @@ export class History {
       stamp,
       value,
       isLeased,
+      expiresAtMs: deadlineOf(record.value),
       lease: record.lease ?? undefined,
       flags: part.flags === undefined || part.flags === 0n ? undefined : String(part.flags),
       lockIndex: record.lockIndex === 0 ? undefined : record.lockIndex,
@@ -115,16 +131,29 @@ export class History {
     if (!this.meta.isEnabled || !hasHistory(key)) return undefined;
     const before = this.versionOf(key, current);
     const bytes = registerValue(value);
-    if (bytes === null) {
-      if (before === null) return current?.revisions;
-      const deletion = this.#openChange(key, before, { region, value });
-      deletion.deletedAs = valueStamp(value);
-      return { modRevision: deletion.revision, createRevision: 0, changeCount: 0 };
-    }
+    if (bytes === null)
+      return before === null
+        ? current?.revisions
+        : markDeleted(this.#openChange(key, before, { region, value }), value);
     // A merge can rewrite hidden parts of the value without changing the register that readers see.
-    if (before?.value != null && equalStamps(before.stamp, valueStamp(value)) && equalBytes(before.value, bytes))
+    if (before?.value != null && equalStamps(before.stamp, valueVersion(value)) && equalBytes(before.value, bytes))
       return current?.revisions;
     return this.#recordWrite(key, before, { region, value });
+  }
+
+  /** Like {@link recordPut}, for a value that has reached its deadline. */
+  recordExpiry(
+    key: string,
+    value: Value,
+    current: KeyRecord | null,
+    region: RegionId | null,
+  ): KeyRevisions | undefined {
+    if (!this.meta.isEnabled || !hasHistory(key)) return undefined;
+    const before = this.versionOf(key, current);
+    if (before === null) return current?.revisions;
+    const change = this.#openChange(key, before, { region, value });
+    change.isExpiry = true;
+    return markDeleted(change, expiredForm(value));
   }
 
   /** Records that a register keeps its value and timestamp but loses its session. Returns its new revisions. */
@@ -140,6 +169,7 @@ export class History {
   ): KeyRevisions {
     const change = this.#openChange(key, before, source);
     change.deletedAs = null;
+    change.isExpiry = undefined;
     const { revision, previous } = change;
     return {
       modRevision: revision,
@@ -220,6 +250,7 @@ export class History {
       writer,
       note: this.note,
       deletedAs: null,
+      isExpiry: undefined,
       previous,
     };
     if (first === null) this.#firstChange = change;

@@ -70,11 +70,21 @@ export function attachmentAfterUnlock(current: LeaseAttachment | null, session: 
 export function putRegister(
   { leases, values, header }: Pick<Machine, 'leases' | 'values' | 'header'>,
   key: string,
-  { value, flags, lease, lockIndex }: LeaseAttachment & { readonly value: Uint8Array; readonly flags: bigint },
+  {
+    value,
+    flags,
+    lease,
+    lockIndex,
+    expiresAtMs,
+  }: LeaseAttachment & {
+    readonly value: Uint8Array;
+    readonly flags: bigint;
+    readonly expiresAtMs?: number | undefined;
+  },
 ): Stamp {
   const isMarked = !isAtLeast(header.clusterVersion, 4) && lease !== null && !leases.releasesKeys(lease);
   const stamp = isMarked ? { ...values.nextStamp(), replica: leaseMark(header.origin, { key: null }) } : null;
-  const result = values.write(key, { type: 'register', value, flags }, { lease, lockIndex }, stamp);
+  const result = values.write(key, { type: 'register', value, flags, expiresAtMs }, { lease, lockIndex }, stamp);
   assert('stamp' in result, 'a checked write of a register cannot fail', { key });
   return result.stamp;
 }

@@ -1,6 +1,6 @@
 import { leaseNumber, type Compare, type Condition, type KeyState, type Operand, type Relation } from '@skerry/api';
 import { compareBytes, compareText, emptyBytes } from '@skerry/base';
-import { isTombstone, registerValue, stampToText, valueStamp, valueType } from '@skerry/crdt';
+import { isTombstone, registerValue, stampToText, valueVersion, valueType } from '@skerry/crdt';
 import { sameValue } from '../commands/writes.ts';
 import { holderOf } from '../leases/holding.ts';
 import { valueAt, type Machine } from '../machine.ts';
@@ -21,7 +21,7 @@ export function compareHolds(machine: Machine, compare: Compare): boolean {
     const type = valueType(current);
     return (type === null || type === 'register') && sameValue(registerValue(current), compare.equals);
   }
-  const version = current === null || isTombstone(current) ? '' : stampToText(valueStamp(current));
+  const version = current === null || isTombstone(current) ? '' : stampToText(valueVersion(current));
   return satisfies(compareText(version, compare.version ?? ''), compare.relation);
 }
 

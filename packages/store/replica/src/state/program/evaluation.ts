@@ -11,6 +11,7 @@ import type {
   StepFailure,
   StepFailureReason,
   StepResult,
+  Expiry,
 } from '@skerry/api';
 import { statesIn, type KeyStateScan } from '../history/interval-reader.ts';
 import { attachmentAfterLock, attachmentAfterPut, attachmentAfterUnlock } from '../leases/holding.ts';
@@ -19,11 +20,13 @@ import type { Budget } from './budget.ts';
 import { compareHolds, holdsFor } from './conditions.ts';
 import { Overlay, type Contents, type Write } from './overlay.ts';
 import { runRead } from './read.ts';
+import { hiddenRegistersIn } from '../expired-values.ts';
+import { deadlineMsOf } from '../values/write-request.ts';
 
 /** The steps of programs, and the forms that only native transactions use. Those see every key and type, and report timestamps. */
 export type Step =
   | Exclude<ProgramStep, BranchStep>
-  | (PutStep & { readonly isNative: true })
+  | (PutStep & { readonly isNative: true; readonly expiry?: Expiry })
   | { readonly kind: 'get'; readonly key: string }
   | { readonly kind: 'deleteAnyType'; readonly key: string }
   | {
@@ -113,7 +116,7 @@ export class Evaluation {
   }
 
   /** The order of the checks decides which error a native transaction or an etcd client gets. */
-  #put(step: PutStep & { readonly isNative?: true }): Result | Failure {
+  #put(step: PutStep & { readonly isNative?: true; readonly expiry?: Expiry }): Result | Failure {
     const { key, report, isNative = false } = step;
     const before = this.overlay.contentsOf(key);
     const attachment = this.#attachmentAfter(step, before);
@@ -124,7 +127,17 @@ export class Evaluation {
     if (value === null || (step.keepLease === true && before.type === null)) return failure('keyNotFound');
     const previous = report === 'previous' ? this.overlay.stateOf(key) : null;
     const flags = step.value === null ? before.flags : flagsOf(step);
-    const write = this.overlay.put(key, before, { value, flags, attachment, namedLease: step.lease ?? null, isNative });
+    // A put that keeps the value also keeps its deadline, unless it attaches a lease.
+    const expiresAtMs =
+      step.value === null && attachment.lease === null ? before.expiresAtMs : deadlineMsOf(step.expiry);
+    const write = this.overlay.put(key, before, {
+      value,
+      flags,
+      attachment,
+      namedLease: step.lease ?? null,
+      isNative,
+      expiresAtMs,
+    });
     if (isNative) return { kind: 'native', key, isRead: false, write };
     return this.#resultOf(report === 'written' ? withoutValue(this.overlay.stateOf(key)) : previous);
   }
@@ -174,6 +187,10 @@ export class Evaluation {
       if (report === 'previous') entries.push(this.#budget.chargeResult(state));
     }
     for (const key of keys) this.overlay.delete(key);
+    for (const key of hiddenRegistersIn(this.#machine, interval)) {
+      this.#budget.chargeDelete(key);
+      this.overlay.hiddenDeletes.push(key);
+    }
     return { kind: 'entries', entries, count: keys.length, more: false };
   }
 

@@ -5,6 +5,7 @@ import type { CommandErrorCode, TxnResult } from '../result.ts';
 import { Budget } from './budget.ts';
 import { Evaluation, type Step } from './evaluation.ts';
 import type { Write } from './overlay.ts';
+import { deadlineField } from '../values/view.ts';
 
 interface Txn {
   readonly compares: readonly Compare[];
@@ -35,7 +36,13 @@ export class NativeTxn {
       .map(({ key, isRead, write }) =>
         isRead && write === null
           ? { key, ...registerAt(machine, key), write }
-          : { key, value: isRead ? (write?.value ?? null) : null, stamp: null, write },
+          : {
+              key,
+              value: isRead ? (write?.value ?? null) : null,
+              stamp: null,
+              write,
+              ...deadlineField(write?.expiresAtMs),
+            },
       );
   }
 
@@ -46,9 +53,8 @@ export class NativeTxn {
 
   /** The results if each put gets the timestamp that `stampOf` returns. */
   resultsWith(stampOf: (put: Write) => Stamp | null): TxnResult[] {
-    return this.#results.map(({ key, value, stamp, write }) => ({
-      key,
-      value,
+    return this.#results.map(({ stamp, write, ...result }) => ({
+      ...result,
       stamp: write === null || write.value === null ? stamp : stampOf(write),
     }));
   }

@@ -1,6 +1,14 @@
 import { inInterval, type KeyInterval, type KeyState } from '@skerry/api';
 import { assert, compareText } from '@skerry/base';
-import { registerFlags, registerValue, valueType, type Stamp, type ValueType } from '@skerry/crdt';
+import {
+  registerFlags,
+  registerValue,
+  valueType,
+  deadlineOf,
+  valueAsOf,
+  type Stamp,
+  type ValueType,
+} from '@skerry/crdt';
 import { registerCountsIn } from '../history/block-reads.ts';
 import { currentState, scanInOrder, type KeyStateScan, type OrderedScan } from '../history/interval-reader.ts';
 import { putRegister, type LeaseAttachment } from '../leases/holding.ts';
@@ -14,6 +22,7 @@ export interface Contents extends LeaseAttachment {
   /** Null unless the key holds a register. */
   readonly value: Uint8Array | null;
   readonly flags: bigint;
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** A put, or a delete if `value` is null. */
@@ -32,6 +41,7 @@ export interface Write extends Contents {
 export interface Put {
   readonly value: Uint8Array;
   readonly flags: bigint;
+  readonly expiresAtMs?: number | undefined;
   readonly attachment: LeaseAttachment;
   readonly namedLease: string | null;
   readonly isNative: boolean;
@@ -43,6 +53,8 @@ const missing: Contents = { type: null, value: null, flags: 0n, lease: null, loc
  * The uncommitted writes of one transaction on top of the committed state, which stays unchanged until {@link commit}.
  */
 export class Overlay {
+  /** The expired values to delete. Readers see no change, so they take no revision. */
+  readonly hiddenDeletes: string[] = [];
   readonly #machine: Machine;
   readonly #budget: Budget;
   readonly #writes: Write[] = [];
@@ -68,10 +80,17 @@ export class Overlay {
     const write = this.writeOf(key);
     if (write !== null) return write;
     const record = this.#machine.values.read(key);
-    const type = valueType(record?.value ?? null);
+    const type = valueType(valueAsOf(record?.value ?? null, this.#machine.values.expiry.timeMs));
     if (record === null || type === null) return missing;
     const { value, lease, lockIndex = 0 } = record;
-    return { type, value: registerValue(value), flags: registerFlags(value), lease, lockIndex };
+    return {
+      type,
+      value: registerValue(value),
+      flags: registerFlags(value),
+      lease,
+      lockIndex,
+      expiresAtMs: deadlineOf(value),
+    };
   }
 
   stateOf(key: string): KeyState | null {
@@ -118,7 +137,11 @@ export class Overlay {
   }
 
   /** `before` is the result of {@link contentsOf}. */
-  put(key: string, before: Contents | Write, { value, flags, attachment, namedLease, isNative }: Put): Write {
+  put(
+    key: string,
+    before: Contents | Write,
+    { value, flags, attachment, namedLease, isNative, expiresAtMs }: Put,
+  ): Write {
     const { lease, lockIndex } = attachment;
     const isNew = before.type === null || ('isNew' in before && before.isNew);
     const write: Write = {
@@ -131,6 +154,7 @@ export class Overlay {
       isNew,
       namedLease,
       isNative,
+      expiresAtMs,
       stamp: null,
     };
     this.#writes.push(write);
@@ -147,12 +171,14 @@ export class Overlay {
    */
   commit(): void {
     const machine = this.#machine;
+    for (const key of this.hiddenDeletes) deleteKey(machine, key);
     for (const write of this.#writes) {
-      const { key, value, flags, lease, lockIndex } = write;
+      const { key, value, flags, lease, lockIndex, expiresAtMs } = write;
       if (value === null) deleteKey(machine, key);
-      else if (!write.isNative) write.stamp = putRegister(machine, key, { value, flags, lease, lockIndex });
+      else if (!write.isNative)
+        write.stamp = putRegister(machine, key, { value, flags, lease, lockIndex, expiresAtMs });
       else {
-        const end = machine.values.write(key, { type: 'register', value, flags }, write.namedLease);
+        const end = machine.values.write(key, { type: 'register', value, flags, expiresAtMs }, write.namedLease);
         assert('stamp' in end, 'a checked write of a register cannot fail', { key });
         write.stamp = end.stamp;
       }

@@ -4,7 +4,19 @@ import type { Stamp } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { lockOfLease, type LockSet } from './locks.ts';
-import { bool, count, list, oneOf, optional, record, stamp, type Field, type Fields } from '../record.ts';
+import {
+  bool,
+  count,
+  list,
+  oneOf,
+  optional,
+  record,
+  stamp,
+  marked,
+  uint48,
+  type Field,
+  type Fields,
+} from '../record.ts';
 import { errorCodes, txnResultLayout, type CommandErrorCode, type TxnResult } from '../result.ts';
 import { compareLayout, crossPartitionOperationLayout, type CrossPartitionOperation } from './txn-layout.ts';
 import type { TxnWriteSet, TxnWrite } from '../regions/write-set.ts';
@@ -17,7 +29,7 @@ import type { TxnWriteSet, TxnWrite } from '../regions/write-set.ts';
 export interface CrossPartitionTxn {
   readonly id: CommandId;
   readonly home: PartitionId;
-  /** Distinguishes the attempts of one transaction, which restarts if a split moves its keys. See {@link planOf}. */
+  /** Distinguishes the attempts of one transaction, which restarts if a split moves its keys, or if one expires meanwhile. See {@link planOf}. */
   readonly plan: number;
   readonly compares: readonly Compare[];
   readonly then: readonly CrossPartitionOperation[];
@@ -40,11 +52,19 @@ export type TxnAttemptName = Pick<CrossPartitionTxn, 'id' | 'home' | 'plan'>;
  */
 export interface Vote {
   readonly partition: PartitionId;
+  /** Present if the participant read values that have a deadline. */
+  readonly validity?: Validity | undefined;
   readonly holds: boolean;
   readonly then: BranchVote;
   readonly otherwise: BranchVote;
   /** The timestamp that is reserved for the participant's writes. */
   readonly stamp: Stamp;
+}
+
+/** The times, from `fromMs` to below `untilMs`, at which a participant would have found the same values expired. */
+export interface Validity {
+  readonly fromMs: number;
+  readonly untilMs: number;
 }
 
 interface BranchVote {
@@ -73,6 +93,7 @@ const branchVote: Field<BranchVote> = record<BranchVote>({
 });
 const voteLayout: Field<Vote> = record<Vote>({
   partition,
+  validity: marked(2, record<Validity>({ fromMs: uint48, untilMs: uint48 })),
   holds: bool,
   then: branchVote,
   otherwise: branchVote,

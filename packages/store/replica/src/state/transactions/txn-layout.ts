@@ -1,7 +1,19 @@
 import { DecodeError } from '@skerry/base';
-import { isFlags, type Compare, type TxnOperation } from '@skerry/api';
+import { isFlags, type Compare, type TxnOperation, type Expiry } from '@skerry/api';
 import { stampFromText } from '@skerry/crdt';
-import { undefinable, bool, bytes, oneOf, optional, text, union, type Alternatives, type Field } from '../record.ts';
+import {
+  undefinable,
+  bool,
+  bytes,
+  oneOf,
+  optional,
+  text,
+  union,
+  marked,
+  uint48,
+  type Alternatives,
+  type Field,
+} from '../record.ts';
 import { txnWriteFields, type TxnWrite } from '../regions/write-set.ts';
 
 const version: Field<string> = {
@@ -32,9 +44,15 @@ const flags: Field<string | undefined> = {
   },
 };
 
+/** It needs cluster version 0.7. */
+const expiry = marked(
+  0x40,
+  union<Expiry>('expiry', { in: [0, { ms: uint48 }], at: [1, { ms: uint48 }], never: [2, {}] }),
+);
+
 const operations: Alternatives<TxnOperation> = {
   get: [0, { key: text }],
-  set: [1, { key: text, value: bytes, flags: flags as Field<string>, lease: undefinable(text) }],
+  set: [1, { key: text, value: bytes, expiry, flags: flags as Field<string>, lease: undefinable(text) }],
   delete: [2, { key: text }],
 };
 

@@ -3,6 +3,9 @@ import {
   equalDots,
   operationDelta,
   visiblePart,
+  removesContent,
+  valueVersion,
+  writesContent,
   type Discarded,
   type Operation,
   type Stamp,
@@ -81,15 +84,35 @@ export class ConflictRecorder {
     return { loserRegion: regionOf(loser), winnerRegion: regionOf(winner) ?? region };
   }
 
+  /** Records the content that `op` is about to remove because it had expired for its writer, although it is alive here. */
+  recordIfExpiredElsewhere(
+    op: Operation,
+    { key, value, region }: { key: string; value: Value; region: RegionId },
+  ): void {
+    const { body, dot, stamp } = op;
+    const removal = writesContent(body)
+      ? body.clears
+      : body.type === 'delete' && body.isExpiry === true
+        ? body
+        : undefined;
+    const loser = removal === undefined ? null : visiblePart(value);
+    if (removal === undefined || loser === null || !removesContent(removal, loser, dot)) return;
+    const loss = { reason: 'laterStamp', loser, stamp: valueVersion(value), winnerStamp: stamp } as const;
+    this.recordDiscarded([loss], { key, value: operationDelta(op), region, own: false });
+  }
+
   /** Records a write that has no effect at all. */
   recordLostWrite(
     op: Operation,
     { key, reason, winnerStamp }: { key: string; reason: ConflictReason; winnerStamp: Stamp },
   ): void {
+    if (op.body.type === 'deadline') return;
     this.add({
       key,
       reason,
-      loser: operationDelta(op),
+      loser: {
+        parts: operationDelta(op).parts.filter(({ type }) => op.body.type === 'delete' || type === op.body.type),
+      },
       loserStamp: op.stamp,
       loserRegion: this.#parts.header.replicaRegions.get(op.dot.replica) ?? this.#parts.region,
       winner: null,

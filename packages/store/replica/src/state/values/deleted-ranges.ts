@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import { isTombstone, type Value } from '@skerry/crdt';
 import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
-import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from './key-record.ts';
+import { decodeKeyRecord, viewKeyRecord, publishedValue, type KeyRecord } from './key-record.ts';
 
 /** Fewer tombstones in a row are cheaper to read than to skip. */
 const tombstonesMin = 32;
@@ -26,7 +26,8 @@ export interface ScannedRecord extends StorageRecord {
 
 /**
  * Ranges of keys in which scans found only tombstones, so that later scans skip them. Tombstones lie among the live keys for an
- * hour or more, and every listing of a queue or an emptied prefix would read them all. This is a cache in one node's memory, and no
+ * hour or more, and every listing of a queue or an emptied prefix would read them all. Hidden values count as tombstones.
+ * This is a cache in one node's memory, and no
  * part of the replicated state.
  */
 export class DeletedRanges {
@@ -67,10 +68,10 @@ export class DeletedRanges {
           const seen = { isDeleted: false };
           const record = (isBorrowed = false): KeyRecord => {
             const decoded = isBorrowed ? viewKeyRecord(value) : decodeKeyRecord(value);
-            seen.isDeleted = isTombstone(decoded.value);
+            seen.isDeleted = isTombstone(publishedValue(decoded));
             return decoded;
           };
-          yield { key, value, record, decode: (isBorrowed) => record(isBorrowed).value };
+          yield { key, value, record, decode: (isBorrowed) => publishedValue(record(isBorrowed)) };
           position = `${key}\0`;
           if (seen.isDeleted) count++;
           else {

@@ -35,6 +35,7 @@ type State = Pick<Machine, 'header' | 'values' | 'regions' | 'owns'>;
  */
 export function join(machine: State, page: JoinedValues): void {
   const { header, values, owns } = machine;
+  if (values.expiry.hasUnpublished) values.publishExpiriesOf(page.values);
   const localContextOf = header.takenAway.seenWith(header.context);
   const remoteContextOf = page.takenAway.seenWith(page.context);
   for (const { key, value: bytes } of page.values) {

@@ -1,6 +1,17 @@
 import { assert, ByteReader, ByteWriter, DecodeError, equalBytes } from '@skerry/base';
-import { compareStamps, decodeStamp, encodeStamp, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
+import {
+  compareStamps,
+  decodeStamp,
+  encodeStamp,
+  visiblePart,
+  deadlineOf,
+  valueVersion,
+  type Stamp,
+  type Value,
+} from '@skerry/crdt';
 import { readList } from '../fields.ts';
+import { deadline } from '../record.ts';
+import { publishedValue, type KeyRecord } from './key-record.ts';
 
 /**
  * One change of a committed value in the feed, which watches read. The changes of one Raft entry are stored and
@@ -13,6 +24,8 @@ export interface Change {
   readonly value: Uint8Array | null;
   /** True if the value is not a register. A watcher then reads the key's current value on delivery. */
   readonly typed: boolean;
+  /** The value's deadline. A deletion has one only if it is the value's expiry. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** A change in the form that it has while its Raft entry is being applied. */
@@ -21,11 +34,19 @@ export interface AppliedChange extends Change {
   readonly before: Value | null;
 }
 
-/** Describes the change of `key` from `before` to `value`. */
-export function changeTo(key: string, value: Value, before: Value | null): AppliedChange {
+/** Describes the change of `key` between two records. */
+export function changeTo(key: string, record: KeyRecord, previous: KeyRecord | null): AppliedChange {
+  const value = publishedValue(record);
   const visible = visiblePart(value);
   const typed = visible !== null && visible.type !== 'register';
-  return { key, stamp: valueStamp(value), typed, value: visible?.type === 'register' ? visible.value : null, before };
+  return {
+    key,
+    stamp: valueVersion(value),
+    typed,
+    value: visible?.type === 'register' ? visible.value : null,
+    expiresAtMs: deadlineOf(record.value),
+    before: publishedValue(previous),
+  };
 }
 
 /**
@@ -36,7 +57,7 @@ export function changeTo(key: string, value: Value, before: Value | null): Appli
 export function isVisible({ stamp, typed, value, before }: AppliedChange, collected: Stamp): boolean {
   if (typed) return true;
   if (before === null) return value !== null || compareStamps(stamp, collected) > 0;
-  if (compareStamps(valueStamp(before), stamp) !== 0) return true;
+  if (compareStamps(valueVersion(before), stamp) !== 0) return true;
   const visible = visiblePart(before);
   if (visible === null) return value !== null;
   return visible.type !== 'register' || visible.value === null || value === null || !equalBytes(visible.value, value);
@@ -58,9 +79,10 @@ export function encodeChanges(changes: readonly Change[], entry: Uint8Array | nu
   const writer = new ByteWriter(48 * changes.length);
   const buffer = entry?.buffer;
   writer.varint(changes.length);
-  for (const { key, stamp, typed, value } of changes) {
+  for (const { key, stamp, typed, value, expiresAtMs } of changes) {
     writer.text(key);
     encodeStamp(writer, stamp);
+    if (expiresAtMs !== undefined) deadline.write(writer, expiresAtMs);
     writer.bool(typed);
     if (value === null) {
       writer.u8(kinds.none);
@@ -77,6 +99,7 @@ export function decodeChanges(bytes: Uint8Array): StoredChange[] {
   return readList(new ByteReader(bytes.slice()), (r) => ({
     key: r.text(),
     stamp: decodeStamp(r),
+    expiresAtMs: deadline.read(r),
     typed: r.bool(),
     value: decodeStored(r),
   }));

@@ -7,6 +7,7 @@ import {
   equalStamps,
   valueStamp,
   valueTypes,
+  expiredForm,
   type Operation,
   type Stamp,
   type Value,
@@ -30,6 +31,20 @@ export interface KeyRecord {
   readonly lockIndex?: number | undefined;
   /** The record's tagged fields. */
   readonly attributes?: Attributes | undefined;
+  /** The cluster time at which this region reported the value's expiry to watches and the history. It is not replicated to other regions. */
+  readonly hiddenAtMs?: number | undefined;
+}
+
+/** The value as watches and the history know it. Reads hide an expired value earlier, by a clock. */
+export function publishedValue(record: KeyRecord): Value;
+export function publishedValue(record: KeyRecord | null): Value | null;
+export function publishedValue(record: KeyRecord | null): Value | null {
+  return record && (record.hiddenAtMs === undefined ? record.value : expiredForm(record.value));
+}
+
+/** True if the stored record has `hiddenAtMs`. */
+export function isHiddenRecord(record: Uint8Array): boolean {
+  return ((record[0] ?? 0) & isHidden) !== 0;
 }
 
 /** The lease and lock state of a key, which exist only in this region. */
@@ -55,6 +70,7 @@ const hasGiven = 2;
 const hasRevisions = 4;
 const hasLockIndex = 8;
 const hasAttributes = 16;
+const isHidden = 32;
 
 export function encodeKeyRecord(record: KeyRecord): Uint8Array {
   return writeKeyRecord(record, stagedSlab).finish();
@@ -62,13 +78,14 @@ export function encodeKeyRecord(record: KeyRecord): Uint8Array {
 
 export function writeKeyRecord(record: KeyRecord, slab: Slab | null = null): ByteWriter {
   const writer = new ByteWriter(152 + registerBytes(record) + (record.lease?.length ?? 0), slab);
-  const { revisions, lockIndex = 0, attributes } = record;
+  const { revisions, lockIndex = 0, attributes, hiddenAtMs } = record;
   writer.u8(
     (record.lease === null ? 0 : hasLease) |
       (record.given === null ? 0 : hasGiven) |
       (revisions === undefined ? 0 : hasRevisions) |
       (lockIndex === 0 ? 0 : hasLockIndex) |
-      (attributes === undefined ? 0 : hasAttributes),
+      (attributes === undefined ? 0 : hasAttributes) |
+      (hiddenAtMs === undefined ? 0 : isHidden),
   );
   if (record.lease !== null) writer.text(record.lease);
   if (record.given !== null) encodeStamp(writer, record.given);
@@ -76,6 +93,7 @@ export function writeKeyRecord(record: KeyRecord, slab: Slab | null = null): Byt
     writer.varint(revisions.modRevision).varint(revisions.createRevision).varint(revisions.changeCount);
   if (lockIndex !== 0) writer.varint(lockIndex);
   if (attributes !== undefined) attributesLayout.write(writer, attributes);
+  if (hiddenAtMs !== undefined) writer.u48(hiddenAtMs);
   encodeValue(writer, record.value);
   return writer;
 }
@@ -95,13 +113,14 @@ export function decodeKeyRecord(bytes: Uint8Array): KeyRecord {
 export function viewKeyRecord(bytes: Uint8Array): KeyRecord {
   const reader = new ByteReader(bytes);
   const flags = reader.u8();
-  if (flags >= 2 * hasAttributes) throw new DecodeError(`flags of a key: ${flags}`);
+  if (flags >= 2 * isHidden) throw new DecodeError(`flags of a key: ${flags}`);
   const lease = (flags & hasLease) === 0 ? null : reader.text();
   const given = (flags & hasGiven) === 0 ? null : decodeStamp(reader);
   const revisions = (flags & hasRevisions) === 0 ? undefined : readRevisions(reader);
   const lockIndex = (flags & hasLockIndex) === 0 ? undefined : reader.varint();
   const attributes = (flags & hasAttributes) === 0 ? undefined : attributesLayout.read(reader);
-  return { value: decodeValue(reader), lease, given, revisions, lockIndex, attributes };
+  const hiddenAtMs = (flags & isHidden) === 0 ? undefined : reader.u48();
+  return { value: decodeValue(reader), lease, given, revisions, lockIndex, attributes, hiddenAtMs };
 }
 
 function readRevisions(reader: ByteReader): KeyRevisions {
@@ -120,6 +139,7 @@ export function bytesToDecode(record: Uint8Array): number {
   if ((flags & hasRevisions) !== 0) readRevisions(reader);
   if ((flags & hasLockIndex) !== 0) reader.varint();
   if ((flags & hasAttributes) !== 0) skipTagged(reader);
+  if ((flags & isHidden) !== 0) reader.u48();
   // A value begins with its format, the number of its parts, and the type of the first: see `encodeValue`.
   const [, count, type] = [reader.u8(), reader.u8(), reader.u8()];
   return count === 1 && valueTypes[type] === 'register' ? 0 : record.length;

@@ -2,7 +2,14 @@ import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { DecodedRecords } from './decoded-records.ts';
 import { DeletedRanges } from './deleted-ranges.ts';
-import { bytesToDecode, encodeKeyRecord, viewKeyRecord, writeKeyRecord, type KeyRecord } from './key-record.ts';
+import {
+  bytesToDecode,
+  encodeKeyRecord,
+  viewKeyRecord,
+  writeKeyRecord,
+  publishedValue,
+  type KeyRecord,
+} from './key-record.ts';
 
 /** The records of the keys of one partition. The store caches registers, and values of the other types are cached here, decoded. */
 export class KeyRecords {
@@ -53,7 +60,7 @@ export class KeyRecords {
     const storageKey = this.#storageKeyOf(key);
     this.#isAbsent = false;
     this.onChange?.(key);
-    this.deletedRanges.onWrite(storageKey, record.value);
+    this.deletedRanges.onWrite(storageKey, publishedValue(record));
     if (!isLoneRegister(record)) return this.#putTyped(key, record);
     this.#decoded.delete(key);
     this.#store.deferRegister(storageKey, writeKeyRecord(record).borrow());

@@ -12,6 +12,7 @@ import {
   removedWrites,
   valueStamp,
   forCollectedKey,
+  hasLostTarget,
   type Dot,
   type Operation,
   type Stamp,
@@ -75,6 +76,7 @@ export function lateEffect(
 ): Operation | null {
   const { body } = op;
   if (body.type === 'delete' || compareStamps(op.stamp, known.collected) > 0) return op;
+  if (body.type === 'deadline') return isLostDeadline(op, { current, known }) ? null : op;
   if (known.takenAway.has(key, op) && !knowsWrite(current?.value ?? null, body.type, op.dot)) {
     const residual = remainingDelete(op, { current, known });
     if (residual === null) known.takenAway.record(key, body, known.context);
@@ -83,6 +85,18 @@ export function lateEffect(
   if (current !== null || removesUnseenWrite(body, known.context)) return op;
   const { dots, sums = [] } = removedWrites(body);
   return dots.length + sums.length === 0 ? op : { ...op, body: forCollectedKey(body) };
+}
+
+/** True for a change of a deadline whose value is gone. Without a tombstone, it could apply to a recreated value. */
+export function isLostDeadline(
+  { body, dot, stamp }: Operation,
+  { current, known }: { readonly current: KeyRecord | null; readonly known: LateWriteContext },
+): boolean {
+  const isLate = compareStamps(stamp, known.collected) <= 0;
+  return (
+    body.type === 'deadline' &&
+    hasLostTarget(body, dot, { value: current?.value ?? null, applied: known.context, isLate })
+  );
 }
 
 /**

@@ -1,5 +1,5 @@
 import { ByteReader, type RegionId } from '@skerry/base';
-import { partView, stampToText, type Stamp, type Value } from '@skerry/crdt';
+import { partView, stampToText, deadlineOf, type Stamp, type Value } from '@skerry/crdt';
 import type { ConflictEntry } from '@skerry/api';
 import { record, uint48, text, stamp, optional, region, keyValue, encoded, decoded } from '../record.ts';
 
@@ -70,11 +70,13 @@ export function conflictEntry(conflict: ConflictRecord, partition: number, numbe
     const part = value?.parts[0];
     return part === undefined ? null : partView(part);
   };
+  const loserExpiresAtMs = deadlineOf(conflict.loser);
   return {
     id: `${partition}:${number}`,
     key: conflict.key,
     reason: conflict.reason,
     loser: view(conflict.loser),
+    ...(loserExpiresAtMs !== undefined && { loserExpiresAtMs }),
     loserVersion: stampToText(conflict.loserStamp),
     loserRegion: conflict.loserRegion,
     winner: view(conflict.winner),

@@ -34,7 +34,8 @@ export class UnseenRemovals {
    * Records the writes that an applied write of `key` removes. Skips those in `context`, which have already arrived.
    */
   record(key: string, body: OperationBody, context: CausalContext): void {
-    if (body.type === 'register' && (body.replaces === null || context.has(body.replaces))) return;
+    if (body.type === 'register' && body.clears === undefined && (body.replaces === null || context.has(body.replaces)))
+      return;
     const { dots, sums = [] } = removedWrites(body);
     for (const dot of dots) if (!context.has(dot)) this.#dots.add(dot);
     for (const sum of sums) if (!isSeen(sum, context)) this.#addSum(key, sum);

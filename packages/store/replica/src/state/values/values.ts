@@ -21,6 +21,10 @@ import {
   forCollectedKey,
   WrongTypeError,
   defaultLimits,
+  deadlineOf,
+  isExpired,
+  valueAsOf,
+  valueVersion,
   type Discarded,
   type Dot,
   type WriterRegion,
@@ -40,9 +44,22 @@ import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from './attributes.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
-import { retainedGivenStamp, givenStampIfChanged, type LeaseAttachment, type KeyRecord } from './key-record.ts';
+import {
+  retainedGivenStamp,
+  givenStampIfChanged,
+  publishedValue,
+  type LeaseAttachment,
+  type KeyRecord,
+} from './key-record.ts';
 import { KeyRecords } from './key-records.ts';
-import { effectToReplicate, finalStamp, lateEffect, remainingDelete, removalOfOriginal } from './late-writes.ts';
+import {
+  effectToReplicate,
+  finalStamp,
+  isLostDeadline,
+  lateEffect,
+  remainingDelete,
+  removalOfOriginal,
+} from './late-writes.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { MachineParts, BatchHeader } from '../machine-parts.ts';
 import { wasDiscarded, ConflictRecorder, type ConflictCount } from './conflict-recorder.ts';
@@ -53,9 +70,10 @@ import type { RegionEntry } from '../regions/region-entry.ts';
 import { RegionLog } from '../regions/region-log.ts';
 import { requestComparisons } from '../regions/uncompared.ts';
 import { Tombstones } from './tombstones.ts';
+import { ExpiryIndex } from './expiry-index.ts';
 
 export type WriteResult =
-  | { readonly kind: 'applied'; readonly stamp: Stamp }
+  | { readonly kind: 'applied'; readonly stamp: Stamp; readonly expiresAtMs?: number }
   | { readonly error: 'WRONG_TYPE' | 'LIMIT_EXCEEDED' };
 
 /** The context in which an operation is applied. */
@@ -88,6 +106,7 @@ export class Values {
   readonly legacyTombstones: LegacyTombstones;
   readonly conflicts: ConflictRecorder;
   readonly history: History;
+  readonly expiry: ExpiryIndex;
   readonly #writerRegion: WriterRegion;
   readonly #parts: ValuesParts;
   // Collected while one batch is applied.
@@ -104,6 +123,7 @@ export class Values {
     this.#parts = parts;
     this.conflicts = new ConflictRecorder(parts);
     this.history = new History(parts);
+    this.expiry = new ExpiryIndex(parts);
     this.#writerRegion = {
       region: parts.region,
       isGone: (log) => isGone(log, parts),
@@ -128,6 +148,7 @@ export class Values {
       this.#limits = { ...defaultLimits, valueBytesMax: batchHeader.valueBytesMax };
     this.#changes = [];
     this.conflicts.begin(batchHeader.wallMs);
+    this.expiry.begin(batchHeader.wallMs);
     this.#stampsAhead = 0;
     this.own.begin(batchHeader.replica);
     this.history.begin(batchHeader.wallMs, this.#parts.header.clusterMs);
@@ -155,7 +176,7 @@ export class Values {
 
   /** True if the value refuses the update, as a bounded counter does when too little is left to take. */
   declines(key: string, request: UpdateRequest): boolean {
-    const value = this.read(key)?.value ?? null;
+    const value = valueAsOf(this.read(key)?.value ?? null, this.expiry.timeMs);
     const type = valueType(value);
     return (
       (type === null || type === request.type) &&
@@ -197,17 +218,18 @@ export class Values {
         stamp,
         limits: reservedStamp === null ? this.#limits : { ...this.#limits, valueBytesMax: Number.MAX_SAFE_INTEGER },
         home: this.#writerRegion,
+        timeMs: this.expiry.timeMs,
       });
     } catch (error) {
       if (error instanceof WrongTypeError) return { error: 'WRONG_TYPE' };
       if (error instanceof LimitError || error instanceof RangeError) return { error: 'LIMIT_EXCEEDED' };
       throw error;
     }
-    if (op === null) return { kind: 'applied', stamp: current === null ? stamp : valueStamp(current.value) };
+    if (op === null) return current === null ? { kind: 'applied', stamp } : resultOf(publishedValue(current));
     this.own.useDot();
     const isLeased = request.type === 'register' && this.#endsWithLease(lease, current);
     this.own.add(key, op, isLeased);
-    return { kind: 'applied', stamp: valueStamp(this.#apply(key, op, { current, lease, isLeased }).value) };
+    return resultOf(this.#apply(key, op, { current, lease, isLeased }).value);
   }
 
   /** A consistent write whose operation is already prepared, with {@link OwnLog.nextDot}. */
@@ -229,9 +251,24 @@ export class Values {
   promote(write: Promotion): ReceiptRecord {
     const given = this.#clamp(write.op.stamp);
     const { key, op } = write;
+    if (op.body.type === 'deadline') return this.#promoteDeadline(key, { ...op, stamp: given });
     // If the key has a record, a register write is decided by timestamps and by whether it saw that record.
     const wasRemoved = this.#parts.header.takenAway.has(key, op) && !(isRegister(op) && this.read(key) !== null);
     return wasRemoved ? this.#promoteRemoved(write, given) : this.mergePending(write, given, finalStamp);
+  }
+
+  /** A change of a deadline holds no value, so the conflict ledger has nothing to keep if it comes too late. */
+  #promoteDeadline(key: string, op: Operation): ReceiptRecord {
+    const current = this.read(key);
+    if (isLostDeadline(op, { current, known: this.#parts.header })) {
+      this.settle(op.dot);
+      if (current === null || isTombstone(current.value))
+        return { state: 'rejected', stamp: null, reason: 'KEY_NOT_FOUND' };
+      return { state: 'superseded', stamp: valueVersion(current.value), reason: null };
+    }
+    this.own.add(key, op);
+    const { value } = this.#apply(key, op, { current });
+    return { state: valueType(value) === 'register' ? 'promoted' : 'merged', stamp: valueVersion(value), reason: null };
   }
 
   /**
@@ -287,8 +324,8 @@ export class Values {
     // A successor that saw this write was promoted first. That is no conflict, but `superseded` needs a record.
     if (!changed && !lost)
       this.conflicts.recordLostWrite(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
-    if (lost || !changed) return { state: 'superseded', stamp: valueStamp(value), reason: null };
-    return { state: isRegister(op) ? 'promoted' : 'merged', stamp: valueStamp(value), reason: null };
+    if (lost || !changed) return { state: 'superseded', stamp: valueVersion(value), reason: null };
+    return { state: isRegister(op) ? 'promoted' : 'merged', stamp: valueVersion(value), reason: null };
   }
 
   /**
@@ -336,7 +373,7 @@ export class Values {
     const skipped = entry.fields?.skipped;
     if (skipped !== undefined) header.context.addRange(at.origin, skipped.from, skipped.to);
     const leasedDots = leased === undefined ? null : new Set(leased);
-    this.history.endRevision();
+    this.publishExpiriesOf(entry.effects);
     this.history.note = note;
     if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
     for (const { key, op } of entry.effects) {
@@ -392,7 +429,23 @@ export class Values {
     this.digests.replace(key, current.value, null);
     this.history.recordRemove(key, current, stamp);
     this.records.delete(key);
-    this.#changes.push({ key, stamp, typed: false, value: null, before: current.value });
+    this.expiry.replace(key, current, null);
+    if (current.hiddenAtMs === undefined)
+      this.#changes.push({ key, stamp, typed: false, value: null, before: current.value });
+  }
+
+  /** Reports the key's expiry or return to watches and the history, if the committed time has caused one. Nothing is replicated. */
+  publishExpiry(key: string): void {
+    const current = this.read(key);
+    if (current !== null && isExpired(current.value, this.expiry.timeMs) !== (current.hiddenAtMs !== undefined))
+      this.#store(key, current, current, this.#parts.region);
+  }
+
+  /** Starts the revision of another region's writes, after that of the expiries which precede them. */
+  publishExpiriesOf(writes: readonly { readonly key: string }[]): void {
+    this.history.endRevision();
+    if (this.expiry.hasUnpublished) for (const { key } of writes) this.publishExpiry(key);
+    this.history.endRevision();
   }
 
   /** Detaches the key from its session, in a new revision. The value is unchanged, so nothing is replicated. */
@@ -425,6 +478,8 @@ export class Values {
   ): { value: Value; changed: boolean; discarded: readonly Discarded[] } {
     const { header } = this.#parts;
     header.takenAway.record(key, op.body, header.context);
+    if (current !== null && current.hiddenAtMs === undefined)
+      this.conflicts.recordIfExpiredElsewhere(op, { key, value: current.value, region });
     const merged = applyOperation(current?.value ?? null, withOwnBytes(op), header.context);
     header.context.add(op.dot);
     header.clock = stampMax(header.clock, op.stamp);
@@ -465,19 +520,34 @@ export class Values {
 
   /** Stores a record. `region` is the region that made the write, or null if the record comes from anti-entropy. */
   put(key: string, record: KeyRecord, previous: KeyRecord | null, region: RegionId | null = null): void {
-    const { leases, header } = this.#parts;
-    const before = previous?.lease ?? null;
-    if (before !== null && before !== record.lease) leases.detach(before, key);
-    if (record.lease !== null && before !== record.lease) leases.attach(record.lease, key);
+    const { header } = this.#parts;
     header.clock = stampMax(header.clock, valueStamp(record.value));
     recordFeaturesOf(record.value, header);
     if (key.charCodeAt(0) === 0) this.reservedWriteCount++;
     if (previous !== null) this.#recordDisplaced(previous.value, record.value);
     this.digests.replace(key, previous?.value ?? null, record.value);
-    const { value, lease, given, lockIndex, attributes } = record;
-    const revisions = this.history.recordPut(key, value, previous, region);
-    this.records.put(key, { value, lease, given, revisions, lockIndex, attributes });
-    this.#changes.push(changeTo(key, record.value, previous?.value ?? null));
+    this.#store(key, record, previous, region);
+  }
+
+  /** Updates what only this region knows of a value: whether it is hidden, its lease, its revisions and the feed. */
+  #store(key: string, record: KeyRecord, previous: KeyRecord | null, region: RegionId | null): void {
+    const { leases } = this.#parts;
+    const { value, given, lockIndex, attributes } = record;
+    const hiddenAtMs = this.expiry.replace(key, previous, value);
+    // Another region can give a deadline to a key that a session holds here. The lock then ends with the value.
+    const lease = hiddenAtMs === undefined ? record.lease : null;
+    const before = previous?.lease ?? null;
+    if (before !== null && before !== lease) leases.detach(before, key);
+    if (lease !== null && before !== lease) leases.attach(lease, key);
+    const revisions =
+      hiddenAtMs === undefined
+        ? this.history.recordPut(key, value, previous, region)
+        : this.history.recordExpiry(key, value, previous, region);
+    const stored = { value, lease, given, revisions, lockIndex, attributes, hiddenAtMs };
+    this.records.put(key, stored);
+    // Watchers have seen an expiry as the key's deletion, so only a value makes another event.
+    if (previous?.hiddenAtMs === undefined || !isTombstone(publishedValue(stored)))
+      this.#changes.push(changeTo(key, stored, previous));
   }
 
   /**
@@ -510,4 +580,10 @@ export class Values {
     header.clampFloors.set(stamp.replica, clamped);
     return clamped;
   }
+}
+
+function resultOf(value: Value): WriteResult {
+  const stamp = valueVersion(value);
+  const expiresAtMs = deadlineOf(value);
+  return expiresAtMs === undefined ? { kind: 'applied', stamp } : { kind: 'applied', stamp, expiresAtMs };
 }

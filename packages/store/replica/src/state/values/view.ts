@@ -1,4 +1,4 @@
-import { partView, registerFlags, visiblePart, type Value } from '@skerry/crdt';
+import { partView, registerFlags, visiblePart, deadlineOf, neverMs, type Value } from '@skerry/crdt';
 import type { ValueView } from '@skerry/api';
 
 /** Returns the client's view of a value, or null if the key does not exist. */
@@ -18,4 +18,17 @@ export function entryFieldsOf(view: ValueView): { readonly value: Uint8Array | n
 export function flagsOf(value: Value): { readonly flags: string } | null {
   const flags = registerFlags(value);
   return flags === 0n ? null : { flags: flags.toString() };
+}
+
+/** The `expiresAtMs` field of a response, which is absent if the value has no deadline. */
+export function deadlineFieldOf(value: Value | null): DeadlineField | null {
+  return deadlineField(deadlineOf(value));
+}
+
+export function deadlineField(expiresAtMs: number | undefined): DeadlineField | null {
+  return expiresAtMs === undefined || expiresAtMs === neverMs ? null : { expiresAtMs };
+}
+
+interface DeadlineField {
+  readonly expiresAtMs: number;
 }

@@ -1,0 +1,39 @@
+import { deadlineOf, neverMs } from '@skerry/crdt';
+import { storedValueAt, type Machine } from '../machine.ts';
+import type { CommandResult } from '../result.ts';
+import { attemptId, partOf, type CrossPartitionTxn, type Validity, type Vote } from './cross-partition-txn.ts';
+
+/*
+ * A transaction uses one time, but its partitions vote one after the other, and locks do not delay an expiry. If a value
+ * that it read expires before the decision, the home partition aborts the attempt, and the client's node starts the next.
+ */
+
+export function validityOf(machine: Machine, txn: CrossPartitionTxn): Validity | undefined {
+  const { compares, then, otherwise } = partOf(txn, machine.partition);
+  const reads = [...compares, ...[...then, ...otherwise].filter(({ kind }) => kind === 'get')];
+  const deadlines = reads.flatMap(({ key }) => deadlineOf(storedValueAt(machine, key)) ?? []);
+  if (deadlines.length === 0) return undefined;
+  const { timeMs } = machine.values.expiry;
+  return {
+    fromMs: Math.max(0, ...deadlines.filter((ms) => ms <= timeMs)),
+    untilMs: Math.min(neverMs, ...deadlines.filter((ms) => ms > timeMs)),
+  };
+}
+
+/** True if all votes hold at the time of the decision. */
+export function haveOneTime({ values }: Machine, votes: readonly Vote[]): boolean {
+  const timeMs = Math.max(values.expiry.entryMs, ...votes.map(({ validity }) => validity?.fromMs ?? 0));
+  return votes.every(({ validity }) => validity === undefined || timeMs < validity.untilMs);
+}
+
+/** The result that the home partition records for such an attempt. One that a split ends is `notApplied`. */
+export const expiredAttempt: CommandResult = { kind: 'refused', value: null, stamp: null };
+
+/** The first attempt that no expiry has ended. A node that takes over the call arrives at the same one. */
+export function currentAttempt(home: Machine, txn: CrossPartitionTxn): CrossPartitionTxn {
+  for (let attempt = txn; ; attempt = { ...attempt, plan: attempt.plan + 1 }) {
+    const id = attemptId(attempt);
+    const session = home.sessions.find(id.client);
+    if (session === null || home.resultOf(session, id)?.kind !== expiredAttempt.kind) return attempt;
+  }
+}

@@ -1,0 +1,155 @@
+import { emptyBytes } from '@skerry/base';
+import { deadlineOf, equalStamps, valueVersion, type Value } from '@skerry/crdt';
+import type { StorageRecord } from '../../ports/storage.ts';
+import { hex } from '../../store/keys.ts';
+import type { MachineParts } from '../machine-parts.ts';
+import { decoded, encoded, uint48 } from '../record.ts';
+import type { KeyRecord } from './key-record.ts';
+
+export interface IndexedKey {
+  readonly key: string;
+  readonly deadlineMs: number;
+  /** The storage key of the index record. */
+  readonly name: string;
+}
+
+const timeDigits = 12;
+
+/**
+ * A partition's committed time, and two queues of its keys with a deadline. A key waits in the first until its expiry is
+ * published, and then in the second until it is deleted for good.
+ */
+export class ExpiryIndex {
+  /** Counts the keys that have entered the queues. It is not stored, and lets the leader keep pace with the writes. */
+  addedCount = 0;
+  /** The leader's clock in the entry that is being applied. */
+  entryMs = 0;
+  readonly #parts: MachineParts;
+  readonly #waiting: { readonly from: string; readonly to: string };
+  readonly #hidden: { readonly from: string; readonly to: string };
+  /** No waiting key has an earlier deadline. This bound is not stored, and affects no result. */
+  #earliestMs: number;
+
+  constructor(parts: MachineParts) {
+    this.#parts = parts;
+    this.#waiting = parts.keys.range('E');
+    this.#hidden = parts.keys.range('X');
+    this.#earliestMs = parts.header.expiry === undefined ? Number.POSITIVE_INFINITY : 0;
+  }
+
+  /** Values with a deadline up to this time are absent for consistent calls. */
+  get timeMs(): number {
+    return this.#parts.header.expiry?.timeMs ?? 0;
+  }
+
+  get isReturning(): boolean {
+    return (this.#parts.header.expiry?.returnFrom ?? null) !== null;
+  }
+
+  /** True if an expiry or a return has taken effect, and watches and the history do not show it yet. */
+  get hasUnpublished(): boolean {
+    return this.isReturning || this.nextDeadlineMs(this.timeMs) <= this.timeMs;
+  }
+
+  begin(wallMs: number): void {
+    const { header } = this.#parts;
+    this.entryMs = wallMs;
+    if (header.expiry !== undefined && wallMs > header.expiry.timeMs)
+      header.expiry = { ...header.expiry, timeMs: wallMs };
+  }
+
+  /** The earliest deadline of a waiting key if it is at most `timeMs`. Otherwise a time between the two. */
+  nextDeadlineMs(timeMs: number): number {
+    if (this.#earliestMs <= timeMs) {
+      const [first] = this.#parts.store.scanQueue({ ...this.#waiting, limit: 1 });
+      this.#earliestMs = first === undefined ? Number.POSITIVE_INFINITY : this.#parse(first).deadlineMs;
+    }
+    return this.#earliestMs;
+  }
+
+  /** The waiting keys with a deadline after `afterMs` and up to `untilMs`, earliest first. */
+  waitingKeys(afterMs: number, untilMs: number, limit: number): IndexedKey[] {
+    const fromMs = Math.max(afterMs + 1, this.nextDeadlineMs(untilMs));
+    if (fromMs > untilMs) return [];
+    const { store } = this.#parts;
+    const { from } = this.#waiting;
+    const to = nameOf(from, untilMs + 1);
+    const records =
+      afterMs < this.#earliestMs
+        ? store.scanQueue({ from, to, limit })
+        : store.scan({ from: nameOf(from, fromMs), to, limit });
+    return Array.from(records, (record) => this.#parse(record));
+  }
+
+  /** The keys that were hidden up to the cluster time `untilMs`, oldest first. */
+  hiddenKeys(untilMs: number, limit: number): IndexedKey[] {
+    const { header, store } = this.#parts;
+    if (header.expiry === undefined || untilMs < 0) return [];
+    const { from } = this.#hidden;
+    return store.scanQueue({ from, to: nameOf(from, untilMs + 1), limit }).map((record) => this.#parse(record));
+  }
+
+  /** Lowers the committed time to that of the current entry, and starts the search for values that return. */
+  correctTime(): void {
+    if (this.entryMs < this.timeMs) this.#parts.header.expiry = { timeMs: this.entryMs, returnFrom: '' };
+  }
+
+  /** The next hidden keys of that search. */
+  keysToReview(limit: number): IndexedKey[] {
+    const { header, store } = this.#parts;
+    const range = { ...this.#hidden, from: this.#hidden.from + (header.expiry?.returnFrom ?? ''), limit };
+    return Array.from(store.scan(range), (record) => this.#parse(record));
+  }
+
+  /** Continues the search after `last`, or ends it. */
+  recordReviewed(last: IndexedKey | undefined): void {
+    const returnFrom = last === undefined ? null : `${last.name.slice(this.#hidden.from.length)}\0`;
+    this.#parts.header.expiry = { timeMs: this.timeMs, returnFrom };
+  }
+
+  /** Indexes the key's next value, or its removal. Returns `hiddenAtMs` for the new record. */
+  replace(key: string, previous: KeyRecord | null, value: Value | null): number | undefined {
+    const { header, store } = this.#parts;
+    const deadlineMs = deadlineOf(value);
+    if (deadlineMs === undefined && header.expiry === undefined) return undefined;
+    header.expiry ??= { timeMs: this.entryMs, returnFrom: null };
+    const previousMs = previous === null ? undefined : deadlineOf(previous.value);
+    const previousHiddenMs = previous?.hiddenAtMs;
+    const hiddenAtMs =
+      deadlineMs === undefined || deadlineMs > this.timeMs ? undefined : this.#hiddenSinceMs(previous, value as Value);
+    if (previousMs === deadlineMs && previousHiddenMs === hiddenAtMs) return hiddenAtMs;
+    if (previousMs !== undefined) store.deferDelete(this.#nameOf(key, previousMs, previousHiddenMs));
+    if (deadlineMs === undefined) return undefined;
+    store.defer(
+      this.#nameOf(key, deadlineMs, hiddenAtMs),
+      hiddenAtMs === undefined ? emptyBytes : encoded(uint48, deadlineMs, 6),
+    );
+    if (hiddenAtMs === undefined) this.#earliestMs = Math.min(this.#earliestMs, deadlineMs);
+    if (previousMs !== deadlineMs) this.addedCount++;
+    return hiddenAtMs;
+  }
+
+  /** Each write gets the whole retention, also one that joins a value that is hidden already. */
+  #hiddenSinceMs(previous: KeyRecord | null, value: Value): number {
+    return previous?.hiddenAtMs !== undefined && equalStamps(valueVersion(previous.value), valueVersion(value))
+      ? previous.hiddenAtMs
+      : this.#parts.header.clusterMs;
+  }
+
+  #nameOf(key: string, deadlineMs: number, hiddenAtMs: number | undefined): string {
+    return (
+      (hiddenAtMs === undefined ? nameOf(this.#waiting.from, deadlineMs) : nameOf(this.#hidden.from, hiddenAtMs)) + key
+    );
+  }
+
+  #parse({ key: name, value }: StorageRecord): IndexedKey {
+    const start = this.#waiting.from.length;
+    const deadlineMs =
+      value.length > 0 ? decoded(uint48, value) : Number.parseInt(name.slice(start, start + timeDigits), 16);
+    return { name, key: name.slice(start + timeDigits + 1), deadlineMs };
+  }
+}
+
+function nameOf(queue: string, timeMs: number): string {
+  return `${queue}${hex(Math.floor(timeMs), timeDigits)}/`;
+}

@@ -1,0 +1,67 @@
+import { expiresAtMsMax, expiresInMsMax, isSystemKey, type ClientRequest, type Expiry } from '@skerry/api';
+import { isAtLeast, type ClusterVersion } from '../state/cluster-version.ts';
+import { badRequest, type Refusal } from './refusals.ts';
+
+type Operation = ClientRequest['operation'];
+
+/** The fields of an operation, or of a step of a transaction, that decide whether it can have a deadline. */
+interface Write {
+  readonly key: string;
+  readonly expiry?: Expiry;
+  readonly lease?: string;
+  readonly newValue?: Uint8Array | null;
+  readonly change?: { readonly type: string };
+}
+
+const noWrites: readonly Write[] = [];
+
+function writesWithExpiry(operation: Operation): readonly Write[] {
+  if (operation.kind === 'txn')
+    return [...operation.then, ...operation.otherwise].filter((step: Write) => step.expiry !== undefined);
+  return 'expiry' in operation && operation.expiry !== undefined ? [operation] : noWrites;
+}
+
+export function refusalOfDeadlines(operation: Operation, version: ClusterVersion): Refusal | null {
+  const writes = writesWithExpiry(operation);
+  if (writes.length > 0 && !isAtLeast(version, 7))
+    return {
+      code: 'UPGRADE_FIRST',
+      detail: 'a deadline needs cluster version 0.7; see skerry upgrade status, and run skerry upgrade finalize',
+    };
+  for (const write of writes) {
+    const problem = targetProblem(write) ?? rangeProblem(write);
+    if (problem !== null) return badRequest(problem);
+  }
+  return null;
+}
+
+function targetProblem({ key, lease, newValue, change }: Write): string | null {
+  if (isSystemKey(key)) return 'a system key cannot have a deadline';
+  if (lease !== undefined) return 'a key can have a lease or a deadline, but not both';
+  if (newValue === null) return 'a swap that deletes its key cannot have a deadline';
+  return change?.type === 'boundedCounter' ? 'a bounded counter cannot have a deadline' : null;
+}
+
+function rangeProblem({ expiry }: Write): string | null {
+  if (expiry === undefined || expiry.kind === 'never') return null;
+  const msMax = expiry.kind === 'in' ? expiresInMsMax : expiresAtMsMax;
+  if (Number.isInteger(expiry.ms) && expiry.ms >= 1 && expiry.ms <= msMax) return null;
+  const name = expiry.kind === 'in' ? 'the time until a deadline' : 'a deadline';
+  return `${name} must be a whole number of milliseconds from 1 to ${msMax}, not ${expiry.ms}`;
+}
+
+/** Turns valid durations into times, so that waiting and forwarding do not move a deadline. */
+export function withAbsoluteDeadlines(request: ClientRequest, clocks: { wallMs(): number }): ClientRequest {
+  const { operation } = request;
+  if (writesWithExpiry(operation).length === 0) return request;
+  const nowMs = Math.max(0, Math.floor(clocks.wallMs()));
+  const resolve = <T extends Write>(write: T): T =>
+    write.expiry?.kind === 'in' && rangeProblem(write) === null
+      ? { ...write, expiry: { kind: 'at', ms: nowMs + write.expiry.ms } }
+      : write;
+  if (operation.kind !== 'txn') return { ...request, operation: resolve(operation as Operation & Write) };
+  return {
+    ...request,
+    operation: { ...operation, then: operation.then.map(resolve), otherwise: operation.otherwise.map(resolve) },
+  };
+}

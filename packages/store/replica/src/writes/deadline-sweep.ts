@@ -1,0 +1,129 @@
+import type { RegionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import type { ReportedTime } from '../regions/reports.ts';
+import type { Command } from '../state/command.ts';
+import { deadlineCommands } from '../state/commands/deadlines.ts';
+import { deletableKeys, type DeletionBounds, type SweepLimits } from '../state/expired-values.ts';
+
+const limits: SweepLimits = { countMax: 256, bytesMax: 128 * 1_024 };
+const commandsPerRoundMax = 16;
+/** Expiries that follow each other closely share an entry. */
+const publishEveryMs = 50;
+const deleteEveryMs = 1_000;
+/** The clocks of successive leaders differ a little, which must not make values return. */
+const correctionMsMin = 1_000;
+/** All regions but the first by name wait this much longer, so that usually only one replicates each delete. */
+const deferralMsMax = 10_000;
+
+/** Runs on the leader, and proposes the commands that publish expiries, and that later delete the expired values. */
+export class DeadlineSweep {
+  readonly #partition: PartitionCore;
+  readonly #reportedTime: (region: RegionId) => ReportedTime | null;
+  /** The commands that this leader has proposed and not applied. */
+  #inFlightCount = 0;
+  #isCorrecting = false;
+  #publishedMs = Number.NEGATIVE_INFINITY;
+  #boundsMs = Number.NEGATIVE_INFINITY;
+  /** The deletion in progress. Its bounds stay fixed, so that a steady stream of expiries is deleted in full batches. */
+  #deletion: Extract<Command, { kind: 'deleteExpired' }> | null = null;
+  /** The index's `addedCount` at the last round. */
+  #addedCount = 0;
+
+  constructor(partition: PartitionCore, reportedTime: (region: RegionId) => ReportedTime | null) {
+    this.#partition = partition;
+    this.#reportedTime = reportedTime;
+  }
+
+  /** The time until the next expiry. It is negative by as much as expiry events lag. */
+  get dueInMs(): number {
+    const { state, turn } = this.#partition;
+    if (state.header.expiry === undefined) return Number.POSITIVE_INFINITY;
+    const nowMs = turn.clocks.wallMs();
+    return state.values.expiry.nextDeadlineMs(nowMs) - nowMs;
+  }
+
+  onElected(): void {
+    this.#inFlightCount = 0;
+    this.#isCorrecting = false;
+    this.#deletion = null;
+  }
+
+  onApplied([command]: readonly Command[]): void {
+    if (command === undefined || this.#inFlightCount === 0 || !(command.kind in deadlineCommands)) return;
+    this.#inFlightCount--;
+    if (command.kind === 'correctTime') this.#isCorrecting = false;
+  }
+
+  /** Call it before writes are proposed, which would otherwise find values expired by the wrong time, and remove them. */
+  correctTimeIfAhead(): void {
+    const { state, turn, isLeader } = this.#partition;
+    const { expiry } = state.header;
+    if (
+      isLeader &&
+      expiry !== undefined &&
+      !this.#isCorrecting &&
+      expiry.timeMs > turn.clocks.wallMs() + correctionMsMin
+    )
+      this.#isCorrecting = this.#propose({ kind: 'correctTime' }, 1);
+  }
+
+  tick(): void {
+    const { state, turn, currentTerm } = this.#partition;
+    if (state.header.expiry === undefined || state.header.term < currentTerm) return;
+    this.correctTimeIfAhead();
+    if (this.#inFlightCount > 0) return;
+    const { expiry } = state.values;
+    // A round has room for twice the keys that were written since the last one, so that no rate of writes outruns it.
+    const count = Math.min(
+      commandsPerRoundMax,
+      1 + Math.floor((2 * Math.max(0, expiry.addedCount - this.#addedCount)) / limits.countMax),
+    );
+    this.#addedCount = expiry.addedCount;
+    const { dueInMs } = this;
+    const isDue = (dueInMs <= 0 || expiry.hasUnpublished) && turn.now.monoMs - this.#publishedMs >= publishEveryMs;
+    if (isDue || dueInMs < -publishEveryMs || expiry.isReturning) {
+      this.#publishedMs = turn.now.monoMs;
+      this.#propose({ kind: 'publishExpiries', limits }, count);
+    }
+    this.#deleteIfDue(count);
+  }
+
+  #deleteIfDue(count: number): void {
+    const { state, turn, proposals } = this.#partition;
+    if (turn.now.monoMs - this.#boundsMs >= deleteEveryMs) {
+      this.#boundsMs = turn.now.monoMs;
+      const bounds = proposals.isLogRestored ? null : this.#bounds();
+      this.#deletion = bounds && { kind: 'deleteExpired', logs: state.regions.reportedLogs(), bounds, limits };
+    }
+    if (this.#deletion === null) return;
+    if (deletableKeys(state, this.#deletion.bounds, 1).length === 0) this.#deletion = null;
+    else this.#propose(this.#deletion, count);
+  }
+
+  /**
+   * A report counts only for values whose retention had ended when it arrived. An older one may come from a wrong clock
+   * that was corrected since, after which its region can have extended the value (I34).
+   */
+  #bounds(): DeletionBounds | null {
+    const { state, turn, proposals } = this.#partition;
+    const { tombstoneKeepMs } = turn.options.timing;
+    let [clusterMs, passedMs, deferralMs] = [proposals.clusterMs(), turn.clocks.wallMs(), 0];
+    for (const { region } of state.regions.activeRegions()) {
+      const reported = this.#reportedTime(region);
+      if (reported === null) return null;
+      clusterMs = Math.min(clusterMs, reported.clusterMs);
+      passedMs = Math.min(passedMs, reported.wallMs);
+      if (region < turn.options.region) deferralMs = Math.min(deferralMsMax, tombstoneKeepMs + deleteEveryMs);
+    }
+    return { hiddenUntilMs: Math.floor(clusterMs - tombstoneKeepMs - deferralMs), passedMs: Math.floor(passedMs) };
+  }
+
+  /** Each command gets an entry of its own, because a node can end its turn only between entries. */
+  #propose(command: Command, count: number): boolean {
+    for (let left = count; left > 0; left--) {
+      if (!this.#partition.proposals.proposeTogether([command])) return false;
+      this.#inFlightCount++;
+    }
+    return true;
+  }
+}

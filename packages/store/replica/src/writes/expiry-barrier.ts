@@ -1,0 +1,107 @@
+import type { KeyInterval } from '@skerry/api';
+import type { PartitionCore } from '../group/core.ts';
+import { unpublishedKeysIn, type Period } from '../state/expired-values.ts';
+import { InternalCommandIds } from './internal-client.ts';
+import type { Writes } from './writes.ts';
+
+type Source = PartitionCore & { readonly writes: Writes };
+
+interface Wait {
+  readonly run: () => void;
+  readonly isOpen: () => boolean;
+}
+
+/** A search that has read this many records assumes that the range has a due key. */
+const recordsMax = 1_024;
+
+/** Delays a consistent call that meets a due key, until the partition has committed that key's expiry (I3, I34). */
+export class ExpiryBarrier {
+  readonly #partition: Source;
+  readonly #ids: InternalCommandIds;
+  /** The calls that wait for the next entry that this node requests. */
+  readonly #forEntry: Wait[] = [];
+  #isRequesting = false;
+  /** The calls that wait for the leader's sweep, each until a condition holds. */
+  readonly #forSweep: (Wait & { readonly isReady: () => boolean })[] = [];
+
+  constructor(partition: Source) {
+    this.#partition = partition;
+    this.#ids = new InternalCommandIds(partition);
+  }
+
+  /** False if no call has to wait, which callers on hot paths check first. */
+  get isNeeded(): boolean {
+    const { state, turn } = this.#partition;
+    if (state.header.expiry === undefined || turn.storageFull) return false;
+    const nowMs = turn.clocks.wallMs();
+    return state.values.expiry.nextDeadlineMs(nowMs) <= nowMs || state.values.expiry.hasUnpublished;
+  }
+
+  /** The time for a call that has passed. A node with a full disk can commit nothing, so its clock decides. */
+  get timeMs(): number {
+    const { state, turn } = this.#partition;
+    return Math.max(state.values.expiry.timeMs, turn.storageFull ? turn.clocks.wallMs() : 0);
+  }
+
+  /**
+   * Runs the call once the committed time is current for these keys. Every entry carries the leader's clock, so the call
+   * waits for one new entry, and never for that clock to agree with this node's.
+   */
+  whenDecided(intervals: readonly KeyInterval[], wait: Wait): void {
+    const period = { afterMs: this.timeMs, untilMs: this.#partition.turn.clocks.wallMs() };
+    if (!this.isNeeded || !this.#meets(intervals, period)) return wait.run();
+    // A scan skips hidden values, so it would miss those whose return is not published yet.
+    const isReady = (): boolean => !this.#partition.state.values.expiry.isReturning;
+    this.#forEntry.push({
+      ...wait,
+      run: () => (isReady() ? wait.run() : void this.#forSweep.push({ ...wait, isReady })),
+    });
+    this.#requestEntry();
+  }
+
+  /** Like {@link whenDecided}, but also waits until the expiries of these keys have their revisions. */
+  whenPublished(intervals: readonly KeyInterval[], wait: Wait): void {
+    const run = (): void => {
+      const untilMs = this.timeMs;
+      if (!this.isNeeded || !this.#meets(intervals, { afterMs: 0, untilMs })) return wait.run();
+      // The time can advance faster than the sweep, so the call waits only for the keys that are due now.
+      const isReady = (): boolean => {
+        const { expiry } = this.#partition.state.values;
+        return !expiry.hasUnpublished || (!expiry.isReturning && expiry.nextDeadlineMs(untilMs) > untilMs);
+      };
+      this.#forSweep.push({ ...wait, isReady });
+    };
+    this.whenDecided(intervals, { ...wait, run });
+  }
+
+  /** Call it after the state has changed. */
+  onApplied(): void {
+    if (this.#forSweep.length === 0) return;
+    for (const wait of this.#forSweep.splice(0)) {
+      if (!wait.isOpen()) continue;
+      if (wait.isReady()) wait.run();
+      else this.#forSweep.push(wait);
+    }
+  }
+
+  #meets(intervals: readonly KeyInterval[], period: Period): boolean {
+    let left = recordsMax + intervals.length;
+    for (const interval of intervals)
+      for (const key of unpublishedKeysIn(this.#partition.state, interval, period))
+        if (key !== null || left-- === 0) return true;
+    return false;
+  }
+
+  #requestEntry(): void {
+    if (this.#isRequesting || this.#forEntry.length === 0) return;
+    const waits = this.#forEntry.splice(0);
+    this.#isRequesting = true;
+    const tell = (): void => {
+      this.#isRequesting = false;
+      for (const { run, isOpen } of waits) if (isOpen()) run();
+      this.#requestEntry();
+    };
+    // The fence of an unused ID changes no value.
+    this.#partition.writes.resolve(this.#ids.next(), { open: true, tell }, null);
+  }
+}
