@@ -307,4 +307,8 @@ export interface NodeStatus {
   readonly storageFull: boolean;
   /** The peers that the node is connected to. */
   readonly peers: readonly NodeId[];
+  /** The node's corrected wall clock, in milliseconds since the Unix epoch. A node of 0.6 does not report it. */
+  readonly timeMs?: number;
+  /** Set once the cluster version lets writes give a deadline. */
+  readonly acceptsDeadlines?: true;
 }

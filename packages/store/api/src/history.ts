@@ -34,7 +34,10 @@ export interface RangeOperation {
   readonly after: string;
   readonly limit: number;
   readonly consistent: boolean;
-  /** Lists only the keys whose value differs from the current one, including keys that did not exist then. */
+  /**
+   * Lists only the keys whose value or deadline differs from the current one, including keys that did not exist then.
+   * If such a key holds a hidden register now, both of its values are null.
+   */
   readonly changedOnly: boolean;
   /** Each partition counts its own revisions, so a prefix takes a revision only in a region with one partition. */
   readonly revision?: number;
@@ -124,6 +127,8 @@ export interface RangeEntry extends KeyState {
   };
   /** The deadline that the value had at that revision. Absent if it had none, and with `select`. */
   readonly expiresAtMs?: number;
+  /** With `changedOnly`: that deadline has passed. */
+  readonly expired?: true;
   /** With `changedOnly`: the past or the current value is attached to a lease. */
   readonly leased?: true;
   /** With `changedOnly` and `timeMs`: this region lacked the key then, but another region may have had it. */

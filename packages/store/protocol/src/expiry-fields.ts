@@ -26,6 +26,10 @@ export function withoutDeadlines<A extends Answer>(answer: A): A {
     case 'range':
     case 'conflicts':
       return answer.entries.some(hasExpiryField) ? { ...answer, entries: plainItems(answer.entries) } : answer;
+    case 'status': {
+      const { timeMs: _, acceptsDeadlines: __, ...status } = answer.status;
+      return { ...answer, status };
+    }
     default:
       return answer;
   }
@@ -36,6 +40,7 @@ interface Item {
   readonly loserExpiresAtMs?: number;
   readonly expired?: true;
   readonly current?: Item;
+  readonly leased?: true;
 }
 
 function hasExpiryField({ expiresAtMs, loserExpiresAtMs, expired, current }: Item): boolean {
@@ -47,6 +52,8 @@ function plainItems(items: readonly Item[]): readonly Item[] {
   return mapList(items, 'without deadlines', plainItem);
 }
 
-function plainItem({ expiresAtMs: _, loserExpiresAtMs: __, expired: ___, ...known }: Item): Item {
-  return known.current === undefined ? known : { ...known, current: plainItem(known.current) };
+function plainItem({ expiresAtMs, loserExpiresAtMs: _, expired: __, ...known }: Item): Item {
+  if (known.current === undefined) return known;
+  // An older client would roll back to this value without its deadline. Its prefix rollback skips a leased value.
+  return { ...known, current: plainItem(known.current), ...(expiresAtMs !== undefined && { leased: true }) };
 }

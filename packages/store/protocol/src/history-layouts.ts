@@ -63,6 +63,7 @@ const pastValue = record<RangeEntry>('past value', {
   arrivedLate: optional(yes),
   otherType: optional(yes),
   expiresAtMs,
+  expired: added(yes),
 });
 const status = record<PartitionHistoryStatus>('history status', {
   partition: uint,

@@ -355,6 +355,8 @@ const nodeStatus: RecordField<NodeStatus> = record<NodeStatus>('status', {
   partitions: list(partitionStatus),
   storageFull: bool,
   peers: list(nodeName),
+  timeMs: added(uint),
+  acceptsDeadlines: added(yes),
 });
 
 export const answerLayout: UnionField<Answer> = union<Answer>('answer', {

@@ -26,5 +26,12 @@ const partition = z.strictObject({
 /** The response to `GET /v1/status`, for the OpenAPI document. */
 export const statusAnswerSchema: z.ZodType<Extract<Answer, { kind: 'status' }>> = z.strictObject({
   kind: z.literal('status'),
-  status: z.strictObject({ node, partitions: z.array(partition), storageFull: z.boolean(), peers: z.array(node) }),
+  status: z.strictObject({
+    node,
+    partitions: z.array(partition),
+    storageFull: z.boolean(),
+    peers: z.array(node),
+    timeMs: uint.exactOptional(),
+    acceptsDeadlines: z.literal(true).exactOptional(),
+  }),
 });

@@ -7,6 +7,7 @@ import type { Places } from '../placement/places.ts';
 import { changedTraits } from '../placement/traits.ts';
 import type { DirectoryEntry } from '../replica-api.ts';
 import type { ControlOperation, NodeStatus, MemberSpec } from '@skerry/api';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { commandBytes, type Command } from '../state/command.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
 import { usableAddresses, addressFields } from '../validation/addresses.ts';
@@ -179,6 +180,8 @@ export class Admin {
       storageFull: this.#turn.storageFull,
       peers: [...this.#turn.connected].filter((node) => this.#turn.canReach(node)).sort(),
       partitions: this.#partitions.map((partition) => this.#statusOf(partition)),
+      timeMs: Math.max(0, Math.floor(this.#turn.clocks.wallMs())),
+      ...(isAtLeast(this.#turn.versions.cluster, 7) && { acceptsDeadlines: true }),
     };
   }
 
