@@ -203,6 +203,7 @@ describe('a promotion', () => {
       { ...valid, then: [record, { set: a, value: 'new' }] },
       { ...valid, then: [record, { set: a, value: 'other' }, { delete: b }] },
       { ...valid, then: [record, { set: a, value: 'new', flags: '1' }, { delete: b }] },
+      { ...valid, then: [record, { set: a, value: 'new', expiresInMs: hourMs }, { delete: b }] },
       { ...valid, then: [record, { set: a, value: 'new', lease: lease.id }, { delete: b }] },
       { ...valid, then: [record, { set: a, value: 'new' }, { set: b, value: '' }] },
       { ...valid, then: [...valid.then, { set: a, value: 'other' }] },

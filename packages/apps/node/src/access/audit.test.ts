@@ -11,3 +11,11 @@ it('repeated reads of a rollout record that contains no configuration values are
   for (; nowMs < 150_000; nowMs += 1_000) for (const who of ['a', 'b']) audit.recordDecision(who, { operation }, null);
   expect(lines.map((line) => (JSON.parse(line) as { who: string }).who).join('')).toBe('ababab');
 });
+
+it('a change of a deadline is audited with that deadline', () => {
+  const lines: string[] = [];
+  const expiry = { kind: 'in', ms: 5 } as const;
+  const operation = { kind: 'expire', key: 'shop/a', expiry, consistent: true } as const;
+  new Audit(capturingLog(lines), ['shop/'], () => 0).recordDecision('ana', { operation }, null);
+  expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject([{ who: 'ana', keys: ['shop/a'], expiry }]);
+});

@@ -96,7 +96,9 @@ export class Audit {
     if (operation.kind === 'program') return this.#recordProgram(who, operation, refused);
     const isRange = 'prefix' in operation && operation.prefix !== false;
     const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
-    this.#recordKeys(who, operation.kind, { keys, ...lease, refused });
+    // An expiry has no entry of its own, so the entry of the write shows that its key will disappear.
+    const expiry = 'expiry' in operation ? { expiry: operation.expiry } : {};
+    this.#recordKeys(who, operation.kind, { keys, ...lease, ...expiry, refused });
     this.#recordDeliveryReads(who, operation, refused);
   }
 

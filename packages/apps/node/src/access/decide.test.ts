@@ -1,6 +1,7 @@
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import { describe, expect, test } from 'vitest';
 import { decide, type Decision } from './decide.ts';
+import { filterOutcome } from './outcomes.ts';
 import { accessPrefix } from '../callers/records.ts';
 import { allRights, Rights } from '../callers/rights.ts';
 
@@ -28,6 +29,7 @@ const named: readonly (readonly [string, (key: string) => Operation])[] = [
   ['delete', (key) => ({ kind: 'delete', key, consistent: true })],
   ['swap', (key) => ({ kind: 'swap', key, newValue: bytes, oldValue: null })],
   ['update', (key) => ({ kind: 'update', key, change: { type: 'counter', action: 'reset' }, consistent: true })],
+  ['expire', (key) => ({ kind: 'expire', key, expiry: { kind: 'never' }, consistent: true })],
   ['leaseGrant', (key) => ({ kind: 'leaseGrant', lease: 'l', ttlMs: 1, key })],
   ['watch', (key) => ({ kind: 'watch', key, prefix: false, cursor: null })],
   [
@@ -189,4 +191,21 @@ test('a caller sees the lock-region rules that concern its keys, and an operator
   };
   expect(shown(writer)).toMatchObject({ rules: rules.slice(0, 2) });
   expect(shown(operator)).toMatchObject({ rules });
+});
+
+test('a change of a deadline needs the right to write, and its ticket shows the deadline to no stranger', () => {
+  const expire = (key: string): Operation => ({ kind: 'expire', key, expiry: { kind: 'never' }, consistent: true });
+  expect(ask(expire('shared/a'), app)).toMatchObject({ kind: 'refuse', action: 'write' });
+  expect(ask(expire('app/a'), writer).kind).toBe('pass');
+  const answer = {
+    kind: 'key',
+    valid: true,
+    timeout: false,
+    value: null,
+    version: '1',
+    expiresAtMs: 5,
+    subject: 'app/a',
+  } as const;
+  expect(filterOutcome(answer, writer)).toHaveProperty('expiresAtMs');
+  expect(filterOutcome(answer, new Rights([]))).not.toHaveProperty('expiresAtMs');
 });

@@ -1,4 +1,4 @@
-import { parseTicket } from '@skerry/protocol';
+import { parseTicket, withoutDeadlines } from '@skerry/protocol';
 import { orderNumberOf, type ClientRequest, type KeyedAnswer, type NodeAnswer } from '@skerry/replica';
 import { rightsOver } from '../delivery/checks/record-access/delivery-records.ts';
 import { visiblePartOf } from './programs.ts';
@@ -27,9 +27,10 @@ export function filterOutcome(unfiltered: NodeAnswer, rights: Rights): NodeAnswe
   const mayWrite = subject !== undefined && may('write', subject);
   switch (answer.kind) {
     case 'key': {
+      const shown = mayWrite ? answer : withoutDeadlines(answer);
       // Without a value, the version is that of the ticket's own write.
-      if (answer.value === null && answer.view === undefined && answer.outcome !== 'refused') return answer;
-      const { view: _, ...outcome } = answer;
+      if (answer.value === null && answer.view === undefined && answer.outcome !== 'refused') return shown;
+      const { view: _, ...outcome } = shown;
       return { ...outcome, value: null, version: mayWrite ? answer.version : null };
     }
     case 'txn': {

@@ -16,7 +16,7 @@ export function keysNamedBy(operation: Operation): readonly string[] {
   return 'prefix' in operation ? [operation.prefix] : [];
 }
 
-/** The keys that any branch of a set, delete, update, swap or transaction writes. */
+/** The keys that any branch of a set, delete, update, expire, swap or transaction writes. */
 export function keysWrittenBy(operation: Operation): readonly string[] {
   if (operation.kind !== 'txn') return keysNamedBy(operation);
   return [...new Set(keysOf(operation).flatMap(([action, key]) => (action === 'write' ? key : [])))];

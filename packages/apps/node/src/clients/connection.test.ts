@@ -1,4 +1,12 @@
-import { encodeFrame, nodeFeatures, pacingFeature, protocolVersion, type ClientMessage } from '@skerry/protocol';
+import {
+  encodeFrame,
+  expiryFeature,
+  shareList,
+  nodeFeatures,
+  pacingFeature,
+  protocolVersion,
+  type ClientMessage,
+} from '@skerry/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { defaultClientLimits } from './limits.ts';
 import { OpenRequests } from '../requests/requests.ts';
@@ -89,6 +97,31 @@ test('the handshake timeout does not close a connection whose hello waits in the
   socket.emit('message', hello, true);
   wait(defaultClientLimits.handshakeMs + 1);
   expect(socket.closes).toEqual([]);
+});
+
+test('old and new clients that watch the same change each receive the fields that they know', () => {
+  const deleted = { key: 'a', value: null, version: '1' };
+  const written = { key: 'b', value: Uint8Array.of(1), version: '2' };
+  const events = [
+    { ...deleted, expired: true as const },
+    { ...written, expiresAtMs: 5 },
+  ];
+  shareList(events);
+  for (const features of [[expiryFeature], [], [expiryFeature], []]) {
+    socket = new SlowSocket();
+    connection = new ClientConnection(socket, host);
+    socket.emit('message', hello, true);
+    socket.emit('message', encodeFrame([{ kind: 'features', features }]), true);
+    connection.flush();
+    socket.pass();
+    connection.onAnswer(1, { kind: 'watch', events, cursor: 'c' });
+    socket.pass();
+    expect(socket.frames.flat().at(-1)).toEqual({
+      kind: 'answer',
+      requestId: 1,
+      answer: { kind: 'watch', cursor: 'c', events: features.length > 0 ? events : [deleted, written] },
+    });
+  }
 });
 
 describe('a paced connection closes', () => {

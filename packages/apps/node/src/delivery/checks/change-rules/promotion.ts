@@ -140,8 +140,9 @@ function byKey<T extends { readonly key: string }>(items: readonly T[]): Readonl
 
 function writesChange(step: TxnOperation, change: CandidateChange & { readonly flags?: unknown }): boolean {
   if (step.kind !== 'set') return change.value === null;
-  // The end of a lease would delete the key.
-  return step.lease === undefined && (step.flags ?? '0') === (change.flags ?? '0') && hasValue(change, step.value);
+  // The end of a lease, or a deadline, would remove the key without a rollout.
+  if (step.lease !== undefined || step.expiry !== undefined) return false;
+  return (step.flags ?? '0') === (change.flags ?? '0') && hasValue(change, step.value);
 }
 
 function hasValue(change: CandidateChange, value: Uint8Array | null): boolean {
@@ -158,7 +159,7 @@ function excludesKey(compare: Compare, key: string): boolean {
 }
 
 function otherValue({ key }: CandidateChange): string {
-  return `it gives ${quoted(key)} another value, lease or flags than the candidate`;
+  return `it gives ${quoted(key)} another value, lease, deadline or flags than the candidate`;
 }
 
 function quoted(key: string): string {
