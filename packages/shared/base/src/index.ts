@@ -75,3 +75,4 @@ export { pathProblem } from './relative-path.ts';
 export { wallMsMaxFor } from './cpu-limit.ts';
 export { closeReason } from './close-reason.ts';
 export { setupStepsPerTurn, TurnQueue } from './turn-queue.ts';
+export { nearest, spellingOf } from './nearest.ts';

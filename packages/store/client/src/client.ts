@@ -59,7 +59,7 @@ import { untilChanged, type MemberChange } from './operations/member-change.ts';
 import { awaitReplication, resolveTicket, trackReceipt } from './operations/outcomes.ts';
 import { listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
-import { toTxnResponse, TxnBuilder, txnOperation, type Txn, type TxnResponse } from './operations/txn.ts';
+import { checkTxnNames, runTxn, TxnBuilder, type Txn, type TxnResponse } from './operations/txn.ts';
 import { validateValues, type ValueToValidate } from './operations/validate.ts';
 import { watchBatches } from './operations/watch.ts';
 import { WholeWatcher } from './operations/whole-watch.ts';
@@ -101,6 +101,8 @@ import {
   responseOf,
   type KeyResult,
 } from './values.ts';
+import * as names from './option-names.ts';
+import type { CheckOptions } from './unknown-options.ts';
 import type { WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
@@ -120,6 +122,7 @@ export class Client extends TypedValues {
   readonly #regions: Regions;
   readonly #defaults: CallDefaults;
   readonly #calls: CallRunner;
+  readonly #check: CheckOptions;
   readonly #leases: Leases;
   readonly #editors: DocumentEditors;
   readonly #regionClients = new Map<RegionId, Client>();
@@ -130,11 +133,13 @@ export class Client extends TypedValues {
     this.#host = host;
     this.#regions = regions;
     this.#defaults = defaults;
+    this.#check = defaults.checkOptions;
     this.#calls = new CallRunner(regions, defaults);
     this.#leases = new Leases(host, this.#calls);
     this.#editors = new DocumentEditors(host.random);
     this.typed = {
       host,
+      checkOptions: this.#check,
       read: (key, type, options) => {
         const { consistent = true, r } = options;
         return this.#calls.read(
@@ -167,6 +172,7 @@ export class Client extends TypedValues {
    * not a register.
    */
   get<F extends Form = 'text'>(key: string, options: GetOptions<F> = {}): Promise<Response<ValueOf<F>>> {
+    this.#check('get()', options, names.getNames);
     try {
       const { consistent = true, r, as: form = 'text' as F, revision, time } = options;
       checkKey(key);
@@ -191,6 +197,7 @@ export class Client extends TypedValues {
     value: V,
     options: SetOptions = {},
   ): Promise<Response<ValueOf<FormOf<V>>>> {
+    this.#check('set()', options, names.setNames);
     try {
       const { consistent = true, w, lease } = options;
       const expiry = registerExpiryOf(options);
@@ -220,6 +227,7 @@ export class Client extends TypedValues {
     oldValue: W,
     options: SwapOptions = {},
   ): Promise<Response<ValueOf<FormOf<V | W>>>> {
+    this.#check('swap()', options, names.swapNames);
     return promised(() => {
       const { lease } = options;
       const expiry = registerExpiryOf(options);
@@ -247,11 +255,13 @@ export class Client extends TypedValues {
    * does not exist or has expired, `valid` is false and `outcome` is `refused`. A concurrent `set` or delete wins.
    */
   async expire(key: string, expiresInMs: number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
+    this.#check('expire()', options, names.deleteNames);
     return responseOf<never>(await this.#expire(key, expiryIn(expiresInMs), options), null);
   }
 
   /** Like {@link expire}, with an absolute time: a `Date`, or milliseconds since the Unix epoch. */
   async expireAt(key: string, time: Date | number | null, options: ExpireOptions = {}): Promise<WriteResponse> {
+    this.#check('expireAt()', options, names.deleteNames);
     return responseOf<never>(await this.#expire(key, expiryAt(time), options), null);
   }
 
@@ -266,6 +276,7 @@ export class Client extends TypedValues {
 
   /** Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. */
   delete(key: string, options: DeleteOptions = {}): Promise<Response> {
+    this.#check('delete()', options, names.deleteNames);
     return promised(() => {
       const { consistent = true, w } = options;
       return this.#calls.call(
@@ -282,11 +293,13 @@ export class Client extends TypedValues {
    * It deletes nothing if the prefix could contain a protected or frozen key.
    */
   deletePrefix(prefix: string, options: DeletePrefixOptions = {}): Promise<DeletePrefixResponse> {
-    return deletePrefix({ db: this, calls: this.#calls, nowMs: () => this.#host.nowMs() }, prefix, options);
+    this.#check('deletePrefix()', options, names.deletePrefixNames);
+    return deletePrefix({ calls: this.#calls, nowMs: () => this.#host.nowMs() }, prefix, options);
   }
 
   /** Lists one page of the keys that start with `prefix`, sorted by their UTF-8 bytes. */
   list<F extends Form = 'text'>(prefix: string, options: ListOptions<F> = {}): Promise<Page<ValueOf<F>>> {
+    this.#check('list()', options, names.listNames);
     return listKeys(this.#calls, prefix, options);
   }
 
@@ -295,9 +308,10 @@ export class Client extends TypedValues {
     prefix: string,
     options: ListOptions<F> = {},
   ): AsyncGenerator<Entry<ValueOf<F>>, void, undefined> {
+    this.#check('entries()', options, names.listNames);
     let after: string | null = options.after ?? '';
     while (after !== null) {
-      const page: Page<ValueOf<F>> = await this.list(prefix, { ...options, after });
+      const page: Page<ValueOf<F>> = await listKeys(this.#calls, prefix, { ...options, after });
       if (page.timeout)
         throw new SkerryError({ code: 'TIMEOUT', detail: `while listing the keys after ${JSON.stringify(after)}` });
       yield* page.behind === true ? page.entries.map((entry) => ({ ...entry, behind: true as const })) : page.entries;
@@ -313,11 +327,12 @@ export class Client extends TypedValues {
     return txn === undefined ? new TxnBuilder((parts, its) => this.#txn(parts, its)) : this.#txn(txn, options);
   }
 
-  async #txn(txn: Txn, options: CallOptions): Promise<TxnResponse> {
-    const result = await this.#calls.ask(txnOperation(txn), options);
-    const response = toTxnResponse(result);
-    if (response.outcome === 'applied') for (const { key, version } of response.results) this.#calls.saw(key, version);
-    return response;
+  #txn(txn: Txn, options: TxnOptions): Promise<TxnResponse> {
+    return promised(() => {
+      this.#check('txn()', options, names.writeNames);
+      checkTxnNames(txn, this.#check);
+      return runTxn(this.#calls, txn, options);
+    });
   }
 
   // Watches
@@ -327,6 +342,7 @@ export class Client extends TypedValues {
     key: string,
     options: WatchOptions<F> = {},
   ): AsyncGenerator<WatchBatch<ValueOf<F>>, void, undefined> {
+    this.#check('watch()', options, names.watchNames);
     const form = options.as ?? ('text' as F);
     const checked = options.prefix === true ? checkPrefix(key) : checkKey(key);
     return watchBatches({ regions: this.#regions, host: this.#host }, checked, options, (event) =>
@@ -336,6 +352,7 @@ export class Client extends TypedValues {
 
   /** Watches a key or several prefixes from their current state, so that each transaction arrives entirely or not at all. */
   watchWhole(targets: readonly string[], options: WholeWatchOptions = {}): WholeWatch {
+    this.#check('watchWhole()', options, names.wholeWatchNames);
     return new WholeWatcher({ regions: this.#regions, host: this.#host }, targets, options);
   }
 
@@ -343,11 +360,13 @@ export class Client extends TypedValues {
 
   /** Returns a handle to the Automerge document at `key`. A new document starts as `options.initial`. */
   document<T extends object = Record<string, unknown>>(key: string, options: DocumentOptions<T> = {}): DocumentOf<T> {
+    this.#check('document()', options, names.documentNames);
     return new DocumentOf<T>(this.typed, checkKey(key), { ...options, editor: this.#editors.of(key) });
   }
 
   /** Waits until the home region grants a lease with a TTL of `ttlMs` milliseconds, then keeps renewing it. */
   lease(ttlMs: number, options: LeaseOptions): Promise<Lease> {
+    this.#check('lease()', options, names.leaseNames);
     return this.#leases.grant(ttlMs, options);
   }
 
@@ -355,11 +374,12 @@ export class Client extends TypedValues {
 
   /** Returns a handle for tracking a quorum-less write, given the `receipt` from its response. */
   receipt(text: string): Receipt {
-    return trackReceipt(this.#calls, text);
+    return trackReceipt(this.#calls, text, this.#check);
   }
 
   /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
   resolve(ticket: string, options: { readonly signal?: AbortSignal } = {}): Promise<Response<Uint8Array>> {
+    this.#check('resolve()', options, names.callNames);
     return resolveTicket(this.#calls, ticket, options);
   }
 
@@ -368,6 +388,7 @@ export class Client extends TypedValues {
    * including its quorum-less writes, and everything else that the responding region has committed so far.
    */
   replicated(options: CallOptions = {}): Promise<ReplicatedResponse> {
+    this.#check('replicated()', options, names.callNames);
     return awaitReplication(this.#calls, options);
   }
 
@@ -376,6 +397,7 @@ export class Client extends TypedValues {
     prefix: string,
     options: ConflictsOptions<F> = {},
   ): Promise<ConflictPage<ValueOf<F>>> {
+    this.#check('conflicts()', options, names.conflictsNames);
     return listConflicts(this.#calls, prefix, options);
   }
 
@@ -425,6 +447,7 @@ export class Client extends TypedValues {
     values: readonly ValueToValidate[],
     options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal' | 'failover'> = {},
   ): Promise<Validation[]> {
+    this.#check('validate()', options, names.callNames);
     return validateValues(this.#calls, values, options);
   }
 
@@ -432,16 +455,19 @@ export class Client extends TypedValues {
 
   /** Lists the rules that can cover keys which the token may read or write: the freezes, also ended ones, and then the protections. */
   changeRules(options: ConsistencyOptions = {}): Promise<ChangeRule[]> {
+    this.#check('changeRules()', options, names.readNames);
     return listChangeRules(this.#calls, options);
   }
 
   /** Creates or replaces a protection or a freeze. It needs the right to operate, and cluster version 0.6. */
   setChangeRule(rule: ChangeRuleInput, options: CallOptions = {}): Promise<ChangeRuleResponse> {
+    this.#check('setChangeRule()', options, names.writeNames);
     return setChangeRule(this.#calls, rule, options);
   }
 
   /** Deletes a protection or a freeze, if it exists. It needs the right to operate. */
   deleteChangeRule(rule: ChangeRuleName, options: CallOptions = {}): Promise<ChangeRuleResponse> {
+    this.#check('deleteChangeRule()', options, names.writeNames);
     return deleteChangeRule(this.#calls, rule, options);
   }
 
@@ -449,6 +475,7 @@ export class Client extends TypedValues {
 
   /** Returns the status of the connected node. Rejects with `TIMEOUT` if no node responds within `timeoutMs`. */
   async status(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<NodeStatus> {
+    this.#check('status()', options, names.callNames);
     return answerOf(await this.#calls.ask({ kind: 'status' }, { blocking: false, ...options }), 'status').status;
   }
 
@@ -464,6 +491,7 @@ export class Client extends TypedValues {
     to = null,
     ...options
   }: { readonly partition?: number | null; readonly to?: string | null } & CallOptions = {}): Promise<void> {
+    this.#check('transferLeadership()', options, names.callNamesAnd('partition', 'to'));
     answerOf(
       await this.#calls.ask({ kind: 'transferLeadership', partition, to: to as NodeId | null }, options),
       'done',
@@ -484,6 +512,7 @@ export class Client extends TypedValues {
     readonly remove?: readonly string[];
     readonly force?: boolean;
   } & CallOptions): Promise<void> {
+    this.#check('changeMembers()', options, names.callNamesAnd('add', 'remove', 'force'));
     const ask = async (change: MemberChange): Promise<void> => {
       answerOf(await this.#calls.ask({ kind: 'changeMembers', ...change, ...(force && { force }) }, options), 'done');
     };
@@ -492,11 +521,13 @@ export class Client extends TypedValues {
 
   /** Doubles the partitions until the home region has `count`, then resolves. Other regions follow automatically. */
   async splitPartitions(count: number, options: CallOptions = {}): Promise<void> {
+    this.#check('splitPartitions()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'splitPartitions', count }, options), 'done');
   }
 
   /** Returns the state and replication lag of every region, as seen by the connected node. */
   async regions(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<readonly RegionStatus[]> {
+    this.#check('regions()', options, names.callNames);
     return answerOf(await this.#calls.ask({ kind: 'regions' }, { blocking: false, ...options }), 'regions').regions;
   }
 
@@ -507,6 +538,7 @@ export class Client extends TypedValues {
   async voters(
     options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> & { readonly region?: string } = {},
   ): Promise<Voters> {
+    this.#check('voters()', options, names.callNamesAnd('region'));
     const asked = (options.region ?? null) as RegionId | null;
     const result = await this.#calls.ask({ kind: 'voters' }, options, asked);
     const region = result.region ?? this.home;
@@ -521,6 +553,7 @@ export class Client extends TypedValues {
    * for good: majority reads can then miss earlier majority writes, and a global lock can have two holders.
    */
   async forceVoters(region: string, { voting, ...options }: { readonly voting: boolean } & CallOptions): Promise<void> {
+    this.#check('forceVoters()', options, names.callNamesAnd('voting'));
     answerOf(await this.#calls.ask({ kind: 'forceVoters', region: region as RegionId, voting }, options), 'done');
   }
 
@@ -534,6 +567,7 @@ export class Client extends TypedValues {
     urls: readonly string[],
     { voting, ...options }: { readonly voting?: false } & CallOptions = {},
   ): Promise<void> {
+    this.#check('addRegion()', options, names.callNamesAnd('voting'));
     const kind = voting === false ? 'addNonVoter' : 'addRegion';
     answerOf(await this.#calls.ask({ kind, region: region as RegionId, urls }, options), 'done');
   }
@@ -543,6 +577,7 @@ export class Client extends TypedValues {
    * voting regions have followed. It needs cluster version 0.5. The client does not retry this call.
    */
   async setVoting(region: string, voting: boolean, options: CallOptions = {}): Promise<void> {
+    this.#check('setVoting()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'setVoting', region: region as RegionId, voting }, options), 'done');
   }
 
@@ -552,6 +587,7 @@ export class Client extends TypedValues {
    * not have been evicted.
    */
   async evictRegion(region: string, options: CallOptions = {}): Promise<void> {
+    this.#check('evictRegion()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'evictRegion', region: region as RegionId }, options), 'done');
   }
 
@@ -560,11 +596,13 @@ export class Client extends TypedValues {
    * its name again. It needs cluster version 0.5. After `CONNECTION_LOST`, it is safe to repeat the call.
    */
   async removeRegion(region: string, options: CallOptions = {}): Promise<void> {
+    this.#check('removeRegion()', options, names.callNames);
     answerOf(await this.#calls.ask({ kind: 'removeRegion', region: region as RegionId }, options), 'done');
   }
 
   /** Returns the rules that name the region in which the etcd and Consul APIs grant locks, and whether each is in effect. */
   async lockRegions(options: CallOptions = {}): Promise<readonly LockRegionRule[]> {
+    this.#check('lockRegions()', options, names.callNames);
     return answerOf(await this.#calls.ask({ kind: 'lockRegions' }, options), 'lockRegions').rules;
   }
 
@@ -574,6 +612,7 @@ export class Client extends TypedValues {
    * this call, but repeating it is safe.
    */
   async setLockRegion(prefix: string, region: string | null, options: CallOptions = {}): Promise<void> {
+    this.#check('setLockRegion()', options, names.callNames);
     answerOf(
       await this.#calls.ask({ kind: 'setLockRegion', prefix, region: region as RegionId | null }, options),
       'done',

@@ -7,6 +7,8 @@ import { Client } from './client.ts';
 import { SkerryError } from './errors.ts';
 import type { ClientTls, Host } from './host.ts';
 import type { RegionCount } from './types.ts';
+import { connectNames } from './option-names.ts';
+import { optionChecker } from './unknown-options.ts';
 import { Regions } from './failover/regions.ts';
 import { SessionToken } from './session/token.ts';
 
@@ -37,6 +39,11 @@ export interface ConnectOptions {
   readonly token?: string;
   /** Called with the new region whenever the client fails over or returns to its home region. */
   readonly onMove?: (region: string) => void;
+  /**
+   * Called once for each unknown option of a call. The default emits a process warning, or writes to a browser's console.
+   * Pass `() => {}` to silence the warnings.
+   */
+  readonly onWarning?: (message: string) => void;
   /** If false, the client uses only the given endpoints and does not discover other nodes. The default is true. */
   readonly discover?: boolean;
   /** The expected cluster name. The client rejects nodes of any other cluster. The default is the cluster of the first node. */
@@ -171,6 +178,9 @@ export async function connect(options: ConnectOptions): Promise<Client> {
 /** Like {@link connect}, but takes the clock, timers and sockets from `host`. Use it for tests or other runtimes. */
 export async function connectWith(host: Host, options: ConnectOptions): Promise<Client> {
   checkKinds(options);
+  const checkOptions = optionChecker(options.onWarning);
+  checkOptions('connect()', options, connectNames);
+  checkOptions('The timing of connect()', options.timing, new Set(Object.keys(defaultTiming)));
   if (options.endpoints.length === 0) throw new SkerryError({ code: 'NO_ENDPOINT', detail: 'no endpoint was given' });
   const token = new SessionToken(options.token);
   const timing = { ...defaultTiming, ...options.timing };
@@ -198,7 +208,11 @@ export async function connectWith(host: Host, options: ConnectOptions): Promise<
     regions.close();
     throw error;
   }
-  return new Client(host, regions, { seenKeysMax: options.seenKeysMax ?? 10_000, regions: options.regions ?? 1 });
+  return new Client(host, regions, {
+    seenKeysMax: options.seenKeysMax ?? 10_000,
+    regions: options.regions ?? 1,
+    checkOptions,
+  });
 }
 
 function firstWelcome(

@@ -1,3 +1,4 @@
+import { nearest } from '@skerry/base';
 import { alternatives, printable, quoted } from '@skerry/schemas';
 import { DeliveryError } from '../errors.ts';
 import { nodeFs, nodePath } from '../node-modules.ts';
@@ -7,7 +8,6 @@ import { findIgnoredIn } from '../worktree/generated.ts';
 import { expand, type Outline } from './expand.ts';
 import { readManifestFile } from './manifest-file.ts';
 import { Mistakes } from './mistakes.ts';
-import { nearest } from './nearest.ts';
 import { manifestType } from './options.ts';
 import { Exclusions, matchesAny, matchesAnyPattern, selectorOf } from './patterns.ts';
 import { requireStages, rolloutOf, statedInstancesOf } from './rollout-choices.ts';

@@ -1,6 +1,6 @@
+import { nearest } from '@skerry/base';
 import { childOf, printable, type ParsedDocument, type Path } from '@skerry/schemas';
 import { DeliveryError } from '../errors.ts';
-import { nearest } from './nearest.ts';
 
 const mistakesMax = 1_000;
 const messageLengthMax = 1_000;

@@ -1,6 +1,6 @@
+import { spellingOf } from '@skerry/base';
 import { alternatives, isRecord, quoted } from '@skerry/schemas';
 import type { Place } from './mistakes.ts';
-import { spellingOf } from './nearest.ts';
 import { refuseType, type JsonSchema, type OptionType } from './option-types.ts';
 
 export interface Option<T> {

@@ -1,5 +1,15 @@
+import { SkerryError } from '../errors.ts';
+import { expiryOf } from '../expiry.ts';
 import { checkAmount, viewOf, Handle, type ViewOf } from './typed.ts';
-import type { BypassOptions, CallOptions, Followed, FollowOptions, ReadOptions, Response } from '../types.ts';
+import type {
+  BypassOptions,
+  CallOptions,
+  Followed,
+  FollowOptions,
+  ReadOptions,
+  Response,
+  UpdateOptions,
+} from '../types.ts';
 import { responseOf, type KeyResult } from '../values.ts';
 
 /** The amount that remains in a bounded counter. */
@@ -53,8 +63,13 @@ export class BoundedCounter extends Handle<'boundedCounter'> {
   async #change(
     action: 'add' | 'take' | 'gather',
     amount: number | bigint,
-    options: CallOptions,
+    options: UpdateOptions,
   ): Promise<Response<Left>> {
+    if (expiryOf(options) !== undefined)
+      throw new SkerryError({
+        code: 'BAD_REQUEST',
+        detail: 'a bounded counter cannot have a deadline; use a counter, or delete the key',
+      });
     const whole = checkAmount(amount, 1);
     return leftOf(await this.update({ type: 'boundedCounter', action, amount: whole }, options));
   }

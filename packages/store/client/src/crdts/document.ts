@@ -3,6 +3,7 @@ import type { DocumentEngine, TextEdits } from '@skerry/crdt';
 import { isBytes, wrongKind, wrongValue } from '../arguments.ts';
 import { checkHistory, documentEngine, readDocument } from './document-engine.ts';
 import { SkerryError } from '../errors.ts';
+import { expiryOf } from '../expiry.ts';
 import { viewOf, Handle, type TypedCalls, type ViewOf } from './typed.ts';
 import type { Followed, FollowOptions, ReadOptions, Response, UpdateOptions, WriteResponse } from '../types.ts';
 import { responseOf, type KeyResult } from '../values.ts';
@@ -152,8 +153,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
 
   /**
    * Reads the document, applies `edit` to a draft, and writes the change, which merges with concurrent changes. A new
-   * document starts empty, or as `initial`. The response holds the edited document. If `edit` changes nothing, nothing
-   * is written.
+   * document starts empty, or as `initial`. The response holds the edited document. If `edit` changes nothing, only
+   * a given deadline is written.
    *
    * `edit` must be synchronous, and the draft is valid only while it runs. Assigning a string replaces it entirely. To
    * merge with concurrent edits of the same string, use `text`.
@@ -189,6 +190,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   async compact(options: UpdateOptions = {}): Promise<WriteResponse> {
     const deadline = this.#deadlineOf(options);
     const { view, answer } = await this.#read(options);
+    if (view !== null && view.chunks.length < 2 && expiryOf(options) !== undefined)
+      return responseOf<never>(await this.#unchanged(answer, deadline()), null);
     if (view === null || view.chunks.length < 2)
       return responseOf<never>({ ...answer, outcome: answer.valid ? 'applied' : 'notApplied' }, null);
     checkHistory(view);
@@ -222,7 +225,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       chunks.length === 0 && this.#initial !== null
         ? engine.begin(this.#initial, actor, checked)
         : engine.change(chunks, actor, checked);
-    if (change === null) return responseOf(await this.#unchanged(answer, deadline()), value as T);
+    if (change === null) {
+      const unchanged = await this.#unchanged(answer, deadline());
+      return responseOf(unchanged, unchanged.outcome === 'applied' ? (value as T) : null);
+    }
     this.#editor.changed(change.bytes);
     const written = await this.#send(change, chunks.length, deadline);
     if (written.valid) this.#compactSoon(chunks.length + 1);
@@ -231,7 +237,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     return responseOf(answer.behind === undefined ? written : { ...written, behind: true }, value as T);
   }
 
+  /** Completes a write that leaves the content as it is. Its expiry option still applies. */
   async #unchanged(read: KeyResult, options: UpdateOptions): Promise<KeyResult> {
+    const expiry = expiryOf(options);
+    if (expiry !== undefined && read.version !== null) return this.#calls.expire(this.key, expiry, options);
     return { ...read, outcome: 'applied', ...(await this.#calls.confirm(options)) };
   }
 
@@ -247,7 +256,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       // If the document has too many chunks or bytes, the change may fit after a compaction.
       if (!(error instanceof SkerryError) || error.code !== 'LIMIT_EXCEEDED' || !error.definite || chunkCount < 2)
         throw error;
-      await this.compact(deadline());
+      await this.compact({ ...deadline(), expiresInMs: undefined, expiresAtMs: undefined });
       return update();
     }
   }
@@ -256,7 +265,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     w: _,
     ...options
   }: UpdateOptions): Promise<{ readonly answer: KeyResult; readonly view: ViewOf<'document'> | null }> {
-    const answer = await this.read(options);
+    this.checkUpdate(options);
+    const answer = await this.#calls.read(this.key, 'document', options);
     return { answer, view: viewOf(answer, 'document') };
   }
 

@@ -4,6 +4,7 @@ import { Flag } from './flag.ts';
 import { Multi } from './multi.ts';
 import { SetOf } from './set-of.ts';
 import type { TypedCalls } from './typed.ts';
+import { formNames, noNames } from '../option-names.ts';
 import type { Form } from '../types.ts';
 import { checkKey } from '../values.ts';
 
@@ -21,12 +22,16 @@ export abstract class TypedValues {
   protected abstract readonly typed: TypedCalls;
 
   /** Returns a handle to the counter at `key`. Concurrent additions are summed. */
-  counter(key: string): Counter {
+  counter(key: string): Counter;
+  counter(key: string, misplaced?: unknown): Counter {
+    this.typed.checkOptions('counter()', misplaced, noNames);
     return new Counter(this.typed, checkKey(key), 'counter');
   }
 
   /** Returns a handle to the bounded counter at `key`, which never drops below 0, even across regions. */
-  boundedCounter(key: string): BoundedCounter {
+  boundedCounter(key: string): BoundedCounter;
+  boundedCounter(key: string, misplaced?: unknown): BoundedCounter {
+    this.typed.checkOptions('boundedCounter()', misplaced, noNames);
     return new BoundedCounter(this.typed, checkKey(key), 'boundedCounter');
   }
 
@@ -34,17 +39,23 @@ export abstract class TypedValues {
    * Returns a handle to the set at `key`. An add wins over a concurrent remove. Elements are returned as strings, or as
    * bytes with `as: 'bytes'`. To write a plain value, use `set()`.
    */
-  setOf<F extends Form = 'text'>(key: string, { as = 'text' as F }: { readonly as?: F } = {}): SetOf<F> {
+  setOf<F extends Form = 'text'>(key: string, options: { readonly as?: F } = {}): SetOf<F> {
+    this.typed.checkOptions('setOf()', options, formNames);
+    const { as = 'text' as F } = options;
     return new SetOf(this.typed, checkKey(key), as);
   }
 
   /** Returns a handle to the flag at `key`. An enable wins over a concurrent disable. */
-  flag(key: string): Flag {
+  flag(key: string): Flag;
+  flag(key: string, misplaced?: unknown): Flag {
+    this.typed.checkOptions('flag()', misplaced, noNames);
     return new Flag(this.typed, checkKey(key), 'flag');
   }
 
   /** Returns a handle to the multi-value register at `key`, which keeps all concurrently written values. */
-  multi<F extends Form = 'text'>(key: string, { as = 'text' as F }: { readonly as?: F } = {}): Multi<F> {
+  multi<F extends Form = 'text'>(key: string, options: { readonly as?: F } = {}): Multi<F> {
+    this.typed.checkOptions('multi()', options, formNames);
+    const { as = 'text' as F } = options;
     return new Multi(this.typed, checkKey(key), as);
   }
 }

@@ -13,11 +13,14 @@ import type {
   WatchBatch,
   WatchOptions,
 } from '../types.ts';
+import { followNames, readNames, updateNames } from '../option-names.ts';
+import type { CheckOptions } from '../unknown-options.ts';
 import { fromBytes, type KeyResult } from '../values.ts';
 
 /** The calls of the client on which the handles of all value types are built. */
 export interface TypedCalls {
   readonly host: Host;
+  readonly checkOptions: CheckOptions;
   readonly read: (key: string, type: ValueType, options: ReadOptions) => Promise<KeyResult>;
   readonly update: (key: string, change: ValueChange, options: UpdateOptions) => Promise<KeyResult>;
   readonly expire: (key: string, expiry: Expiry, options: UpdateOptions) => Promise<KeyResult>;
@@ -72,11 +75,17 @@ export abstract class Handle<T extends ValueType> {
   }
 
   protected read(options: ReadOptions): Promise<KeyResult> {
+    this.#calls.checkOptions('A read of a data type', options, readNames);
     return this.#calls.read(this.key, this.#type, options);
   }
 
   protected update(change: Extract<ValueChange, { type: T }>, options: UpdateOptions): Promise<KeyResult> {
+    this.checkUpdate(options);
     return this.#calls.update(this.key, change, options);
+  }
+
+  protected checkUpdate(options: UpdateOptions): void {
+    this.#calls.checkOptions('An update of a data type', options, updateNames);
   }
 
   /** Yields the current value, and then each new one. Rejects with `WRONG_TYPE` when the key gets another type. */
@@ -84,6 +93,7 @@ export abstract class Handle<T extends ValueType> {
     { cursor = '', ...options }: FollowOptions,
     valueOf: (view: ViewOf<T>, region: string) => V | Promise<V>,
   ): AsyncGenerator<Followed<V>, void, undefined> {
+    this.#calls.checkOptions('A watch of a data type', options, followNames);
     const { key } = this;
     /** True while the watch is delivering the current state and the key has not appeared in it. */
     let missing = false;

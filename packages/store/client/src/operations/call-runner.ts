@@ -30,6 +30,7 @@ import type {
 } from '../types.ts';
 import { requireFresh } from './staleness.ts';
 import { regionCountOf } from './region-count.ts';
+import type { CheckOptions } from '../unknown-options.ts';
 import type { KeyResult } from '../values.ts';
 
 const timeoutMsDefault = 1_000;
@@ -40,6 +41,7 @@ type OperationOnKey = Extract<Operation, { readonly key: string }>;
 export interface CallDefaults {
   readonly seenKeysMax: number;
   readonly regions: RegionCount;
+  readonly checkOptions: CheckOptions;
 }
 
 export interface RenewalOptions {

@@ -1,31 +1,16 @@
 import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import { itself, type CallRunner } from './call-runner.ts';
-import type { KeyListOptions } from './pages.ts';
-import type { Txn, TxnResponse } from './txn.ts';
-import type {
-  CallOptions,
-  DeleteOptions,
-  DeletePrefixOptions,
-  DeletePrefixResponse,
-  Page,
-  Response,
-} from '../types.ts';
+import { listKeys } from './pages.ts';
+import { runTxn } from './txn.ts';
+import type { CallOptions, DeleteOptions, DeletePrefixOptions, DeletePrefixResponse, Entry, Page } from '../types.ts';
 import { checkPrefix } from '../values.ts';
 
 /** The number of keys that are listed in one page and then deleted concurrently. */
 const stepKeys = 500;
 const timeoutMsDefault = 1_000;
 
-/** The client methods that `deletePrefix` uses. */
-interface Store {
-  list(prefix: string, options: KeyListOptions<'text'>): Promise<Page>;
-  txn(txn: Txn, options: CallOptions): Promise<TxnResponse>;
-  delete(key: string, options: DeleteOptions): Promise<Response>;
-}
-
 interface Parts {
-  readonly db: Store;
   readonly calls: CallRunner;
   readonly nowMs: () => number;
 }
@@ -33,14 +18,14 @@ interface Parts {
 /**
  * Implements `Client.deletePrefix`. With `regions`, it works like the removal of one key (I19). The first pass deletes
  * the keys that this region has. The second pass reads with `regions`, and removes only the writes that arrive from
- * other regions.
+ * other regions. Expired values are deleted too, because an extension from another region could bring them back, but they
+ * are not counted.
  */
 export async function deletePrefix(
-  parts: Parts,
+  { calls, nowMs }: Parts,
   prefix: string,
   { all = false, onProgress, ...options }: DeletePrefixOptions,
 ): Promise<DeletePrefixResponse> {
-  const { db, calls, nowMs } = parts;
   checkPrefix(prefix);
   checkKinds({ ...options, all });
   if (onProgress !== undefined && typeof onProgress !== 'function')
@@ -56,14 +41,15 @@ export async function deletePrefix(
   let deleted = 0;
   let region: string | null = null;
   /** Returns false if the deadline has passed. */
-  const pass = async (listing: () => DeleteOptions, remove: (key: string) => Promise<End>): Promise<boolean> => {
+  const pass = async (listing: () => DeleteOptions, remove: (entry: Entry) => Promise<End>): Promise<boolean> => {
     const list = (after: string): Promise<Page> => {
       const { w: _, ...reading } = listing();
-      const page = db.list(prefix, {
+      const page = listKeys<'text'>(calls, prefix, {
         ...reading,
         after,
         limit: stepKeys,
         keysOnly: true,
+        withExpired: true,
         toDelete: options.bypass == null,
       });
       // The page is requested ahead, and is dropped if the step before it fails.
@@ -75,7 +61,7 @@ export async function deletePrefix(
       asked = page.next === null ? null : list(page.next);
       region = page.region ?? region;
       if (page.timeout) return false;
-      const ends = await Promise.allSettled(page.entries.map(({ key }) => remove(key)));
+      const ends = await Promise.allSettled(page.entries.map((entry) => remove(entry)));
       deleted += ends.filter((end) => end.status === 'fulfilled' && end.value === 'deleted').length;
       onProgress?.(deleted);
       const failed = ends.find((end) => end.status === 'rejected');
@@ -86,8 +72,8 @@ export async function deletePrefix(
   };
   try {
     const isDone =
-      (await pass(local, (key) => deleteOne(db, key, local()))) &&
-      (!hasSecondPass || (await pass(call, (key) => deleteRemoteWrites(parts, key, local))));
+      (await pass(local, (entry) => deleteOne(calls, entry, local()))) &&
+      (!hasSecondPass || (await pass(call, (entry) => deleteRemoteWrites(calls, entry, local))));
     const timeout = !isDone || (await calls.confirm(call()))?.timeout === true;
     return { deleted, timeout, region };
   } catch (error) {
@@ -102,25 +88,32 @@ type End = 'deleted' | 'gone' | 'kept' | 'timeout';
  * counts the key.
  */
 async function deleteOne(
-  db: Parts['db'],
-  key: string,
+  calls: CallRunner,
+  { key, expired }: Entry,
   { consistent = true, w, ...options }: DeleteOptions,
 ): Promise<End> {
   if (!consistent) {
-    const { valid } = await db.delete(key, { ...options, consistent, ...(w === undefined ? {} : { w }) });
-    return valid ? 'deleted' : 'timeout';
+    const operation = { kind: 'delete', key, consistent, ...(w === undefined ? {} : { w }) } as const;
+    if (!(await calls.call(operation, options, itself)).valid) return 'timeout';
+    return expired ? 'gone' : 'deleted';
   }
-  const ifAny = { if: [{ key, version: null }], else: [{ delete: key }] };
-  const { valid, succeeded } = await db.txn(ifAny, options satisfies CallOptions);
+  // An expired value meets the condition, so both branches delete.
+  const txn = { if: [{ key, version: null }], then: [{ delete: key }], else: [{ delete: key }] };
+  const { valid, succeeded } = await runTxn(calls, txn, options satisfies CallOptions);
   if (!valid) return 'timeout';
   return succeeded ? 'gone' : 'deleted';
 }
 
 /** Deletes the writes of other regions to a key. The key counts as deleted unless a write of this region keeps it. */
-async function deleteRemoteWrites({ db, calls }: Parts, key: string, options: () => DeleteOptions): Promise<End> {
+async function deleteRemoteWrites(
+  calls: CallRunner,
+  { key, expired }: Entry,
+  options: () => DeleteOptions,
+): Promise<End> {
   const operation = { kind: 'delete', key, consistent: true, remoteOnly: true } as const;
   if (!(await calls.call(operation, options(), itself)).valid) return 'timeout';
-  const { valid, succeeded } = await db.txn({ if: [{ key, version: null }] }, options());
+  if (expired) return 'gone';
+  const { valid, succeeded } = await runTxn(calls, { if: [{ key, version: null }] }, options());
   if (!valid) return 'timeout';
   return succeeded ? 'deleted' : 'kept';
 }

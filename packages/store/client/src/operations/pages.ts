@@ -9,7 +9,7 @@ import { requireFresh } from './staleness.ts';
 const listLimitDefault = 256;
 
 /** With `toDelete`, the node refuses the listing if the prefix could contain a protected or frozen key. */
-export type KeyListOptions<F extends Form> = ListOptions<F> & { readonly toDelete?: boolean };
+type KeyListOptions<F extends Form> = ListOptions<F> & { readonly toDelete?: boolean };
 
 /** Implements `Client.list`. */
 export async function listKeys<F extends Form>(

@@ -1,19 +1,28 @@
 import { signalOf } from '../answers.ts';
 import type { ReceiptStatus, ReceiptWaitOptions } from '../types.ts';
+import { callNames, signalNames } from '../option-names.ts';
+import type { CheckOptions } from '../unknown-options.ts';
 
 /** A handle for tracking a quorum-less write, created by `db.receipt()`. */
 export class Receipt {
   /** The receipt as a string. */
   readonly text: string;
   readonly #ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>;
+  readonly #check: CheckOptions | undefined;
 
-  constructor(text: string, ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>) {
+  constructor(
+    text: string,
+    ask: (wait: boolean, options: ReceiptWaitOptions) => Promise<ReceiptStatus>,
+    check?: CheckOptions,
+  ) {
+    this.#check = check;
     this.text = text;
     this.#ask = ask;
   }
 
   /** Returns the current state of the write. */
   state(options: { readonly signal?: AbortSignal } = {}): Promise<ReceiptStatus> {
+    this.#check?.('receipt.state()', options, signalNames);
     return this.#ask(false, signalOf(options));
   }
 
@@ -22,13 +31,15 @@ export class Receipt {
    * until that many regions have the write.
    */
   wait(options: ReceiptWaitOptions = {}): Promise<ReceiptStatus> {
+    this.#check?.('receipt.wait()', options, callNames);
     return this.#ask(true, options);
   }
 
   /** Yields the current state and, if that is `accepted`, the final state once it is known. */
   async *changes(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ReceiptStatus, void, undefined> {
-    const first = await this.state(options);
+    this.#check?.('receipt.changes()', options, callNames);
+    const first = await this.state(signalOf(options));
     yield first;
-    if (first.state === 'accepted') yield await this.wait(options);
+    if (first.state === 'accepted') yield await this.#ask(true, options);
   }
 }

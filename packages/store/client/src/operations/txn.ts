@@ -3,6 +3,8 @@ import { expect } from '../answers.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import { registerExpiryOf } from '../expiry.ts';
 import type { ExpiryOptions, TxnOptions, View } from '../types.ts';
+import type { CheckOptions } from '../unknown-options.ts';
+import type { CallRunner } from './call-runner.ts';
 import { checkKey, toBytes, toBytesOrNull, toEntry } from '../values.ts';
 
 /**
@@ -106,8 +108,34 @@ export class TxnBuilder {
   }
 }
 
+const fieldNames = {
+  txn: new Set(['if', 'then', 'else']),
+  value: new Set(['key', 'value']),
+  version: new Set(['key', 'version', 'relation']),
+  get: new Set(['get']),
+  set: new Set(['set', 'value', 'lease', 'flags', 'expiresInMs', 'expiresAtMs']),
+  delete: new Set(['delete']),
+};
+
+/** Warns about the fields of a transaction that {@link runTxn} ignores. */
+export function checkTxnNames(txn: Txn, check: CheckOptions): void {
+  check('A transaction', txn, fieldNames.txn);
+  for (const compare of txn.if ?? [])
+    check('A condition of a transaction', compare, 'value' in compare ? fieldNames.value : fieldNames.version);
+  for (const branch of [txn.then, txn.else])
+    for (const step of branch ?? [])
+      check('A step of a transaction', step, fieldNames['get' in step ? 'get' : 'delete' in step ? 'delete' : 'set']);
+}
+
+/** Implements `Client.txn`. */
+export async function runTxn(calls: CallRunner, txn: Txn, options: TxnOptions): Promise<TxnResponse> {
+  const response = toTxnResponse(await calls.ask(txnOperation(txn), options));
+  if (response.outcome === 'applied') for (const result of response.results) calls.saw(result.key, result.version);
+  return response;
+}
+
 /** Converts a transaction to its wire operation. */
-export function txnOperation({
+function txnOperation({
   if: conditions = [],
   then = [],
   else: otherwise = [],
@@ -121,7 +149,7 @@ export function txnOperation({
 }
 
 /** Converts the result of a transaction's call to the public response. */
-export function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnResponse {
+function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnResponse {
   if (settlement.kind === 'expired') {
     const outcome = settlement.outcome ?? 'undecided';
     return {

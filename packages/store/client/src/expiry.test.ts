@@ -1,0 +1,61 @@
+import { expiryFeature, nodeFeatures } from '@skerry/protocol';
+import { describe, expect, it } from 'vitest';
+import { applied, FakeCluster, track } from './testing/fake-cluster.ts';
+
+const hour = { expiresInMs: 3_600_000 };
+
+it.for<[object, string]>([
+  [{ expiresInMs: 0 }, 'must be above 0'],
+  [{ expiresInMs: -1 }, 'must be above 0'],
+  [{ expiresInMs: Number.NaN }, 'got NaN'],
+  [{ expiresInMs: Infinity }, 'pass null for no deadline'],
+  [{ expiresInMs: '60' }, 'expected a number of milliseconds'],
+  [{ expiresAtMs: '2030-01-01' }, 'expected milliseconds since the Unix epoch'],
+  [{ expiresAtMs: 1_900_000_000 }, 'multiply a time in seconds by 1000'],
+  [{ expiresAtMs: 1.9e15 }, 'from 1973 to 9999'],
+  [{ expiresInMs: null, expiresAtMs: 1.9e12 }, 'give only one'],
+  [{ ...hour, lease: 'l' }, 'both a lease and a deadline'],
+])('a write with %o is rejected before it is sent', async ([options, message]) => {
+  const db = await new FakeCluster().connect();
+  await expect(db.set('k', 'v', options)).rejects.toThrow(message);
+  await expect(db.swap('k', 'v', null, options)).rejects.toThrow(message);
+  await expect(db.txn({ else: [{ set: 'k', value: 'v', ...options }] })).rejects.toThrow(message);
+});
+
+it('expire needs a time, and a bounded counter takes none', async () => {
+  const db = await new FakeCluster().connect();
+  await expect(db.expire('k', undefined as never)).rejects.toThrow('or null for never, got undefined');
+  await expect(db.expireAt('k', new Date('soon'))).rejects.toThrow('got NaN');
+  await expect(db.boundedCounter('k').add(1, hour as object)).rejects.toThrow('cannot have a deadline');
+});
+
+describe('with a node of 0.6', () => {
+  const old = { ...nodeFeatures, features: nodeFeatures.features.filter((name) => name !== expiryFeature) };
+
+  it('a write with a deadline is refused, and all other calls are sent without the new fields', async () => {
+    const cluster = new FakeCluster();
+    cluster.afterWelcome = () => [old];
+    cluster.onRequest = ({ request }) =>
+      request.operation.kind === 'list' ? { kind: 'list', entries: [], next: null, timeout: false } : applied;
+    const db = await cluster.connect();
+    const refused = [db.set('k', 'v', hour), db.expire('k', null), db.counter('c').add(1, hour)].map(track<object>);
+    const sent = track(Promise.all([db.set('k', 'v', { expiresInMs: null }), db.deletePrefix('a/')]));
+    await cluster.host.settle();
+    for (const { error } of refused) expect(error).toMatchObject({ code: 'UPGRADE_FIRST', definite: true });
+    expect(sent.value).toMatchObject([{ valid: true }, { timeout: false }]);
+    expect(JSON.stringify(cluster.requests)).not.toMatch(/expir/i);
+  });
+
+  it('a write whose response was lost is not retried there, and gets a ticket', async () => {
+    const cluster = new FakeCluster();
+    cluster.afterWelcome = (node) => [node === 'a' ? nodeFeatures : old];
+    const db = await cluster.connect();
+    const write = track(db.set('k', 'v', hour));
+    await cluster.host.settle();
+    cluster.dead.add('a');
+    cluster.cut('a');
+    await cluster.host.advance(2_000);
+    expect(write.error).toMatchObject({ code: 'UPGRADE_FIRST', definite: false, ticket: expect.any(String) });
+    expect(cluster.requests.map(({ node }) => node)).toEqual(['a']);
+  });
+});

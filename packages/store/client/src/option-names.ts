@@ -1,0 +1,58 @@
+/* The options that the calls read. The calls on the history have their own lists, and reject an unknown option. */
+
+export type OptionNames = ReadonlySet<string>;
+
+const call = ['blocking', 'timeoutMs', 'signal', 'failover', 'regions', 'catchUpMs'];
+const localRead = [...call, 'consistent', 'maxStalenessMs'];
+const write = [...call, 'message', 'skipSchema', 'bypass'];
+const localWrite = [...write, 'consistent', 'w'];
+const deadline = ['expiresInMs', 'expiresAtMs'];
+const follow = ['cursor', 'bufferBytesMax', 'signal', 'failover'];
+/** Released versions of `@skerry/recipes` pass these to leases and watches too, so they must cause no warning there. */
+const atHome = ['failover', 'regions'];
+
+export const connectNames: OptionNames = new Set([
+  'endpoints',
+  'region',
+  'failover',
+  'regions',
+  'token',
+  'onMove',
+  'onWarning',
+  'discover',
+  'cluster',
+  'tls',
+  'accessToken',
+  'connectTimeoutMs',
+  'signal',
+  'inFlightMax',
+  'inFlightBytesMax',
+  'seenKeysMax',
+  'timing',
+]);
+export const callNames: OptionNames = new Set(call);
+export const getNames: OptionNames = new Set([...localRead, 'r', 'as', 'revision', 'time']);
+export const listNames: OptionNames = new Set([...localRead, 'as', 'limit', 'after', 'keysOnly', 'withExpired']);
+export const setNames: OptionNames = new Set([...localWrite, ...deadline, 'lease']);
+export const swapNames: OptionNames = new Set([...write, ...deadline, 'lease']);
+export const deleteNames: OptionNames = new Set(localWrite);
+export const deletePrefixNames: OptionNames = new Set([...localWrite, 'all', 'onProgress']);
+export const writeNames: OptionNames = new Set(write);
+export const watchNames: OptionNames = new Set([...follow, ...atHome, 'as', 'prefix']);
+export const wholeWatchNames: OptionNames = new Set(['prefix', 'tokens', 'signal', 'failover']);
+export const leaseNames: OptionNames = new Set([...atHome, 'key', 'id', 'signal']);
+export const conflictsNames: OptionNames = new Set([...call, 'as', 'limit', 'before']);
+export const signalNames: OptionNames = new Set(['signal']);
+
+// The handles of the data types
+export const readNames: OptionNames = new Set([...localRead, 'r']);
+export const updateNames: OptionNames = new Set([...localWrite, ...deadline]);
+export const followNames: OptionNames = new Set(follow);
+export const formNames: OptionNames = new Set(['as']);
+export const documentNames: OptionNames = new Set(['initial']);
+export const noNames: OptionNames = new Set();
+
+/** Returns the names of an infrequent call that has further options. */
+export function callNamesAnd(...names: readonly string[]): OptionNames {
+  return new Set([...call, ...names]);
+}

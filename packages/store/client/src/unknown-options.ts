@@ -1,0 +1,76 @@
+/*
+ * Warns about options that no call reads, which JavaScript would otherwise ignore silently. It never throws, because
+ * released applications may pass extra properties.
+ */
+import { nearest, spellingOf } from '@skerry/base';
+import { getNames, setNames, type OptionNames } from './option-names.ts';
+
+/** Checks the names in `given`. `place` is the subject of the warning, such as `set()`. */
+export type CheckOptions = (place: string, given: unknown, known: OptionNames) => void;
+
+type Warn = (message: string) => void;
+
+/** The limits keep an application that passes its data as options from filling the memory and the log. */
+const warningsMax = 100;
+const nameLengthMax = 64;
+
+/** The warnings that each listener has received. Clients share them, because an application may connect for each task. */
+const reported = new WeakMap<Warn, Set<string>>();
+
+/** The names that other stores use for an option, as {@link spellingOf} returns them. The first that the call knows wins. */
+const synonyms: readonly (readonly [RegExp, string])[] = [
+  [/^([ep]xat|expir(es?|y)at.*)$/, 'expiresAtMs'],
+  [/^(ttl.*|[ep]x|expir(e|es|y|ation)((in|after|ttl|ms|sec).*)?|maxage.*|timetolive.*)$/, 'expiresInMs'],
+  [/^(timeout|deadline)(ms)?$/, 'timeoutMs'],
+  [/^(dial)?timeout(ms)?$/, 'connectTimeoutMs'],
+  [/^(url|host|server|node)s?$/, 'endpoints'],
+  [/^(auth|authtoken|password|apikey)$/, 'accessToken'],
+  [/^(stale|local|linearizable|serializable)$/, 'consistent'],
+  [/^recurs(e|ive)$/, 'prefix'],
+  [/^(compares?|conditions?)$/, 'if'],
+  [/^success$/, 'then'],
+  [/^(otherwise|failure)$/, 'else'],
+];
+
+/** Returns a check that reports each unknown option of each call once, by default as a process warning. */
+export function optionChecker(onWarning: Warn | undefined): CheckOptions {
+  const warn = typeof onWarning === 'function' ? onWarning : warnProcess;
+  const warned = reported.get(warn) ?? new Set();
+  reported.set(warn, warned);
+  return (place, given, known) => {
+    if (typeof given !== 'object') return;
+    for (const name in given) {
+      if (known.has(name) || warned.size >= warningsMax || isHarmless(name, given[name as keyof object])) continue;
+      const shortName = name.slice(0, nameLengthMax);
+      const problem = `${place} ignores the unknown option ${JSON.stringify(shortName)}.`;
+      if (warned.has(problem)) continue;
+      warned.add(problem);
+      warn(`${problem} ${adviceFor(shortName, known)}`);
+    }
+  };
+}
+
+/** True if ignoring the option changes nothing. A call without the option `consistent` has no weaker mode. */
+function isHarmless(name: string, value: unknown): boolean {
+  return value === undefined || (name === 'consistent' && value === true);
+}
+
+function adviceFor(name: string, known: OptionNames): string {
+  const meanings = synonyms.filter(([pattern]) => pattern.test(spellingOf(name))).map(([, meant]) => meant);
+  const synonym = meanings.find((meant) => known.has(meant));
+  if (synonym !== undefined) return `Did you mean "${synonym}"?`;
+  const [meant = name] = meanings;
+  if (meant === 'expiresInMs' || meant === 'expiresAtMs')
+    return `To let a value expire, pass "${meant}" to the call or the transaction step that writes it.`;
+  if (getNames.has(name) || setNames.has(name))
+    return `Pass it to each call that supports it, such as ${getNames.has(name) ? 'get()' : 'set()'}.`;
+  const similar = nearest(name, known);
+  if (similar !== null) return `Did you mean "${similar}"?`;
+  return known.size === 0 ? 'It has no options.' : `It accepts ${[...known].join(', ')}.`;
+}
+
+function warnProcess(message: string): void {
+  const { process } = globalThis as { readonly process?: { emitWarning?(message: string, options: object): void } };
+  if (process?.emitWarning === undefined) console.warn(`SkerryWarning: ${message}`);
+  else process.emitWarning(message, { type: 'SkerryWarning', code: 'SKERRY_UNKNOWN_OPTION' });
+}
