@@ -57,7 +57,7 @@ export { LinkedList, type Linked } from './linked-list.ts';
 export { NumberTable } from './number-table.ts';
 export { withoutNested } from './prefixes.ts';
 export { forEachLimited, type PoolOptions } from './pool.ts';
-export { parseQuantity } from './quantity.ts';
+export { durationMsOf, parseQuantity } from './quantity.ts';
 export { readProblem } from './read-problem.ts';
 export {
   randomChance,

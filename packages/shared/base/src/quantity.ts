@@ -27,3 +27,10 @@ export function parseQuantity(kind: 'plain' | 'duration' | 'size', text: string)
   // In binary floating point, 1.1 * 1000 is not 1100.
   return unit === '' ? value : Number(value.toPrecision(15));
 }
+
+/** Each part needs a unit, as in `1h30m`. A plain number could be meant as a revision or as seconds. */
+export function durationMsOf(text: string): number | null {
+  const parts = text.match(/\d+(?:\.\d+)?(?:ms|[smhd])/g) ?? [];
+  if (parts.length === 0 || parts.join('') !== text) return null;
+  return parts.reduce((sum, part) => sum + parseQuantity('duration', part), 0);
+}

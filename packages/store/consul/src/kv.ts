@@ -72,6 +72,9 @@ export async function putKey(request: ConsulRequest): Promise<Reply> {
   parseReadOptions(query);
   checkName(request, { isPrefix: false });
   checkAtMostOne(query, ['cas', 'acquire', 'release']);
+  // Consul ignores unknown parameters, but ignoring these would store a key that never expires.
+  if (query.has('expiresIn') || query.has('expiresAt'))
+    throw new ConsulError(400, "The Consul port cannot set a deadline; use Skerry's own API on the client port");
   const [flags, index] = [uint64Of(query, 'flags'), uint64Of(query, 'cas')];
   const verb = query.has('cas') ? 'cas' : query.has('acquire') ? 'lock' : query.has('release') ? 'unlock' : 'set';
   const session = query.get('acquire') ?? query.get('release') ?? '';

@@ -16,7 +16,11 @@ export interface HttpChange {
   readonly value: string | null;
   readonly encoding?: 'base64';
   readonly version: string;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
   readonly deleted: boolean;
+  /** Set on a deletion if the value has reached its deadline. */
+  readonly expired?: true;
   readonly purged: boolean;
   /** The value was written before the oldest change that is kept, so its author and message are unknown. */
   readonly baseline: boolean;
@@ -67,7 +71,9 @@ export const httpHistoryResponseSchema: z.ZodType<HttpHistoryResponse> = z.stric
       value: textOrNull,
       encoding,
       version: z.string(),
+      expiresAtMs: z.int().exactOptional(),
       deleted: z.boolean(),
+      expired: z.literal(true).exactOptional(),
       purged: z.boolean(),
       baseline: z.boolean(),
     }),

@@ -1,3 +1,4 @@
+import { expiresAtMsMax, expiresInMsMax } from '@skerry/api';
 import { z } from 'zod';
 
 /* Bodies of transactions and leases over HTTP. Conditions and operations have the shapes that the client library takes. */
@@ -7,13 +8,19 @@ interface Encoded {
   readonly encoding?: 'base64' | 'text';
 }
 
+/** At most one of the fields can be set. Null means no deadline. */
+interface Expiring {
+  readonly expiresInMs?: number | null;
+  readonly expiresAtMs?: number | null;
+}
+
 export type HttpCondition =
   | ({ readonly key: string; readonly value: string | null } & Encoded)
   | { readonly key: string; readonly version: string | null; readonly relation?: '<' | '=' | '>' };
 
 export type HttpTxnOperation =
   | { readonly get: string }
-  | ({ readonly set: string; readonly value: string; readonly lease?: string } & Encoded)
+  | ({ readonly set: string; readonly value: string; readonly lease?: string } & Encoded & Expiring)
   | { readonly delete: string };
 
 export interface HttpTxnBody {
@@ -29,6 +36,8 @@ export interface HttpTxnResult {
   readonly value: string | null;
   readonly encoding?: 'base64';
   readonly version: string | null;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
 }
 
 export interface HttpTxnResponse {
@@ -74,10 +83,20 @@ const condition = z.union(
 const operation = z.union(
   [
     z.strictObject({ get: key }),
-    z.strictObject({ set: key, value: z.string(), encoding, lease: lease.exactOptional() }),
+    z.strictObject({
+      set: key,
+      value: z.string(),
+      encoding,
+      lease: lease.exactOptional(),
+      expiresInMs: z.int().min(1).max(expiresInMsMax).nullable().exactOptional(),
+      expiresAtMs: z.int().min(1).max(expiresAtMsMax).nullable().exactOptional(),
+    }),
     z.strictObject({ delete: key }),
   ],
-  { error: 'must be {"get": key}, {"set": key, "value": text} or {"delete": key}' },
+  {
+    error:
+      'must be {"get": key}, {"set": key, "value": text} or {"delete": key}; a set can have "expiresInMs" or "expiresAtMs"',
+  },
 );
 
 export const httpTxnBodySchema: z.ZodType<HttpTxnBody> = z.strictObject({
@@ -91,6 +110,7 @@ export const httpTxnResultSchema: z.ZodType<HttpTxnResult> = z.strictObject({
   value: z.string().nullable(),
   encoding: z.literal('base64').exactOptional(),
   version: z.string().nullable(),
+  expiresAtMs: z.int().exactOptional(),
 });
 export const httpTxnResponseSchema: z.ZodType<HttpTxnResponse> = z.strictObject({
   succeeded: z.boolean(),

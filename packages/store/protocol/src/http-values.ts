@@ -38,6 +38,8 @@ export interface HttpConflictsResponse {
     readonly reason: ConflictReason;
     /** The discarded value, or null if a delete was discarded. */
     readonly loser: HttpView | null;
+    /** The deadline of the discarded value, if it had one. */
+    readonly loserExpiresAtMs?: number;
     readonly loserVersion: string;
     /** Null if the region is unknown, or is no longer known. */
     readonly loserRegion: string | null;
@@ -164,6 +166,7 @@ export const httpConflictsResponseSchema: z.ZodType<HttpConflictsResponse> = z.s
       key: z.string(),
       reason: z.enum(['superseded', 'overwrote', 'otherType', 'siblingLimit', 'documentDeleted', 'rejected']),
       loser: httpViewSchema.nullable(),
+      loserExpiresAtMs: z.int().exactOptional(),
       loserVersion: z.string(),
       loserRegion: z.string().nullable(),
       winner: httpViewSchema.nullable(),

@@ -17,6 +17,8 @@ export interface HttpKeyResponse {
   readonly version: string | null;
   /** The value, for every type except the register. `value` is then null. Absent if the key does not exist. */
   readonly view?: HttpView;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
   readonly outcome?: Outcome;
   /** The URL at which to query the state of the write: `/v1/receipts/<receipt>`. */
   readonly receipt?: string;
@@ -55,6 +57,10 @@ export interface HttpEntry {
   readonly encoding?: 'base64';
   readonly view?: HttpView;
   readonly version: string;
+  /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
+  readonly expiresAtMs?: number;
+  /** Set on a deletion if the value has reached its deadline. */
+  readonly expired?: true;
 }
 
 export interface HttpListResponse {
@@ -120,12 +126,15 @@ const view = httpViewSchema.exactOptional();
 const stalenessMs = z.int().min(0).exactOptional();
 const behind = z.literal(true).exactOptional();
 const replicatedTo = z.array(z.string()).exactOptional();
+const expiresAtMs = z.int().exactOptional();
 const entry = z.strictObject({
   key: z.string(),
   value: z.string().nullable(),
   encoding: base64,
   view,
   version: z.string(),
+  expiresAtMs,
+  expired: z.literal(true).exactOptional(),
 });
 
 const keyResponse = z.strictObject({
@@ -135,6 +144,7 @@ const keyResponse = z.strictObject({
   encoding: base64,
   version: z.string().nullable(),
   view,
+  expiresAtMs,
   outcome: outcome.exactOptional(),
   receipt: z.string().exactOptional(),
   ticket: z.string().exactOptional(),

@@ -5,6 +5,7 @@ import {
   bypass,
   consistent,
   copies,
+  deadline,
   flag,
   idempotencyKey,
   keyAnswer,
@@ -59,7 +60,7 @@ export const documentOperations: JsonObject = {
     ...operation(
       'patchDocument',
       'Edit or create a document with JSON Merge Patch (RFC 7396) or JSON Patch (RFC 6902). The edit merges with concurrent edits.',
-      [consistent, blocking, timeout, regions, copies('w'), bypass, idempotencyKey, session],
+      [consistent, blocking, timeout, regions, copies('w'), ...deadline, bypass, idempotencyKey, session],
       writeAnswers,
     ),
     requestBody: {

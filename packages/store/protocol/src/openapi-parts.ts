@@ -103,8 +103,21 @@ export const lease: JsonObject = query(
 export const ttl: JsonObject = query(
   'ttl',
   { ...text, pattern: '^[1-9][0-9]*(ms|s|m|h|d)?$' },
-  'Delete the key after this time, in milliseconds or with a unit, such as 30s. Requires a consistent write, and cannot be combined with lease.',
+  'Delete the key after this time, in milliseconds or with a unit, such as 30s. The key gets a lease of this region. Requires a consistent write, and cannot be combined with lease, expiresIn or expiresAt.',
 );
+
+export const deadline: readonly JsonObject[] = [
+  query(
+    'expiresIn',
+    { ...text, pattern: '^(never|([0-9]+(\\.[0-9]+)?(ms|s|m|h|d))+)$' },
+    'Let the value expire in every region after this duration, such as 90s or 1h30m, or never. Cannot be combined with expiresAt, ttl or lease.',
+  ),
+  query(
+    'expiresAt',
+    text,
+    'Let the value expire in every region at this time: an RFC 3339 timestamp, or milliseconds since the Unix epoch.',
+  ),
+];
 
 export function reference(name: string): JsonObject {
   return { $ref: `#/components/schemas/${name}` };
@@ -121,6 +134,10 @@ export const keyAnswer: JsonObject = {
     'Skerry-Behind': {
       schema: { const: 'true' },
       description: 'Present if the value may be older than what the session has seen. A JSON body also sets behind.',
+    },
+    'Skerry-Expires-At-Ms': {
+      schema: { type: 'integer', minimum: 1 },
+      description: 'The deadline of the value, in milliseconds since the Unix epoch. Absent if it has none.',
     },
     'Skerry-Staleness-Ms': {
       schema: { type: 'integer', minimum: 0 },

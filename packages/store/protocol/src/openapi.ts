@@ -18,6 +18,7 @@ import {
   consistent,
   copies,
   count,
+  deadline,
   flag,
   idempotencyKey,
   ifMatch,
@@ -119,6 +120,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
               copies('w'),
               lease,
               ttl,
+              ...deadline,
               message,
               skipSchema,
               bypass,
@@ -154,6 +156,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
               regions,
               lease,
               ttl,
+              ...deadline,
               message,
               skipSchema,
               bypass,
@@ -174,6 +177,22 @@ export function openApiDocument(options: { readonly version: string; readonly se
           ),
           requestBody: { required: true, content: json('SwapBody') },
         },
+      },
+      '/v1/kv/{key}/expire': {
+        parameters: [keyParameter],
+        post: operation(
+          'expireKey',
+          'Change only the deadline of a key. Requires expiresIn or expiresAt.',
+          [...deadline, consistent, blocking, timeout, regions, copies('w'), message, bypass, idempotencyKey, session],
+          {
+            ...writeAnswers,
+            409: {
+              ...keyAnswer,
+              description: 'The key does not exist, or has expired. Other conflicts return a Problem.',
+              content: refusedContent,
+            },
+          },
+        ),
       },
       '/v1/kv': {
         get: operation(
@@ -292,7 +311,17 @@ function value({ name, shows, does, method, type }: ValueRoute): JsonObject {
       ...operation(
         `change${name}`,
         `${does} Fails with WRONG_TYPE if the key holds a different type.`,
-        [consistent, blocking, timeout, regions, copies('w'), bypass, idempotencyKey, session],
+        [
+          consistent,
+          blocking,
+          timeout,
+          regions,
+          copies('w'),
+          ...(type === 'boundedCounter' ? [] : deadline),
+          bypass,
+          idempotencyKey,
+          session,
+        ],
         type === 'boundedCounter' ? { ...writeAnswers, 409: declined } : writeAnswers,
       ),
       requestBody: { required: true, content: json(`${name}Body`) },

@@ -3,6 +3,7 @@ import { accessEnabledKey, type NodeAccess } from '@skerry/node';
 import { markAudited } from './audit-routes.ts';
 import { requireOperate, senderOf, setCaller } from './callers.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
+import { rejectExpiry } from './expiry.ts';
 import { HttpError } from './problem.ts';
 import { writeSystemRecord } from './system-records.ts';
 
@@ -17,13 +18,15 @@ export class AccessAdmin {
   }
 
   /** Throws unless the caller has the `operate` right. The rest of the request runs with the node's own privileges. */
-  authorize({ raw }: FastifyRequest): void {
+  authorize(request: FastifyRequest): void {
+    const { raw } = request;
     if (!this.access.isOn)
       throw new HttpError(
         'FORBIDDEN',
         'access control is off: start the nodes with --bootstrap-token, and send that token with the request',
       );
     requireOperate(raw);
+    rejectExpiry(request);
     setCaller(raw, null);
   }
 

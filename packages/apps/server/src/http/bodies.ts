@@ -55,6 +55,7 @@ export function keyBody(answer: KeyAnswer, region: string): HttpKeyResponse {
     ...textOf(answer.value),
     version: answer.version,
     ...(answer.view === undefined ? {} : { view: viewBody(answer.view) }),
+    ...expiryFields(answer),
     ...(answer.outcome === undefined ? {} : { outcome: answer.outcome }),
     ...(answer.receipt === undefined ? {} : { receipt: receiptAddress(answer.receipt) }),
     ...(answer.ticket === undefined ? {} : { ticket: ticketAddress(answer.ticket) }),
@@ -73,6 +74,7 @@ export function keyAnswerOfTxn(answer: Of<'txn'>): KeyAnswer {
     timeout: answer.timeout,
     value: null,
     version: answer.results[0]?.version ?? null,
+    ...expiryFields(answer.results[0]),
     outcome: answer.outcome,
     ...(answer.replicatedTo && { replicatedTo: answer.replicatedTo }),
     ...(answer.ticket === undefined ? {} : { ticket: answer.ticket }),
@@ -82,7 +84,12 @@ export function keyAnswerOfTxn(answer: Of<'txn'>): KeyAnswer {
 export function txnBody(answer: Of<'txn'>, region: string): HttpTxnResponse {
   return {
     succeeded: answer.succeeded,
-    results: answer.results.map(({ key, value, version }) => ({ key, ...textOf(value), version })),
+    results: answer.results.map((one) => ({
+      key: one.key,
+      ...textOf(one.value),
+      version: one.version,
+      ...expiryFields(one),
+    })),
     ...(answer.behind && { behind: true }),
     ...(answer.replicatedTo && { replicatedTo: answer.replicatedTo }),
     region,
@@ -142,8 +149,22 @@ export function conflictBody(entry: Of<'conflicts'>['entries'][number]): HttpCon
   };
 }
 
-export function entryBody({ key, value, view, version }: ListEntry): HttpEntry {
-  return { key, ...textOf(value), ...(view === undefined ? {} : { view: viewBody(view) }), version };
+export function entryBody(entry: ListEntry): HttpEntry {
+  const { key, value, view, version } = entry;
+  return {
+    key,
+    ...textOf(value),
+    ...(view === undefined ? {} : { view: viewBody(view) }),
+    version,
+    ...expiryFields(entry),
+  };
+}
+
+type ExpiryFields = Pick<ListEntry, 'expiresAtMs' | 'expired'>;
+
+/** Copies the deadline and the mark of an expiry, if they are set. */
+export function expiryFields({ expiresAtMs, expired }: ExpiryFields = {}): ExpiryFields {
+  return { ...(expiresAtMs !== undefined && { expiresAtMs }), ...(expired && { expired }) };
 }
 
 /** Converts a view to JSON. A document's bytes are always base64, even if they are valid UTF-8. */

@@ -4,7 +4,7 @@ import { HttpError } from './problem.ts';
 
 /** The response headers that cross-origin pages may read. */
 const exposedHeaders =
-  'Allow, ETag, Location, Skerry-Behind, Skerry-Idempotency, Skerry-Region, Skerry-Session, Skerry-Staleness-Ms';
+  'Allow, ETag, Location, Skerry-Behind, Skerry-Expires-At-Ms, Skerry-Idempotency, Skerry-Region, Skerry-Session, Skerry-Staleness-Ms';
 const preflightSecondsMax = '600';
 
 /**

@@ -1,12 +1,13 @@
 import { createHash, randomBytes, randomInt } from 'node:crypto';
-import type { Idempotency, ValueChange } from '@skerry/protocol';
+import type { Expiry, Idempotency, ValueChange } from '@skerry/protocol';
 import type { Answer, KeyAnswer, ValueView } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { countdown, type ClientLimits } from '@skerry/node';
 import { DocumentWorkers } from '../documents/document-workers.ts';
 import { DocumentError, type Chunk, type DocumentJob, type JobResults, type PatchFormat } from '../documents/jobs.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
-import { expectAnswer, keyBody, problemOf, requireInTime } from './bodies.ts';
+import { expectAnswer, expiryFields, keyBody, problemOf, requireInTime } from './bodies.ts';
+import { expiryNames, expiryOf } from './expiry.ts';
 import { withFailure } from './idempotency.ts';
 import { bodyText, readContentType } from './json.ts';
 import { pathRest, timeoutMsOf, type Parameters } from './parameters.ts';
@@ -41,6 +42,7 @@ interface PatchContext {
   readonly key: string;
   readonly view: DocumentView | null;
   readonly parameters: Parameters;
+  readonly expiry: Expiry | undefined;
   readonly idempotency: Idempotency | undefined;
   /** The timeout that remains after the read. Time in a worker has its own limit. */
   readonly timeoutMs: number | null;
@@ -100,14 +102,22 @@ export class DocumentRoutes {
   async #patch(reply: FastifyReply): Promise<unknown> {
     const dispatcher = this.#dispatcher;
     const key = pathRest(reply.request.url, prefix);
-    const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass']);
+    const parameters = dispatcher.parameters(reply, [
+      'consistent',
+      'blocking',
+      'timeout',
+      'w',
+      'bypass',
+      ...expiryNames,
+    ]);
+    const { expiry } = expiryOf(parameters);
     rejectPreconditions(reply.request);
     const patchBody = readPatch(reply);
     const idempotency = dispatcher.idempotency(reply, key);
     const remainingMs = countdown(timeoutMsOf(parameters));
     const read = await dispatcher.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
     const view = documentIn(read);
-    const context = { reply, key, view, parameters, idempotency, timeoutMs: remainingMs() };
+    const context = { reply, key, view, parameters, expiry, idempotency, timeoutMs: remainingMs() };
     const chunks = view?.chunks ?? [];
     const compacts =
       chunks.length >= randomInt(compactChunks.min, compactChunks.max) && this.#tryClaimCompaction(context);
@@ -131,7 +141,8 @@ export class DocumentRoutes {
   }
 
   async #write(context: PatchContext, change: Chunk, compacts: boolean): Promise<KeyAnswer> {
-    const write = (): Promise<Answer> => this.#update(context, { type: 'document', action: 'change', ...change });
+    const write = (): Promise<Answer> =>
+      this.#update(context, { type: 'document', action: 'change', ...change }, context.expiry);
     if (compacts) await this.#compact(context);
     const answer = await write();
     const isFull = answer.kind === 'error' && answer.code === 'LIMIT_EXCEEDED' && answer.ticket === undefined;
@@ -140,11 +151,16 @@ export class DocumentRoutes {
     return expectAnswer(await write(), 'key');
   }
 
-  async #handleNoOp(context: PatchContext, { version }: KeyAnswer): Promise<KeyAnswer> {
-    const { reply, parameters, timeoutMs } = context;
+  async #handleNoOp(context: PatchContext, read: KeyAnswer): Promise<KeyAnswer> {
+    const { reply, key, parameters, expiry, timeoutMs } = context;
+    if (expiry !== undefined) {
+      const operation = { kind: 'expire', key, expiry, ...consistencyOf(parameters) } as const;
+      return expectAnswer(await this.#dispatcher.write(reply, operation, context), 'key');
+    }
+    const current = { version: read.version, ...expiryFields(read) };
     const earlier = await this.#earlierAttempt(inMode(context, 'mark'));
-    if (earlier !== null) return { ...earlier, version: earlier.version ?? version };
-    const answer = { kind: 'key', valid: true, timeout: false, value: null, version, outcome: 'applied' } as const;
+    if (earlier !== null) return earlier.version === null ? { ...earlier, ...current } : earlier;
+    const answer = { kind: 'key', valid: true, timeout: false, value: null, ...current, outcome: 'applied' } as const;
     if ((parameters.regions ?? 1) === 1) return answer;
     // The write that made the patch a no-op may not have reached the other regions yet.
     const { replicatedTo, timeout } = expectAnswer(
@@ -202,9 +218,12 @@ export class DocumentRoutes {
     );
   }
 
-  #update({ reply, key, parameters, idempotency, timeoutMs }: PatchContext, change: ValueChange): Promise<Answer> {
-    const { consistent = true, w } = parameters;
-    const operation = { kind: 'update', key, change, consistent, ...(w === undefined ? {} : { w }) } as const;
+  #update(
+    { reply, key, parameters, idempotency, timeoutMs }: PatchContext,
+    change: ValueChange,
+    expiry?: Expiry,
+  ): Promise<Answer> {
+    const operation = { kind: 'update', key, change, ...consistencyOf(parameters), ...(expiry && { expiry }) } as const;
     return this.#dispatcher.write(reply, operation, { key, timeoutMs, idempotency });
   }
 
@@ -216,6 +235,10 @@ export class DocumentRoutes {
     const options = { operations: view?.operations ?? 0, isWanted: () => !reply.raw.destroyed };
     return this.#workers.run(job, options).catch(throwAsProblem);
   }
+}
+
+function consistencyOf({ consistent = true, w }: Parameters): { readonly consistent: boolean; readonly w?: number } {
+  return { consistent, ...(w !== undefined && { w }) };
 }
 
 function inMode(context: PatchContext, mode: 'lookup' | 'mark'): PatchContext {

@@ -12,7 +12,8 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { keysNamedBy, countdown } from '@skerry/node';
 import { rollbackBytesMax } from '../runtime/heap.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
-import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
+import { expectAnswer, expiryFields, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
+import { requireNoBody } from './json.ts';
 import { sendLongList, type WithLongList } from './long-list.ts';
 import { MultiStepRequest } from './multi-step.ts';
 import { pathRest, readTimeoutOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
@@ -92,6 +93,7 @@ function changeBody(entry: HistoryEntry): HttpChange {
     message,
     ...textOf(value),
     version,
+    ...expiryFields(entry),
     deleted,
     purged,
     baseline,
@@ -121,7 +123,15 @@ export async function readAtRevision(
   requireInTime(answer);
   const { value = null, version = null, purged = false } = answer.entries[0] ?? {};
   if (purged) throw new HttpError('HISTORY_TRIMMED', `the value at revision ${revision} was purged`);
-  return { kind: 'key', valid: true, timeout: false, value, version, ...(answer.behind && { behind: answer.behind }) };
+  return {
+    kind: 'key',
+    valid: true,
+    timeout: false,
+    value,
+    version,
+    ...expiryFields(answer.entries[0]),
+    ...(answer.behind && { behind: answer.behind }),
+  };
 }
 
 function keyTarget(dispatcher: HttpDispatcher, reply: FastifyReply): Target {
@@ -246,13 +256,4 @@ async function purge(dispatcher: HttpDispatcher, request: FastifyRequest, reply:
   const query = { kind: 'history', key, prefix: false, limit: 1, consistent: false } as const;
   const page = await dispatcher.read(reply, query, timeoutMs).catch(() => null);
   return page?.kind === 'history' && page.conflicts ? { ...body, conflicts: true } : body;
-}
-
-/**
- * Rejects a body, because ignoring `{"revision": 41}` or `{"dryRun": true}` would write something that the caller did
- * not intend.
- */
-function requireNoBody({ body }: FastifyRequest): void {
-  if (Buffer.isBuffer(body) && !/^\s*(\{\s*\}\s*)?$/.test(body.toString('latin1')))
-    throw new HttpError('BAD_REQUEST', 'this request takes no body; pass its options in the query');
 }

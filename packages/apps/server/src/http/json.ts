@@ -1,4 +1,5 @@
 import { isWellFormed, readText, TextError, utf8Encode, utf8Length } from '@skerry/base';
+import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { HttpError } from './problem.ts';
 
@@ -70,4 +71,13 @@ function commaHint(text: string): string {
   } catch {
     return '';
   }
+}
+
+/**
+ * Rejects a body, because ignoring `{"revision": 41}` or `{"dryRun": true}` would write something that the caller did
+ * not intend.
+ */
+export function requireNoBody({ body }: FastifyRequest): void {
+  if (Buffer.isBuffer(body) && !/^\s*(\{\s*\}\s*)?$/.test(body.toString('latin1')))
+    throw new HttpError('BAD_REQUEST', 'this request takes no body; pass its options in the query');
 }

@@ -6,17 +6,25 @@ import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyAnswerOfTxn, keyBody, listJson, requireInTime } from './bodies.ts';
 import { negotiateRepresentation } from './content-negotiation.ts';
+import { expiryNames, expiryOf } from './expiry.ts';
 import { readAtRevision } from './history-routes.ts';
-import { bytesOf, isUtf8, readContentType, readJson } from './json.ts';
+import { bytesOf, isUtf8, readContentType, readJson, requireNoBody } from './json.ts';
 import { writeWithLease } from './lease-routes.ts';
-import { pathRest, readTimeoutOf, type Parameters } from './parameters.ts';
-import { satisfiesPrecondition, preconditionFailed, preconditionOf, type VersionCompare } from './preconditions.ts';
+import { pathRest, readTimeoutOf, timeoutMsOf, type Parameters } from './parameters.ts';
+import {
+  satisfiesPrecondition,
+  preconditionFailed,
+  preconditionOf,
+  rejectPreconditions,
+  type VersionCompare,
+} from './preconditions.ts';
 import { deletePrefix } from './prefix-route.ts';
 import { HttpError } from './problem.ts';
 import { requireFresh, sendIfNotModified, sendWritten } from './replies.ts';
 
 const prefix = '/v1/kv/';
 const swapSuffix = '/swap';
+const expireSuffix = '/expire';
 
 export function addKeyRoutes(
   app: FastifyInstance,
@@ -24,13 +32,18 @@ export function addKeyRoutes(
   limits: ClientLimits & { readonly valueBytesMax: number },
 ): void {
   const value = { bodyLimit: limits.valueBytesMax, config: { limit: 'limits.valueBytesMax' } };
-  const swap = { bodyLimit: limits.httpJsonBytesMax, config: { endsIn: swapSuffix } };
+  const action = { bodyLimit: limits.httpJsonBytesMax, config: { endsIn: [swapSuffix, expireSuffix] } };
   app.get(`${prefix}*`, (request, reply) => getKey(dispatcher, request, reply));
   app.put(`${prefix}*`, value, (request, reply) => putKey(dispatcher, request, reply));
   app.delete(`${prefix}*`, (request, reply) =>
     writeKey(dispatcher, reply, { kind: 'delete', key: pathRest(request.url, prefix) }),
   );
-  app.post(`${prefix}*`, swap, (request, reply) => swapKey(dispatcher, request, reply));
+  app.post(`${prefix}*`, action, async ({ url }, reply) => {
+    const rest = pathRest(url, prefix);
+    if (rest.endsWith(swapSuffix)) return swapKey(dispatcher, reply, rest.slice(0, -swapSuffix.length));
+    if (rest.endsWith(expireSuffix)) return expireKey(dispatcher, reply, rest.slice(0, -expireSuffix.length));
+    throw new HttpError('METHOD_NOT_ALLOWED', 'POST is supported only on /v1/kv/<key>/swap and /v1/kv/<key>/expire');
+  });
   app.get('/v1/kv', (request, reply) => listKeys(dispatcher, request, reply));
   app.delete('/v1/kv', (request, reply) => deletePrefix(dispatcher, request, reply));
 }
@@ -84,7 +97,7 @@ async function writeKey(
   write: Exclude<TxnOperation, { kind: 'get' }>,
 ): Promise<unknown> {
   const { key } = write;
-  const setParameters = write.kind === 'set' ? (['ttl', 'lease', 'skipSchema'] as const) : [];
+  const setParameters = write.kind === 'set' ? (['ttl', 'lease', ...expiryNames, 'skipSchema'] as const) : [];
   const parameters = dispatcher.parameters(reply, [
     'consistent',
     'blocking',
@@ -95,12 +108,13 @@ async function writeKey(
     ...setParameters,
   ]);
   const { consistent = true, w } = parameters;
+  const expiry = expiryOf(parameters);
   const compare = preconditionOf(reply.request, key);
   if (compare === null) {
     const answer = await writeWithLease(dispatcher, reply, {
       key,
       parameters,
-      operation: (attached) => ({ ...write, ...attached, consistent, ...(w === undefined ? {} : { w }) }),
+      operation: (attached) => ({ ...write, ...attached, ...expiry, consistent, ...(w === undefined ? {} : { w }) }),
     });
     return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
   }
@@ -109,10 +123,17 @@ async function writeKey(
       'BAD_REQUEST',
       'If-Match and If-None-Match require consistent=true and cannot be combined with w',
     );
+  // `If-Match: *` fails for an expired value. A delete still removes it, or a late extension would bring it back.
+  const otherwise = write.kind === 'delete' && compare.relation === '>' ? [write] : [];
   const given = await writeWithLease(dispatcher, reply, {
     key,
     parameters,
-    operation: (attached) => ({ kind: 'txn', compares: [compare], then: [{ ...write, ...attached }], otherwise: [] }),
+    operation: (attached) => ({
+      kind: 'txn',
+      compares: [compare],
+      then: [{ ...write, ...attached, ...expiry }],
+      otherwise,
+    }),
   });
   const answer = expectAnswer(given, 'txn');
   requireInTime(answer);
@@ -120,16 +141,46 @@ async function writeKey(
   return sendWritten(reply, keyAnswerOfTxn(answer), dispatcher.region);
 }
 
-async function swapKey(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
-  const rest = pathRest(request.url, prefix);
-  if (!rest.endsWith(swapSuffix))
-    throw new HttpError('METHOD_NOT_ALLOWED', 'POST is supported only on /v1/kv/<key>/swap');
-  const key = rest.slice(0, -swapSuffix.length);
+async function expireKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: string): Promise<unknown> {
+  const parameters = dispatcher.parameters(reply, [
+    ...expiryNames,
+    'consistent',
+    'blocking',
+    'timeout',
+    'w',
+    'message',
+    'bypass',
+  ]);
+  requireNoBody(reply.request);
+  rejectPreconditions(reply.request);
+  const { expiry } = expiryOf(parameters);
+  if (expiry === undefined)
+    throw new HttpError(
+      'BAD_REQUEST',
+      'expiresIn or expiresAt is required; to remove the deadline, set expiresIn=never',
+    );
+  const { consistent = true, w, message } = parameters;
+  const operation: WriteOperation = {
+    kind: 'expire',
+    key,
+    expiry,
+    consistent,
+    ...(w !== undefined && { w }),
+    ...(message !== undefined && { message }),
+  };
+  const idempotency = dispatcher.idempotency(reply, key);
+  const answer = await dispatcher.write(reply, operation, { key, timeoutMs: timeoutMsOf(parameters), idempotency });
+  return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
+}
+
+async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: string): Promise<unknown> {
+  const { request } = reply;
   const parameters = dispatcher.parameters(reply, [
     'blocking',
     'timeout',
     'ttl',
     'lease',
+    ...expiryNames,
     'message',
     'skipSchema',
     'bypass',
@@ -137,6 +188,9 @@ async function swapKey(dispatcher: HttpDispatcher, request: FastifyRequest, repl
   const body = readJson(request.headers['content-type'], request.body, httpSwapBodySchema);
   const newValue = body.newValue === null ? null : bytesOf('newValue', body.newValue, body.encoding);
   const oldValue = body.oldValue === null ? null : bytesOf('oldValue', body.oldValue, body.encoding);
+  const expiry = expiryOf(parameters);
+  if (newValue === null && 'expiry' in expiry)
+    throw new HttpError('BAD_REQUEST', 'a swap that deletes the key cannot have expiresIn or expiresAt');
   const compare = preconditionOf(request, key);
   if (compare !== null)
     return sendWritten(
@@ -147,7 +201,7 @@ async function swapKey(dispatcher: HttpDispatcher, request: FastifyRequest, repl
   const answer = await writeWithLease(dispatcher, reply, {
     key,
     parameters,
-    operation: (attached) => ({ kind: 'swap', key, newValue, oldValue, ...attached }),
+    operation: (attached) => ({ kind: 'swap', key, newValue, oldValue, ...attached, ...expiry }),
   });
   return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
 }
@@ -172,7 +226,11 @@ async function swapIf(
   const operation = (attached: { readonly lease?: string }): WriteOperation => ({
     kind: 'txn',
     compares: [compare, { kind: 'value', key, equals: oldValue }],
-    then: [newValue === null ? { kind: 'delete', key } : { kind: 'set', key, value: newValue, ...attached }],
+    then: [
+      newValue === null
+        ? { kind: 'delete', key }
+        : { kind: 'set', key, value: newValue, ...attached, ...expiryOf(parameters) },
+    ],
     otherwise: [{ kind: 'get', key }],
   });
   const answer = expectAnswer(await writeWithLease(dispatcher, reply, { key, parameters, operation }), 'txn');

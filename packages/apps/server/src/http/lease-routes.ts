@@ -29,7 +29,7 @@ export function addLeaseRoutes(app: FastifyInstance, dispatcher: HttpDispatcher,
     const lease = idempotency?.name ?? newLeaseId();
     return send(dispatcher, reply, { operation: { kind: 'leaseGrant', lease, key, ttlMs }, idempotency });
   });
-  app.post(`${prefix}*`, { config: { endsIn: renewSuffix } }, ({ url }, reply) => {
+  app.post(`${prefix}*`, { config: { endsIn: [renewSuffix] } }, ({ url }, reply) => {
     const rest = pathRest(url, prefix);
     if (!rest.endsWith(renewSuffix))
       throw new HttpError('METHOD_NOT_ALLOWED', `POST is supported only on ${prefix}<lease>${renewSuffix}`);

@@ -2,8 +2,8 @@ import type { FastifyInstance, RouteOptions } from 'fastify';
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** For a route that ends in `*`: the suffix that the path must have. */
-    readonly endsIn?: string;
+    /** For a route that ends in `*`: the path must have one of these suffixes. */
+    readonly endsIn?: readonly string[];
     /** For a route that ends in `*`: the rest of the path must not contain a slash. */
     readonly isOneSegment?: boolean;
     /** The route requires no access token. */
@@ -15,8 +15,8 @@ declare module 'fastify' {
 
 interface RoutePattern {
   readonly start: string;
-  /** The suffix that the path must have. If null, the path must equal `start`. */
-  readonly end: string | null;
+  /** The path must have one of these suffixes. If null, the path must equal `start`. */
+  readonly ends: readonly string[] | null;
   readonly isOneSegment?: boolean;
   readonly method: string;
 }
@@ -43,13 +43,17 @@ export class AllowedMethods {
   }
 }
 
-function matches({ start, end, isOneSegment = false }: RoutePattern, path: string): boolean {
-  if (end === null) return path === start;
-  return path.startsWith(start) && path.endsWith(end) && !(isOneSegment && path.includes('/', start.length));
+function matches({ start, ends, isOneSegment = false }: RoutePattern, path: string): boolean {
+  if (ends === null) return path === start;
+  return (
+    path.startsWith(start) &&
+    ends.some((end) => path.endsWith(end)) &&
+    !(isOneSegment && path.includes('/', start.length))
+  );
 }
 
 function routePatternOf({ url, config }: RouteOptions, method: string): RoutePattern {
   return url.endsWith('*')
-    ? { start: url.slice(0, -1), end: config?.endsIn ?? '', isOneSegment: config?.isOneSegment === true, method }
-    : { start: url, end: null, method };
+    ? { start: url.slice(0, -1), ends: config?.endsIn ?? [''], isOneSegment: config?.isOneSegment === true, method }
+    : { start: url, ends: null, method };
 }

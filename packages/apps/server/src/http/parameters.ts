@@ -1,5 +1,5 @@
-import { isName, parseQuantity } from '@skerry/base';
-import { leaseTtlMsMax, type RegionCount } from '@skerry/protocol';
+import { durationMsOf, isName, parseQuantity } from '@skerry/base';
+import { expiresAtMsMax, expiresInMsMax, leaseTtlMsMax, type Expiry, type RegionCount } from '@skerry/protocol';
 import { z } from 'zod';
 import { pathOf } from '../network/request-path.ts';
 import { HttpError } from './problem.ts';
@@ -39,19 +39,34 @@ const revision = z
   .transform(Number)
   .optional();
 const timestamp = z.iso.datetime({ offset: true });
-/**
- * Parses a timestamp, or a duration before now, to Unix milliseconds. An unencoded plus sign in a zone offset arrives
- * as a space.
- */
+/** Parses a timestamp, or a duration before now, to Unix milliseconds. */
 const time = z
   .string()
   .transform((text) => {
     if (/^\d{1,9}(ms|s|m|h|d)$/.test(text)) return Date.now() - parseQuantity('duration', text);
-    const withSeconds = text.replace(' ', '+').replace(/(T\d\d:\d\d)(?=[Z+-])/, '$1:00');
-    return timestamp.safeParse(withSeconds).success ? Date.parse(withSeconds) : Number.NaN;
+    return timestampMsOf(text);
   })
   .refine(Number.isFinite, 'must be a timestamp with a zone, such as 2026-12-24T09:00:00Z, or a duration such as 2h')
   .transform((ms) => Math.max(0, ms))
+  .optional();
+const expiresIn = z
+  .string()
+  .transform((text): Expiry =>
+    text === 'never' ? { kind: 'never' } : { kind: 'in', ms: Math.ceil(durationMsOf(text) ?? 0) },
+  )
+  .refine(
+    (expiry) => expiry.kind === 'never' || (expiry.ms >= 1 && expiry.ms <= expiresInMsMax),
+    'must be never, or a duration with a unit from 1ms to 100 years, such as 90s, 1h30m or 7d',
+  )
+  .optional();
+/** A number with fewer digits is most likely in seconds, and would hide the value immediately. */
+const expiresAt = z
+  .string()
+  .transform((text) => ({ kind: 'at', ms: /^\d{12,}$/.test(text) ? Number(text) : timestampMsOf(text) }))
+  .refine(
+    ({ ms }) => ms >= 1 && ms <= expiresAtMsMax,
+    'must be a timestamp with a zone, such as 2027-12-24T09:00:00Z, or milliseconds (not seconds) since the Unix epoch',
+  )
   .optional();
 const text = z.string().optional();
 const numbers = z
@@ -59,6 +74,12 @@ const numbers = z
   .regex(/^\d{1,5}(,\d{1,5})*$/, 'must be a comma-separated list of numbers')
   .transform((text) => text.split(',').map(Number))
   .optional();
+
+/** Returns NaN for invalid text. An unencoded plus sign in a zone offset arrives as a space. */
+function timestampMsOf(text: string): number {
+  const withSeconds = text.replace(' ', '+').replace(/(T\d\d:\d\d)(?=[Z+-])/, '$1:00');
+  return timestamp.safeParse(withSeconds).success ? Date.parse(withSeconds) : Number.NaN;
+}
 
 export interface Parameters {
   readonly consistent?: boolean | undefined;
@@ -74,6 +95,8 @@ export interface Parameters {
   readonly w?: number | undefined;
   readonly regions?: RegionCount | undefined;
   readonly ttl?: number | undefined;
+  readonly expiresIn?: Expiry | undefined;
+  readonly expiresAt?: Expiry | undefined;
   readonly lease?: string | undefined;
   readonly limit?: number | undefined;
   readonly prefix?: string | undefined;
@@ -110,6 +133,8 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   w: count,
   regions: regionCount,
   ttl,
+  expiresIn,
+  expiresAt,
   lease: text,
   limit: count,
   prefix: text,

@@ -31,7 +31,10 @@ export function preconditionOf({ headers }: FastifyRequest, key: string): Versio
  */
 export function rejectPreconditions({ headers }: FastifyRequest): void {
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined)
-    throw new HttpError('BAD_REQUEST', 'on writes, If-Match and If-None-Match are supported only under /v1/kv');
+    throw new HttpError(
+      'BAD_REQUEST',
+      'on writes, If-Match and If-None-Match are supported only under /v1/kv, for a set, a delete or a swap',
+    );
 }
 
 /** Whether the `current` version (null if the key does not exist) satisfies the comparison. */

@@ -29,7 +29,7 @@ interface Deletion {
   readonly hasBypass: boolean;
 }
 
-/** Deletes the keys of all types under a prefix, and returns their count. */
+/** Deletes the keys of all types under a prefix, and returns their count. Expired values are deleted but not counted. */
 export async function deletePrefix(
   dispatcher: HttpDispatcher,
   request: FastifyRequest,
@@ -71,12 +71,22 @@ async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, dele
   const local = <T>(calls: () => Promise<T>): Promise<T> => dispatcher.withoutRegions(reply, calls);
   const runPass = async (remove: typeof deleteOne): Promise<void> => {
     for (let after: string | null = ''; after !== null;) {
-      const query = { kind: 'list', prefix, after, limit: keysPerBatch, keysOnly: true, consistent: true } as const;
+      const query = {
+        kind: 'list',
+        prefix,
+        after,
+        limit: keysPerBatch,
+        keysOnly: true,
+        withExpired: true,
+        consistent: true,
+      } as const;
       const operation = hasBypass ? query : ({ ...query, toDelete: true } as const);
       const page: ListAnswer = expectAnswer(await dispatcher.list(reply, operation, leftMs()), 'list');
       requireInTime(page);
       const results = await local(() =>
-        Promise.allSettled(page.entries.map(({ key }) => remove(dispatcher, reply, { key, leftMs }))),
+        Promise.allSettled(
+          page.entries.map(async ({ key, expired }) => (await remove(dispatcher, reply, { key, leftMs })) && !expired),
+        ),
       );
       deleted += results.filter((one) => one.status === 'fulfilled' && one.value).length;
       const failed = results.find((one) => one.status === 'rejected');
@@ -111,7 +121,8 @@ async function deleteOne(dispatcher: HttpDispatcher, reply: FastifyReply, { key,
   const operation: WriteOperation = {
     kind: 'txn',
     compares: [{ kind: 'version', key, relation: '=', version: null }],
-    then: [],
+    // A value that has expired counts as absent, but a late extension could still bring it back.
+    then: [{ kind: 'delete', key }],
     otherwise: [{ kind: 'delete', key }],
   };
   const answer = await dispatcher.write(reply, operation, {

@@ -30,9 +30,10 @@ export function requireFresh(
   if (why !== null) throw new HttpError('TOO_STALE', why);
 }
 
-function tagVersion(reply: FastifyReply, { version, behind }: KeyAnswer, form: Representation): void {
+function tagVersion(reply: FastifyReply, { version, behind, expiresAtMs }: KeyAnswer, form: Representation): void {
   if (version !== null) reply.header('etag', `"${tagOf(version, form)}"`);
-  // A raw response has no JSON body in which to report `behind`.
+  // A raw response has no JSON body in which to report these fields.
+  if (expiresAtMs !== undefined) reply.header('skerry-expires-at-ms', expiresAtMs);
   if (behind !== undefined) reply.header('skerry-behind', 'true');
 }
 

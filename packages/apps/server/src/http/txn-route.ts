@@ -1,4 +1,4 @@
-import { httpTxnBodySchema, type HttpCondition, type HttpTxnOperation } from '@skerry/protocol';
+import { httpTxnBodySchema, type Expiry, type HttpCondition, type HttpTxnOperation } from '@skerry/protocol';
 import type { Compare, TxnOperation } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keysNamedBy } from '@skerry/node';
@@ -9,6 +9,7 @@ import { leaseFor } from './lease-routes.ts';
 import { sendLongList } from './long-list.ts';
 import { timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
+import { HttpError } from './problem.ts';
 
 export async function runTransaction(dispatcher: HttpDispatcher, reply: FastifyReply): Promise<FastifyReply> {
   const { request } = reply;
@@ -45,5 +46,14 @@ function operationOf(dispatcher: HttpDispatcher, operation: HttpTxnOperation): T
   if ('delete' in operation) return { kind: 'delete', key: operation.delete };
   const { set: key, value, encoding, lease } = operation;
   const attached = lease === undefined ? {} : { lease: leaseFor(dispatcher, key, lease) };
-  return { kind: 'set', key, value: bytesOf('value', value, encoding), ...attached };
+  return { kind: 'set', key, value: bytesOf('value', value, encoding), ...attached, ...expiryOfStep(operation) };
+}
+
+function expiryOfStep({ expiresInMs, expiresAtMs }: Extract<HttpTxnOperation, { set: string }>): {
+  readonly expiry?: Expiry;
+} {
+  if (expiresInMs !== undefined && expiresAtMs !== undefined)
+    throw new HttpError('BAD_REQUEST', 'expiresInMs: cannot be combined with expiresAtMs');
+  if (expiresInMs != null) return { expiry: { kind: 'in', ms: expiresInMs } };
+  return expiresAtMs == null ? {} : { expiry: { kind: 'at', ms: expiresAtMs } };
 }

@@ -10,6 +10,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody } from './bodies.ts';
+import { expiryNames, expiryOf } from './expiry.ts';
 import { bytesOf, readJson } from './json.ts';
 import { pathRest, timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
@@ -57,11 +58,18 @@ async function changeValue(
 ): Promise<unknown> {
   const { request } = reply;
   const key = pathRest(request.url, prefix);
-  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass']);
+  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass', ...expiryNames]);
   rejectPreconditions(request);
   const { consistent = true, w } = parameters;
   const change = changeOf(type, readJson(request.headers['content-type'], request.body, httpBodySchema(type)));
-  const operation = { kind: 'update', key, change, consistent, ...(w === undefined ? {} : { w }) } as const;
+  const operation = {
+    kind: 'update',
+    key,
+    change,
+    consistent,
+    ...expiryOf(parameters),
+    ...(w === undefined ? {} : { w }),
+  } as const;
   const idempotency = dispatcher.idempotency(reply, key);
   const answer = await dispatcher.write(reply, operation, { key, timeoutMs: timeoutMsOf(parameters), idempotency });
   return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);

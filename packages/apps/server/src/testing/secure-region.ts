@@ -41,6 +41,14 @@ export class TokenClient {
     return find() as Answer;
   }
 
+  /** The keys under a prefix, including those whose values have expired. */
+  async storedKeys(prefix: string): Promise<string[]> {
+    const query = { prefix, after: '', limit: 100, keysOnly: true, consistent: true };
+    const answer = await this.ask({ kind: 'list', ...query, withExpired: true });
+    if (answer.kind !== 'list') throw new Error(`could not list ${prefix}: ${outcomeOf(answer)}`);
+    return answer.entries.map(({ key }) => key);
+  }
+
   async value(key: string): Promise<string | null> {
     const answer = await this.ask({ kind: 'get', key, consistent: true });
     if (answer.kind !== 'key') throw new Error(`could not read ${key}: ${outcomeOf(answer)}`);
