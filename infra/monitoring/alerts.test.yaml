@@ -215,6 +215,31 @@ tests:
             exp_annotations:
               summary: 'north: timestamps are 1d 0h 0m 0s in the future'
               runbook_url: docs/operations.md#skerrytimestampsahead
+  - name: a wrong clock fires an alert only for its own region, even if that is the only one
+    interval: 1m
+    input_series:
+      - { series: 'skerry_region_clock_offset_seconds{region="north",remote_region="south"}', values: '-31536000x5' }
+      - { series: 'skerry_region_clock_offset_seconds{region="north",remote_region="east"}', values: '-31536000x5' }
+      - { series: 'skerry_region_clock_offset_seconds{region="south",remote_region="north"}', values: '31536000x5' }
+      - { series: 'skerry_region_clock_offset_seconds{region="south",remote_region="east"}', values: '0x5' }
+      - { series: 'skerry_clock_time_seconds{region="south",node="c"}', values: '2+60x5' }
+      - { series: 'skerry_clock_time_seconds{region="single",node="s"}', values: '31536000+60x5' }
+    promql_expr_test:
+      - expr: count by (alertname, region) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="SkerryRegionClock",region="north"}', value: 1 }
+          - { labels: '{alertname="SkerryRegionClock",region="single"}', value: 1 }
+  - name: expiry that stays behind fires an alert, but one burst does not
+    interval: 1m
+    input_series:
+      - { series: 'skerry_expiry_lag_seconds{region="north",node="a"}', values: '0+20x8' }
+      - { series: 'skerry_expiry_lag_seconds{region="south",node="c"}', values: '0x6 30 90' }
+    promql_expr_test:
+      - expr: count by (alertname, region) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="SkerryExpiryLag",region="north"}', value: 1 }
   - name: an overdue lease and stalled collection fire alerts, but a lease that is late once does not
     interval: 1m
     input_series:

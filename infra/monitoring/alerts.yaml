@@ -142,6 +142,16 @@ groups:
         annotations:
           summary: '{{ $labels.node }}: clock skew exceeds timing.maxClockSkewMs'
           runbook_url: docs/operations.md#skerryclock
+      # The comparison with Prometheus covers a single region, which has no other clock to compare with.
+      - alert: SkerryRegionClock
+        expr: >-
+          avg by (region) (max by (region, remote_region) (abs(skerry_region_clock_offset_seconds)) > bool 5) > 0.5
+          or max by (region) (abs(skerry_clock_time_seconds - timestamp(skerry_clock_time_seconds))) > 60
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.region }}: its clock differs from most other regions or from Prometheus, so keys may expire at the wrong time'
+          runbook_url: docs/operations.md#skerryregionclock
       - alert: SkerryTimestampsAhead
         expr: max by (region) (skerry_timestamps_ahead_seconds) > 60
         for: 1m
@@ -156,6 +166,13 @@ groups:
         annotations:
           summary: '{{ $labels.region }}: a lease expired {{ $value | humanizeDuration }} ago, but still holds its keys and locks'
           runbook_url: docs/operations.md#skerryleaseoverdue
+      - alert: SkerryExpiryLag
+        expr: max by (region) (skerry_expiry_lag_seconds) > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: watchers hear of expired keys {{ $value | humanizeDuration }} late'
+          runbook_url: docs/operations.md#skerryexpirylag
       - alert: SkerryHousekeepingStalled
         expr: max by (region) (skerry_housekeeping_stalled_seconds) > 0
         for: 10m

@@ -139,6 +139,13 @@ describe('status', () => {
     },
   );
 
+  test("warns if a node's clock is far from this machine's", async () => {
+    const warnings = async (timeMs: number): Promise<string> =>
+      (await statusWith(await admin({ partitions: [partition(true)], timeMs }))).errors();
+    expect(await warnings(Date.now())).toBe('');
+    expect(await warnings(Date.UTC(2100, 0))).toContain('The clock of region-1-1 shows 2100-01-01T00:00:00.000Z');
+  });
+
   test('exits with 2 when no node has a quorum', async () => {
     const alone = await admin({ storageFull: false, partitions: [partition(false)] });
     expect((await statusWith(alone)).code).toBe(2);

@@ -48,6 +48,7 @@ Example:
         return { member, reply: 'problem' in located ? located : (located.status as DetailedNodeStatus) };
       }),
     );
+    const repliedAtMs = Date.now();
     const isAvailable = hasQuorum(replies.map(({ reply }) => reply));
     if (output === 'json') {
       const all = replies.map(({ member, reply }) => {
@@ -75,8 +76,30 @@ Example:
     const warnings = replies.flatMap(({ reply }) => ('problem' in reply ? [] : (reply.warnings ?? [])));
     for (const warning of new Set(warnings.map(({ what, todo }) => `${what} ${todo}`)))
       terminal.err(`Warning: ${visible(warning)}\n`);
+    terminal.err(
+      clockWarning(
+        replies.map(({ reply }) => reply),
+        repliedAtMs,
+      ),
+    );
     return isAvailable ? exitCode.valid : exitCode.refused;
   });
+}
+
+/** The limit allows for the time that the slowest node takes to respond. */
+const clockDifferenceMsMax = 60_000;
+
+/** A single region that has started with a wrong clock cannot detect that, so the command compares it with this machine's. */
+function clockWarning(replies: readonly Reply[], nowMs: number): string {
+  const differing = replies
+    .flatMap((reply) => ('problem' in reply ? [] : [reply]))
+    .find(({ timeMs = nowMs }) => Math.abs(timeMs - nowMs) > clockDifferenceMsMax);
+  if (differing?.timeMs === undefined) return '';
+  return (
+    `Warning: The clock of ${visible(differing.node)} shows ${new Date(differing.timeMs).toISOString()}, but this machine's shows ` +
+    `${new Date(nowMs).toISOString()}. Keys expire by the nodes' clocks, so correct them now if they are wrong: see ` +
+    'docs/operations.md#skerryregionclock.\n'
+  );
 }
 
 /** Summarizes the regions if there are many, or if one needs attention. A node without a quorum cannot tell their state. */

@@ -1,5 +1,6 @@
+import type { RegionId } from '@skerry/base';
 import { expect, test } from 'vitest';
-import { clockWarnings } from './clock-warnings.ts';
+import { clockWarnings, regionClockWarnings } from './clock-warnings.ts';
 
 const fine = { nowMs: Date.parse('2026-03-01T12:00:10Z'), stampsAheadMs: 60_000, jump: null };
 
@@ -9,5 +10,18 @@ test('a node warns of an ignored jump, and of timestamps that are more than a mi
   expect(clockWarnings('n1', wrong).map(({ what }) => what)).toEqual([
     'The clock of n1 has jumped ahead by 7200 s. The node ignores the jump for up to 5 more minutes.',
     expect.stringContaining('in the future, at 2026-03-02T12:00Z,'),
+  ]);
+});
+
+test('a node names the regions whose clocks differ by more than five seconds, unless they are evicted', () => {
+  const warnings = (state: 'up' | 'evicted', ...offsets: (number | null)[]): string[] =>
+    regionClockWarnings(
+      'own',
+      offsets.map((clockOffsetMs, at) => ({ region: `r${at}` as RegionId, state, clockOffsetMs })),
+    ).map(({ what }) => what);
+  const yearMs = 365 * 86_400_000;
+  expect([...warnings('up', 5_000, null), ...warnings('evicted', yearMs)]).toEqual([]);
+  expect(warnings('up', -yearMs, 40 - yearMs, 0, 6_000)).toEqual([
+    expect.stringContaining('The clock of own is 365 days ahead of r0, r1, and 6 s behind r3. '),
   ]);
 });

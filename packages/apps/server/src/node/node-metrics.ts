@@ -73,6 +73,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
         ...sources.maintenance.metrics(),
         ...links?.metrics(),
         ...certificateMetrics(parts.certificates),
+        clock_time_seconds: (replica?.clockStatus().nowMs ?? Date.now()) / 1_000,
         issuers_failing: keyWarnings(sources.access.table.issuers, Date.now()).length,
         protections: sources.access.changeRules.countInForce('protection'),
         freezes_in_force: sources.access.changeRules.countInForce('freeze'),

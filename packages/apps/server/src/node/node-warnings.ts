@@ -1,6 +1,6 @@
 import type { UpgradeStatus } from '@skerry/replica';
 import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@skerry/node';
-import { clockWarnings } from '../admin/clock-warnings.ts';
+import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
@@ -26,15 +26,17 @@ export function nodeWarnings(
   config: ServerConfig,
   { access, replica, links, mesh, upgrade, openFiles, memoryLimitBytes }: WarningSources,
 ): Warning[] {
+  const regions = replica?.regions() ?? [];
   return [
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),
+    ...regionClockWarnings(config.region, regions),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
     ...upgradeWarnings(upgrade, config.clusterVersion),
     ...votingWarnings(upgrade, config.voting),
-    ...unconfiguredRegionWarnings(config, replica?.regions() ?? []),
+    ...unconfiguredRegionWarnings(config, regions),
     ...openFiles.warnings(),
     ...lowMemoryWarnings(config.node, memoryLimitBytes),
     ...keyWarnings(access.table.issuers, access.nowMs()),

@@ -51,6 +51,7 @@ export const metricGroups: readonly MetricGroup[] = [
       loop_turns_total: 'Event-loop iterations.',
       clock_offset_seconds:
         "Offset from the region's median clock. With fewer than three nodes, the size of an ignored jump, or 0.",
+      clock_time_seconds: 'The Unix time by which the node sets and checks deadlines, after its corrections.',
       clock_skewed: '1 if the clock offset exceeds timing.maxClockSkewMs.',
       timestamps_ahead_seconds: "How far the newest stored timestamp is ahead of the node's time, or 0.",
       certificate_expiry_timestamp_seconds: 'When the node certificate or one of its CAs expires; absent without TLS.',

@@ -189,7 +189,9 @@ function skewed(links: readonly LinkView[]): Finding[] {
         common.length === 1
           ? `The clock of ${listText(common)} is off by ${seconds} s`
           : `The clocks of ${shortListText(regions)} differ by ${seconds} s`,
-      effect: 'When two regions write the same key, the region with the faster clock can win with an earlier write.',
+      effect:
+        'When two regions write the same key, the region with the faster clock can win with an earlier write. ' +
+        'That region also hides keys before their deadlines, and sets deadlines that are too late.',
       nextStep: 'Synchronize the clocks with NTP.',
       startedAtMs: null,
     },

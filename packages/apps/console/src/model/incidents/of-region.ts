@@ -218,6 +218,8 @@ function warnings({ name, nodes }: RegionView): Finding[] {
       .flatMap(({ warnings: all = [], linkError }) =>
         all.filter(({ what }) => linkError == null || !what.includes(linkError)),
       )
+      // One finding about the links covers the clocks of all regions.
+      .filter(({ id }) => id !== 'region clocks')
       .map((warning) => [warning.id ?? warning.what, warning]),
   );
   return Array.from(reported, ([id, { title, what, todo }]) => ({
