@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { ErrorNode } from '../errors/node.ts';
 import { chromiumPath } from '../../support/chromium.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
+import { checkDeadlines } from './deadlines.ts';
 import { checkEditorWarnings } from './editor-warnings.ts';
 import { checkEncryptedKeys } from './encrypted-keys.ts';
 import { settingsOf, startFleet } from './fleet.ts';
@@ -248,6 +249,8 @@ describe.skipIf(chromiumPath === null)(
 
     test('an encrypted file is described, and is neither shown nor editable', () => checkEncryptedKeys(page, db));
     test('the editor warns about a value that may be misread, and saves it', () => checkEditorWarnings(page, address));
+    test('a deadline is shown and survives an edit, and its expiry is in the history', () =>
+      checkDeadlines(page, address, db));
     test('rules show where they apply, a refused change asks for a reason, and the hotfix is on the page of its prefix', () =>
       checkRules(page, db, address));
 

@@ -6,6 +6,7 @@ import { linkTo } from '../../io/route.ts';
 import { timeText } from '../../model/text.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { RegisterContent } from '../../parts/content.tsx';
+import { Deadline } from '../../parts/deadline.tsx';
 import { useLineOf } from '../../parts/encrypted.tsx';
 import { InlineSecret, Secret } from '../../parts/secret.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
@@ -41,7 +42,9 @@ export function ChangeLine(props: ChangeProps): JSX.Element {
             </strong>
           )}
           {value === null ? (
-            <State tone={change.purged ? 'quiet' : 'wrong'}>{change.purged ? 'purged' : 'deleted'}</State>
+            <State tone={change.purged || change.expired ? 'quiet' : 'wrong'}>
+              {change.purged ? 'purged' : change.expired ? 'expired' : 'deleted'}
+            </State>
           ) : (
             <InlineSecret name={key} isSecret={isSecret}>
               <code>
@@ -56,6 +59,12 @@ export function ChangeLine(props: ChangeProps): JSX.Element {
             <>
               {' '}
               · <Shown text={byline} />
+            </>
+          )}
+          {!change.deleted && change.expiresAtMs !== undefined && (
+            <>
+              {' '}
+              · expires <Deadline atMs={change.expiresAtMs} />
             </>
           )}
           {baseline && ' · oldest value kept'}
@@ -93,12 +102,15 @@ function Details({ change, isLatest, isSecret, showsKey, region, databases, onWr
         )}
         {!purged && previous.state === 'here' && known === null && (
           <>
-            <p class="hint">The previous value {baseline ? 'is not in the history' : 'was purged or has expired'}.</p>
+            <p class="hint">
+              The previous value {baseline ? 'is not in the history' : 'was purged or is no longer kept'}.
+            </p>
             {value !== null && <RegisterContent name={key} value={value} />}
           </>
         )}
       </Secret>
-      {(isUndo ? known !== null : !purged) && (
+      {/* A rollback skips a value whose deadline has passed, so it cannot undo an expiry. */}
+      {(isUndo ? known !== null && !change.expired : !purged) && (
         <Rollback
           {...{ isSecret, region, databases, onWritten }}
           name={key}

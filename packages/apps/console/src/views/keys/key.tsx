@@ -7,6 +7,7 @@ import { isSecretKey } from '../../io/validation.ts';
 import type { Cluster } from '../../model/cluster.ts';
 import { typeNameOf, viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
+import { Deadline } from '../../parts/deadline.tsx';
 import { RuleNotices } from '../../parts/rules.tsx';
 import { Shown } from '../../parts/shown.tsx';
 import { ChangeList } from '../history/list.tsx';
@@ -101,6 +102,14 @@ function Facts({ entry }: { readonly entry: Entry<Uint8Array> | null }): JSX.Ele
       <dd>
         <code>{entry.version}</code>
       </dd>
+      {entry.expiresAtMs !== undefined && (
+        <>
+          <dt>Expires</dt>
+          <dd>
+            <Deadline atMs={entry.expiresAtMs} />
+          </dd>
+        </>
+      )}
     </dl>
   );
 }

@@ -19,7 +19,14 @@ export function RegisterEditor({ name, region, databases, entry, isSecret, refre
   const database = (): Promise<Client> => databases.ofRegion(region);
   const edit = (text: string): void => {
     const isWindows = lineEndsOf(text) === 'windows';
-    setDraft({ key: name, base: entry, text: text.replaceAll('\r\n', '\n'), isWindows, message: '' });
+    setDraft({
+      key: name,
+      base: entry,
+      text: text.replaceAll('\r\n', '\n'),
+      isWindows,
+      message: '',
+      hadDeadline: entry?.expiresAtMs !== undefined,
+    });
     setEdited(true);
   };
   const save = async (saved: Draft): Promise<void> => {

@@ -10,6 +10,8 @@ export interface Draft {
   /** The content of the text field, whose newlines are always LF. */
   readonly text: string;
   readonly isWindows: boolean;
+  /** Set if the key had a deadline when the edit began. It may have expired since. */
+  readonly hadDeadline?: boolean;
   /** The message to record in the history. */
   readonly message: string;
 }
@@ -19,7 +21,7 @@ export function valueOf({ text, isWindows }: Draft): string {
   return isWindows ? text.replaceAll('\n', '\r\n') : text;
 }
 
-/** Returns false if the key no longer has the version of the draft. Throws if the write fails. */
+/** Keeps the key's deadline. Returns false if the key no longer has the version of the draft. Throws if the write fails. */
 export async function saveDraft(db: Client, draft: Draft): Promise<boolean> {
   const { key, base } = draft;
   const message = draft.message.trim();
@@ -27,7 +29,12 @@ export async function saveDraft(db: Client, draft: Draft): Promise<boolean> {
     db
       .txn()
       .if({ key, version: base?.version ?? null })
-      .then({ set: key, value: valueOf(draft), ...(base?.flags === undefined ? {} : { flags: base.flags }) })
+      .then({
+        set: key,
+        value: valueOf(draft),
+        ...(base?.flags === undefined ? {} : { flags: base.flags }),
+        ...(base?.expiresAtMs !== undefined && { expiresAtMs: base.expiresAtMs }),
+      })
       .commit({ ...bypass, blocking: false, timeoutMs: 5_000, ...(message === '' ? {} : { message }) }),
   );
   if (outcome === 'notApplied' || outcome === 'undecided') throw new Error(outcomeTexts[outcome]);

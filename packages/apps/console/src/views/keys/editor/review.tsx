@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { whyOf } from '../../../parts/asked.ts';
+import { Deadline } from '../../../parts/deadline.tsx';
 import { Secret } from '../../../parts/secret.tsx';
 import { Shown } from '../../../parts/shown.tsx';
 import { Diff } from '../../history/diff.tsx';
@@ -47,6 +48,7 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
       <Secret name={draft.key} isSecret={check.secret && draft.base === null}>
         <Diff name={draft.key} label="Effect of the edit" from={draft.base?.value ?? null} to={bytes} />
       </Secret>
+      <DeadlineNotice draft={draft} />
       {check.notJson !== null && (
         <div class="between">
           <strong>{notJsonText(check.notJson)}</strong> Applications that parse it will fail.
@@ -90,5 +92,21 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
         </button>
       </p>
     </form>
+  );
+}
+
+function DeadlineNotice({ draft: { base, hadDeadline } }: Pick<ReviewProps, 'draft'>): JSX.Element | null {
+  if (base?.expiresAtMs !== undefined)
+    return (
+      <p class="hint">
+        The key keeps its deadline: <Deadline atMs={base.expiresAtMs} />.
+      </p>
+    );
+  if (hadDeadline !== true) return null;
+  return (
+    <p class="between">
+      <strong>The saved value will never expire.</strong> The key expired or lost its deadline while you were editing.
+      To set a new one, run: skerry kv expire
+    </p>
   );
 }
