@@ -16,7 +16,14 @@ export interface ReadOptions extends CallOptions {
   readonly time?: Date;
 }
 
-export interface WriteOptions extends CallOptions {
+/** The deadline that a write gives its value. At most one field is set. */
+export interface ExpiryOptions {
+  /** Null means no deadline. */
+  readonly expiresInMs?: number | null;
+  readonly expiresAtMs?: number;
+}
+
+export interface WriteOptions extends CallOptions, ExpiryOptions {
   readonly consistent: boolean;
   /** The number of replicas that must store the write before the response. */
   readonly w?: number;

@@ -21,7 +21,10 @@ export async function createTogether(
   return { valid: outcome === 'applied' && succeeded, timeout };
 }
 
-/** A consistent delete tests and deletes in one transaction, so that `existed` is exact. */
+/**
+ * A consistent delete tests and deletes in one transaction, so that `existed` is exact. Both branches delete, because an
+ * expired value counts as absent, and a late extension could still bring it back.
+ */
 export async function deleteKey(
   { db, checkOrigin }: ClientSession,
   key: string,
@@ -30,7 +33,7 @@ export async function deleteKey(
   if (!options.consistent) return checkOrigin(keyResult(await db.delete(key, options)));
   if ((options.regions ?? 1) !== 1) return checkOrigin(await deleteInRegions(db, key, options));
   const { valid, timeout, outcome, succeeded, ticket, region, replicatedTo } = await db.txn(
-    { if: [{ key, version: null }], else: [{ delete: key }] },
+    { if: [{ key, version: null }], then: [{ delete: key }], else: [{ delete: key }] },
     options,
   );
   checkOrigin({ region });

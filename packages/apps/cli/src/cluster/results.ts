@@ -15,6 +15,7 @@ export interface Answered {
   readonly valid: boolean;
   readonly timeout: boolean;
   readonly version: string | null;
+  readonly expiresAtMs?: number;
   readonly outcome?: Outcome;
   readonly receipt?: string;
   readonly ticket?: string;

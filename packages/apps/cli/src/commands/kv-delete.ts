@@ -37,6 +37,8 @@ export function deleteCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
+The command also removes expired values, so that a late extension from another region cannot bring them back.
+
 Examples:
   skerry kv del app/mode
   skerry kv del app/old/ --prefix`,
@@ -89,17 +91,26 @@ async function confirm(
   { prefix, spinner }: { readonly prefix: string; readonly spinner: Spinner },
 ): Promise<string | null> {
   const { terminal } = session;
-  const options = { ...callOptions(flags, terminal), consistent: !isLocal(flags), keysOnly: true, limit: pageLimit };
+  const options = {
+    ...callOptions(flags, terminal),
+    consistent: !isLocal(flags),
+    keysOnly: true,
+    withExpired: true,
+    limit: pageLimit,
+  };
   let count = 0;
+  let expiredCount = 0;
   try {
     for await (const { entries } of pages(session, prefix, options)) {
       count += entries.length;
+      expiredCount += entries.filter(({ expired }) => expired).length;
       spinner.show(`Counting: ${count} keys`);
     }
   } finally {
     spinner.end();
   }
-  const what = prefix === '' ? `all ${countOf(count)}` : `${countOf(count)} that start with ${visible(prefix)}`;
+  const keys = prefix === '' ? `all ${countOf(count)}` : `${countOf(count)} that start with ${visible(prefix)}`;
+  const what = expiredCount === 0 ? keys : `${keys} (${expiredCount} expired)`;
   if (count === 0) return null;
   const reply = await terminal.ask(`Delete ${what}? [y/N] `);
   if (reply === null)

@@ -7,6 +7,7 @@ import { reportIfHomeIsDown } from '../history/home.ts';
 import { noHistoryText, requireHistory } from '../history/missing.ts';
 import { parsePoint, parseTime, pointText, type Point } from '../history/point.ts';
 import { hiddenKeys, printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
+import { expiryColumn, expiryJson } from '../output/expiry.ts';
 import { formatJson, jsonValue, shorten, visible, type Column } from '../output/format.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
 import { isLocal, withLocal, type CallFlags, type LocalFlags } from '../session/call-flags.ts';
@@ -67,6 +68,7 @@ Examples:
     const columns = [
       ...leadingColumns.filter(({ heading }) => heading !== 'KEY' || flags.prefix === true),
       { heading: 'VALUE', cell: (row: Row) => valueCell(row, row.isHidden === true) },
+      expiryColumn,
     ];
     const toJson = (change: Row): object => changeJson(change, db.home);
     await printListing(terminal, output === 'json' ? jsonParts(rows, toJson) : tableParts(rows, columns));
@@ -144,6 +146,7 @@ function changeJson(change: Row, revisionRegion: string): object {
     key,
     value: null,
     ...(jsonValue(value) as object),
+    ...expiryJson(change),
     deleted,
     purged,
     baseline,

@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import type { ClientSession } from '../cluster/client-session.ts';
 import type { ListPage } from '../cluster/results.ts';
+import { expiryColumn, type Expiring } from '../output/expiry.ts';
 import { jsonValue, shorten, type Column } from '../output/format.ts';
 import { keyArgument, keyLine } from '../output/key-text.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
@@ -66,7 +67,7 @@ Examples:
     else
       parts = keysOnly
         ? keyLines(entries, flags.null === true)
-        : tableParts(rowsOf(entries), flags.versions === true ? [...columns, versionColumn] : columns);
+        : tableParts(rowsOf(entries), [...columns, ...(flags.versions === true ? [versionColumn] : []), expiryColumn]);
     await printListing(terminal, parts);
     return exitCode.valid;
   });
@@ -84,7 +85,7 @@ async function* keyLines(entries: AsyncIterable<ListEntry>, isNull: boolean): As
   for await (const { key } of entries) yield isNull ? `${keyArgument(key)}\0` : `${keyLine(key)}\n`;
 }
 
-interface Row {
+interface Row extends Expiring {
   readonly key: string;
   readonly type: string;
   readonly bytes: number | null;
@@ -103,8 +104,15 @@ const versionColumn: Column<Row> = { heading: 'VERSION', cell: ({ version }) => 
 
 async function* rowsOf(entries: AsyncIterable<ListEntry>): AsyncGenerator<Row> {
   for await (const entry of entries) {
-    const { key, value, view, version } = entry;
-    yield { key, type: view?.type ?? 'register', bytes: value?.length ?? null, text: await preview(entry), version };
+    const { key, value, view, version, expiresAtMs } = entry;
+    yield {
+      key,
+      type: view?.type ?? 'register',
+      bytes: value?.length ?? null,
+      text: await preview(entry),
+      version,
+      expiresAtMs,
+    };
   }
 }
 

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import { exitCode } from '@skerry/processes';
 import { watchUntilAborted } from '../cluster/client-session.ts';
+import { expiryJson, expiryText, removalText } from '../output/expiry.ts';
 import { formatJson, jsonValue, shorten, visible } from '../output/format.ts';
 import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../output/shown.ts';
 import { onSession, parseCount, withConnection, type CliContext } from '../session/command.ts';
@@ -45,6 +46,7 @@ Examples:
           const { version } = event;
           const { region, behind } = batch;
           const extra = {
+            ...expiryJson(event),
             ...(behind === undefined ? {} : { behind }),
             ...(batch.reset === undefined ? {} : { state: true }),
             ...(last ? { cursor: batch.cursor } : {}),
@@ -52,7 +54,9 @@ Examples:
           const view = event.view === undefined ? {} : { view: await shownJsonOrError(event.view) };
           terminal.out(formatJson({ key: event.key, ...jsonValue(event.value), ...view, version, region, ...extra }));
         } else {
-          terminal.out(`${visible(event.key)}\t${await describe(shownOf(event))}\n`);
+          const shown = shownOf(event);
+          const text = shown === null ? removalText(event) : await describe(shown);
+          terminal.out(`${visible(event.key)}\t${text}${expiryText(event, '\t')}\n`);
         }
       }
       await terminal.outDrained();
@@ -64,8 +68,7 @@ Examples:
 }
 
 /** Formats a value, preceded by its type unless it is a register. */
-async function describe(shown: Shown | null): Promise<string> {
-  if (shown === null) return '(deleted)';
+async function describe(shown: Shown): Promise<string> {
   const text = shorten(await shownTextOrError(shown), previewLengthMax);
   return shown.type === 'register' ? text : `${shown.type} ${text}`;
 }

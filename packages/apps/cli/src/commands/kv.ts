@@ -31,8 +31,10 @@ import {
   type CliContext,
 } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
+import { expiryOptions, withExpiry, type ExpiryFlags } from '../session/expiry-flags.ts';
 import { printSwap, printValue, printWrite } from '../session/print-responses.ts';
 import { deleteCommand } from './kv-delete.ts';
+import { expireCommand } from './kv-expire.ts';
 import { exportCommand } from './kv-export.ts';
 import { diffCommand, historyCommand } from './kv-history.ts';
 import { importCommand } from './kv-import.ts';
@@ -59,6 +61,7 @@ Examples:
     getCommand,
     setCommand,
     swapCommand,
+    expireCommand,
     deleteCommand,
     listCommand,
     watchCommand,
@@ -88,6 +91,8 @@ function getCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
+If the key has a deadline, the command prints it on standard error.
+
 Examples:
   skerry kv get app/mode
   skerry kv get app/mode --at 2026-12-30T14:03Z
@@ -122,15 +127,17 @@ function setCommand(context: CliContext): Command {
       'after',
       `
 Put -- before a value that begins with a dash. Standard input is stored unchanged, including the newline that echo adds.
+The command replaces the key's deadline too, so without --expires-in or --expires-at, the key no longer expires.
 
 Examples:
   skerry kv set app/mode slow -m "incident 4711"
+  skerry kv set session/7 ana --expires-in 1h
   skerry kv set app/flags -- -v
   printf fast | skerry kv set app/mode -`,
     );
   return onSession<WriteFlags>(
     context,
-    command,
+    withExpiry(command, 'never'),
     directWrite(async (session, flags, [key = '', value = '']) => {
       const result = session.checkOrigin(
         await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)),
@@ -152,7 +159,7 @@ function swapCommand(context: CliContext): Command {
     )
     .option('--if <old>', 'expected current value; pass only NEW as the argument')
     .option('--absent', 'expect that the key does not exist')
-    .option('--delete', 'delete the key instead of setting it')
+    .addOption(new Option('--delete', 'delete the key instead of setting it').conflicts(['expiresIn', 'expiresAt']))
     .addHelpText(
       'after',
       `
@@ -164,10 +171,14 @@ Examples:
   echo green | skerry kv swap color blue -    the expected value includes the newline`,
     );
   return onSession<
-    CallFlags & MessageFlags & SchemaFlags & BypassFlags & { if?: string; absent?: boolean; delete?: boolean }
+    CallFlags &
+      MessageFlags &
+      SchemaFlags &
+      ExpiryFlags &
+      BypassFlags & { if?: string; absent?: boolean; delete?: boolean }
   >(
     context,
-    command,
+    withExpiry(command, 'never'),
     directWrite(async (session, flags, [key = '', ...given]) => {
       if ([flags.if !== undefined, flags.absent, flags.delete].filter((is) => is === true).length > 1)
         throw new CliError('use only one of --if, --absent and --delete');
@@ -193,6 +204,7 @@ Examples:
           ...messageOption(flags),
           ...schemaOption(flags),
           ...bypassOption(flags),
+          ...expiryOptions(flags),
         }),
       );
       return printSwap(session, result, { key, expected: oldValue });

@@ -1,4 +1,4 @@
-import { parseQuantity } from '@skerry/base';
+import { durationMsOf } from '@skerry/base';
 import { InvalidArgumentError } from 'commander';
 
 /** A point in a key's history, as the client takes it. */
@@ -41,11 +41,4 @@ export function timestampOf(text: string): Date | null {
 function durationAgo(text: string): Date | null {
   const totalMs = durationMsOf(text);
   return totalMs === null ? null : new Date(Math.max(0, Date.now() - totalMs));
-}
-
-/** Each part needs a unit, as in `1h30m`. A plain number could be meant as a revision or as seconds. */
-export function durationMsOf(text: string): number | null {
-  const parts = text.match(/\d+(?:\.\d+)?(?:ms|[smhd])/g) ?? [];
-  if (parts.length === 0 || parts.join('') !== text) return null;
-  return parts.reduce((sum, part) => sum + parseQuantity('duration', part), 0);
 }

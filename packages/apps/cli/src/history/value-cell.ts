@@ -1,12 +1,13 @@
 import type { Change } from '@skerry/client';
 import { encryptedValueText } from '../output/encrypted-values.ts';
+import { removalText } from '../output/expiry.ts';
 import { jsonValue, shorten } from '../output/format.ts';
 
 const lengthMax = 60;
 
 /** The value of a change in the table of `kv history`. */
-export function valueCell({ key, value, purged }: Change<Uint8Array>, isHidden: boolean): string {
-  if (value === null) return purged ? '(purged)' : '(deleted)';
+export function valueCell({ key, value, purged, expired }: Change<Uint8Array>, isHidden: boolean): string {
+  if (value === null) return purged ? '(purged)' : removalText({ expired });
   const encrypted = encryptedValueText(key, value);
   if (encrypted !== null) return `(${encrypted})`;
   if (isHidden) return '(secret; use --show-secrets)';

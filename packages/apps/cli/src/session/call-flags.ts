@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { CliError } from '@skerry/processes';
 import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
 import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from './command.ts';
+import { expiryOptions, type ExpiryFlags } from './expiry-flags.ts';
 import { inGroup, sharedGroups } from './help.ts';
 import type { ConnectionFlags } from './settings.ts';
 
@@ -31,6 +32,7 @@ export type WriteFlags = CallFlags &
   LocalFlags &
   MessageFlags &
   SchemaFlags &
+  ExpiryFlags &
   BypassFlags & { readonly copies?: number };
 
 export function withMessage(command: Command): Command {
@@ -119,6 +121,7 @@ export function writeOptions(flags: WriteFlags, { terminal }: Session): WriteOpt
     ...(flags.copies === undefined ? {} : { w: flags.copies }),
     ...messageOption(flags),
     ...schemaOption(flags),
+    ...expiryOptions(flags),
     ...bypassOption(flags),
   };
 }

@@ -2,6 +2,7 @@ import { encryptionOf } from '@skerry/delivery-records';
 import { exitCode, type ExitCode } from '@skerry/processes';
 import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from '../cluster/results.ts';
 import { difference } from '../output/difference.ts';
+import { expiryText } from '../output/expiry.ts';
 import { formatJson, jsonValue, visible } from '../output/format.ts';
 import { shownJson, shownText, type Shown } from '../output/shown.ts';
 import type { Session } from './command.ts';
@@ -73,6 +74,12 @@ export function printDelete(session: Session, result: DeleteResult): ExitCode {
   return printWriteResult(session, result, { json: jsonResponse(result), more: '', ...done });
 }
 
+/** Like {@link printWrite}, for a change of the deadline. */
+export function printExpire(session: Session, result: KeyResult): ExitCode {
+  const refused = result.outcome === 'refused' && { refused: 'the key does not exist, or has expired' };
+  return printWriteResult(session, result, { json: jsonResponse(result), more: '', ...refused });
+}
+
 /** Like {@link printWrite}, for a type other than a register. Includes the resulting value if the response has one. */
 export async function printUpdate(session: Session, result: ViewResult): Promise<ExitCode> {
   const json = session.output === 'json' ? await jsonOfView(result) : {};
@@ -100,13 +107,14 @@ function printWriteResult(
   const failed = describeFailure(result);
   const { receipt, version } = result;
   const regions = regionsText(result);
+  const expiry = expiryText(result, '\t');
   if (output === 'json') terminal.out(formatJson(json));
   else if (failed === null && done !== undefined) terminal.out(`${done}${regions}\n`);
   else if (failed === null) {
     terminal.out(
       receipt === undefined
-        ? `applied\tversion ${version ?? '-'}${more}${regions}\n`
-        : `accepted\treceipt ${receipt}${more}\n`,
+        ? `applied\tversion ${version ?? '-'}${more}${regions}${expiry}\n`
+        : `accepted\treceipt ${receipt}${more}${expiry}\n`,
     );
   } else terminal.err(`${refused === undefined ? failed.text : `refused: ${refused}`}\n`);
   return failed?.code ?? exitCode.valid;
@@ -132,6 +140,7 @@ export function printValue(session: Session, result: KeyResult, raw: boolean): E
     terminal.err('not found\n');
     return exitCode.refused;
   }
+  printDeadline(session, result);
   if (raw) {
     terminal.out(result.value);
     return exitCode.valid;
@@ -156,8 +165,16 @@ export async function printView(
   if (output === 'json') terminal.out(formatJson(await jsonOfView(result)));
   else if (failed !== null) terminal.err(`${failed.text}\n`);
   else if (result.view === null) terminal.err('not found\n');
-  else terminal.out(await print(result.view));
+  else {
+    printDeadline(session, result);
+    terminal.out(await print(result.view));
+  }
   return failed?.code ?? (result.view === null ? exitCode.refused : exitCode.valid);
+}
+
+/** Uses standard error, because scripts take all of standard output for the value. */
+function printDeadline({ terminal }: Session, result: Answered): void {
+  if (result.expiresAtMs !== undefined) terminal.err(`${expiryText(result)}\n`);
 }
 
 async function jsonOfView({ view, valid, timeout, ...more }: ViewResult): Promise<object> {

@@ -6,6 +6,7 @@ import { jsonText, parseJson } from '../base/json.ts';
 import { watchUntilAborted } from '../cluster/client-session.ts';
 import { applyJson, type JsonObject } from '../documents/apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';
+import { expiryJson, removalText } from '../output/expiry.ts';
 import { formatJson, visible } from '../output/format.ts';
 import { shownText, type Shown } from '../output/shown.ts';
 import {
@@ -19,6 +20,7 @@ import {
 } from '../session/call-flags.ts';
 import { onSession, parseCount, parseSize, withConnection, withDeadline, type Session } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
+import { withExpiry } from '../session/expiry-flags.ts';
 import { printUpdate, printView } from '../session/print-responses.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 import type { Change } from './change.ts';
@@ -61,7 +63,7 @@ function getCommand(context: TypeContext): Command {
 }
 
 function setCommand(context: TypeContext): Command {
-  const command = withWriteFlags(withDeadline(withConnection(new Command('set'))))
+  const command = withExpiry(withWriteFlags(withDeadline(withConnection(new Command('set')))), 'unchanged')
     .description('set a document to a JSON object, changing only the parts that differ')
     .argument('<key>')
     .argument('[json]', 'a JSON object, or - to read it from standard input')
@@ -92,7 +94,7 @@ To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
 }
 
 function editCommand(context: TypeContext): Command {
-  const command = withWriteFlags(withDeadline(withConnection(new Command('edit'))))
+  const command = withExpiry(withWriteFlags(withDeadline(withConnection(new Command('edit')))), 'unchanged')
     .description('edit parts of a document, creating it if it does not exist')
     .argument('<key>')
     .argument('[edits...]', 'PATH=TEXT, PATH:=JSON, PATH[]=TEXT or PATH[FROM:TO]=TEXT')
@@ -139,13 +141,16 @@ function watchCommand(context: TypeContext): Command {
     const { terminal, output } = session;
     let left = flags.count ?? Infinity;
     for await (const { events } of watchUntilAborted(session, key, { cursor: '', signal: terminal.interrupted })) {
-      for (const { value, view, version } of events) {
+      for (const event of events) {
+        const { value, view, version } = event;
         if (left-- <= 0) return exitCode.valid;
         if (value !== null || (view !== undefined && view.type !== 'document'))
           throw new CliError(`${key} is now a ${view?.type ?? 'register'}, not a document`, exitCode.refused);
         if (output === 'json')
-          terminal.out(formatJson({ document: view === undefined ? null : await contentOf(view), version }));
-        else terminal.out(view === undefined ? '(deleted)\n' : `${visible(await shownText(view))}\n`);
+          terminal.out(
+            formatJson({ document: view === undefined ? null : await contentOf(view), version, ...expiryJson(event) }),
+          );
+        else terminal.out(view === undefined ? `${removalText(event)}\n` : `${visible(await shownText(view))}\n`);
       }
       if (left <= 0) break;
     }

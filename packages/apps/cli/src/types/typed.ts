@@ -12,6 +12,7 @@ import {
 } from '../session/call-flags.ts';
 import { onSession, withConnection, withDeadline, type Session } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
+import { withExpiry } from '../session/expiry-flags.ts';
 import { printUpdate, printView } from '../session/print-responses.ts';
 import type { Change } from './change.ts';
 import type { TypeContext } from './type.ts';
@@ -42,7 +43,7 @@ function bare(shown: Shown, { terminal }: Session): string | Promise<string> {
 }
 
 export function withUpdateFlags(name: string, description: string): Command {
-  return withWriteFlags(withDeadline(withConnection(new Command(name))))
+  return withExpiry(withWriteFlags(withDeadline(withConnection(new Command(name)))), 'unchanged')
     .description(description)
     .argument('<key>');
 }

@@ -40,6 +40,10 @@ export interface ChangeLine {
   readonly keys: readonly string[];
   /** The keys among `keys` that were deleted. */
   readonly deleted: readonly string[];
+  /** Set if the keys were deleted because they reached their deadlines. */
+  readonly expired?: true;
+  /** The deadline of each written key that has one, in milliseconds since the Unix epoch. Absent if none has. */
+  readonly deadlines?: readonly { readonly key: string; readonly expiresAtMs: number }[];
   readonly rollout: {
     readonly id: string;
     readonly prefix: string;
@@ -70,13 +74,23 @@ export function commitIn(message: string | null): string | null {
 export function changeText(line: ChangeLine): string {
   const { author, message, commit, bypass, gap } = line;
   if (gap !== null) return `Gap: ${gap.detail}`;
+  if (line.expired) return `${listText(line.keys)} expired`;
   const notes = [
+    ...deadlineNotes(line),
     ...(commit === null || message?.startsWith(commit.slice(0, 7)) === true ? [] : [`commit ${commit.slice(0, 7)}`]),
     ...(bypass === null ? [] : [`bypass: ${bypass}`]),
   ];
   // The notes precede the message, so that a long message cannot push them out of sight.
   const head = `${author ?? '(no author)'} ${actionText(line)}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
   return message ? `${head}: ${message}` : head;
+}
+
+function deadlineNotes({ keys, deadlines = [] }: ChangeLine): string[] {
+  if (deadlines.length === 0) return [];
+  const first = new Date(
+    deadlines.reduce((min, { expiresAtMs }) => Math.min(min, expiresAtMs), Infinity),
+  ).toISOString();
+  return [keys.length === 1 ? `expires ${first}` : `${deadlines.length} with a deadline, the first at ${first}`];
 }
 
 function actionText({ kind, keys, deleted, rollout }: ChangeLine): string {

@@ -72,8 +72,32 @@ export async function* writesOf(
       prefix,
       before === '' ? query : { ...query, before },
     );
-    for (const { key, partition, revision, timeMs, region, author, message, version, deleted } of entries)
-      yield { key, partition, revision, timeMs, region, author, message, version, deleted };
+    for (const {
+      key,
+      partition,
+      revision,
+      timeMs,
+      region,
+      author,
+      message,
+      version,
+      deleted,
+      expired,
+      expiresAtMs,
+    } of entries)
+      yield {
+        key,
+        partition,
+        revision,
+        timeMs,
+        region,
+        author,
+        message,
+        version,
+        deleted,
+        ...(expired && { expired }),
+        ...(expiresAtMs !== undefined && { expiresAtMs }),
+      };
     before = next;
   }
 }

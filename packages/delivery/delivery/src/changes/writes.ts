@@ -10,7 +10,17 @@ import { commitIn, emptyLine, type ChangeLine } from './lines.ts';
 
 export type Write = Pick<
   HistoryEntry,
-  'key' | 'partition' | 'revision' | 'timeMs' | 'region' | 'author' | 'message' | 'version' | 'deleted'
+  | 'key'
+  | 'partition'
+  | 'revision'
+  | 'timeMs'
+  | 'region'
+  | 'author'
+  | 'message'
+  | 'version'
+  | 'deleted'
+  | 'expired'
+  | 'expiresAtMs'
 >;
 
 /**
@@ -96,7 +106,8 @@ function queuesOf(writes: readonly Write[], from: HistoryPosition): Map<number, 
   const hashes = new Map<string, string>();
   const units = new Map<string, Unit>();
   for (const write of writes) {
-    const text = JSON.stringify([write.region, write.author, write.message]);
+    // Expiries get their own lines. Cursors contain these hashes, so the text of other writes must not change.
+    const text = write.expired ? 'expired' : JSON.stringify([write.region, write.author, write.message]);
     const attribution = hashes.get(text) ?? hashOf(utf8Encode(text));
     hashes.set(text, attribution);
     const name = `${write.partition} ${write.revision} ${attribution}`;
@@ -132,10 +143,13 @@ function continues(last: Unit, next: Unit): boolean {
 
 /** The writes are oldest first, and have the same attribution. */
 function lineOf(writes: readonly Write[]): WriteLine['line'] {
-  const { region = null, author = null, message: stored = null } = writes[0] ?? {};
+  const { region = null, author = null, message: stored = null, expired } = writes[0] ?? {};
   const { bypass, message } = parseBypassMessage(stored);
-  const isDeleted = new Map(writes.map(({ key, deleted }) => [key, deleted]));
-  const keys = [...isDeleted.keys()].sort(compareText);
+  const latest = new Map(writes.map((write) => [write.key, write]));
+  const keys = [...latest.keys()].sort(compareText);
+  const deadlines = [...latest.values()].flatMap(({ key, deleted, expiresAtMs }) =>
+    deleted || expiresAtMs === undefined ? [] : [{ key, expiresAtMs }],
+  );
   return {
     ...emptyLine('write'),
     timeMs: writes.reduce((newest, { timeMs }) => Math.max(newest, timeMs), 0),
@@ -145,6 +159,8 @@ function lineOf(writes: readonly Write[]): WriteLine['line'] {
     commit: commitIn(message),
     bypass,
     keys,
-    deleted: keys.filter((key) => isDeleted.get(key)),
+    deleted: keys.filter((key) => latest.get(key)?.deleted),
+    ...(expired && { expired }),
+    ...(deadlines.length > 0 && { deadlines }),
   };
 }

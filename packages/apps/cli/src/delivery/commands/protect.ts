@@ -1,6 +1,6 @@
+import { durationMsOf } from '@skerry/base';
 import type { Protection } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
-import { durationMsOf } from '../../history/point.ts';
 import { durationText } from '../../output/duration.ts';
 import { listCommand, onSet, removeCommand, setCommand, type ScopeFlags } from '../rules/rule-commands.ts';
 import type { CliContext } from '../../session/command.ts';

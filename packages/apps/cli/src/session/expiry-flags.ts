@@ -1,0 +1,52 @@
+import { durationMsOf } from '@skerry/base';
+import { expiresAtMsMax, expiresInMsMax } from '@skerry/protocol';
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import type { ExpiryOptions } from '../cluster/call-options.ts';
+import { timestampOf } from '../history/point.ts';
+import { inGroup } from './help.ts';
+
+export interface ExpiryFlags {
+  readonly expiresIn?: number | 'never';
+  readonly expiresAt?: number;
+}
+
+/** `byDefault` describes the deadline that the key has after a command without these flags. */
+export function withExpiry(command: Command, byDefault?: 'never' | 'unchanged'): Command {
+  const suffix = byDefault === undefined ? '' : ` (default: ${byDefault})`;
+  return inGroup(command, 'Expiry:', () =>
+    command
+      .option(
+        '--expires-in <duration>',
+        `let the key expire in every region after a duration such as 1h, or never${suffix}`,
+        parseExpiresIn,
+      )
+      .addOption(
+        new Option('--expires-at <time>', 'let the key expire at a timestamp, which is local time unless it has a zone')
+          .argParser(parseExpiresAt)
+          .conflicts('expiresIn'),
+      ),
+  );
+}
+
+export function expiryOptions({ expiresIn, expiresAt }: ExpiryFlags): ExpiryOptions {
+  if (expiresAt !== undefined) return { expiresAtMs: expiresAt };
+  return expiresIn === undefined ? {} : { expiresInMs: expiresIn === 'never' ? null : expiresIn };
+}
+
+export function parseExpiresIn(text: string): number | 'never' {
+  if (text === 'never') return text;
+  const ms = Math.ceil(durationMsOf(text.trim()) ?? 0);
+  if (ms >= 1 && ms <= expiresInMsMax) return ms;
+  throw new InvalidArgumentError(
+    'It must be never, or a duration with a unit from 1ms to 100 years, such as 90s, 1h30m or 7d.',
+  );
+}
+
+function parseExpiresAt(text: string): number {
+  // A number with fewer digits is most likely in seconds, and would hide the value immediately.
+  const ms = /^\d{12,}$/.test(text) ? Number(text) : (timestampOf(text.trim())?.getTime() ?? 0);
+  if (ms >= 1 && ms <= expiresAtMsMax) return ms;
+  throw new InvalidArgumentError(
+    'It must be a timestamp such as 2027-12-24T09:00Z, or milliseconds (not seconds) since the Unix epoch.',
+  );
+}
