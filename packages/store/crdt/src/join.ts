@@ -6,6 +6,7 @@ import { crdtOf, type Part } from './types/registry.ts';
 import { isLiving, mergeValues, partOf, valueStamp, type Discarded, type Value } from './value.ts';
 import { writesContent, type Operation } from './operation.ts';
 import { filterDeadlines, hasDeadline } from './expiry/deadlines.ts';
+import { hasSeenContent, isRecreatedSince } from './expiry/rules.ts';
 
 /** One region's state of a key, as input to {@link joinValues}. */
 export interface JoinSide {
@@ -67,9 +68,8 @@ interface JoinOptions {
 function survivingValue(other: JoinSide, side: JoinSide, options: JoinOptions): Value | null {
   const { value } = side;
   if (value === null) return null;
-  const parts = value.parts.flatMap((stored) => {
-    const part = withoutRemovedDeadlines(stored, other);
-    if (part.type !== 'register') return [survivingPart(other, part, options)];
+  const parts = value.parts.flatMap((part) => {
+    if (part.type !== 'register') return [withoutRemovedDeadlines(survivingPart(other, part, options), other)];
     return isRemovedByOther(part, side, other) ? [] : [part];
   });
   if (parts.length === 0) return null;
@@ -77,10 +77,16 @@ function survivingValue(other: JoinSide, side: JoinSide, options: JoinOptions): 
 }
 
 /** Without this, a deadline whose value `other` has deleted and collected would apply to the value that it created since. */
-function withoutRemovedDeadlines(part: Part, { value, seen }: JoinSide): Part {
+function withoutRemovedDeadlines(part: Part, { value, seen, collected }: JoinSide): Part {
   const theirs = partOf(value, part.type);
-  if (theirs === null || part.type === 'register') return part;
-  const deadlines = filterDeadlines(part.deadlines, ({ dot }) => !seen.has(dot) || hasDeadline(theirs.deadlines, dot));
+  if (theirs === null) return part;
+  const deadlines = filterDeadlines(part.deadlines, (one) => {
+    if (hasDeadline(theirs.deadlines, one.dot)) return true;
+    if (seen.has(one.dot)) return false;
+    return (
+      compareStamps(one.writtenAt, collected) > 0 || hasSeenContent(one, part) || !isRecreatedSince(one, theirs, seen)
+    );
+  });
   return deadlines === part.deadlines ? part : { ...part, deadlines };
 }
 

@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import { mixStamp } from './digest-hash.ts';
-import { compareStamps, decodeOptionalStamp, encodeOptionalStamp, stampMax, stampZero, type Stamp } from './stamp.ts';
+import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from './stamp.ts';
 import { decodeDeadlines, encodeDeadlines, mergeDeadlines, mixDeadlines, type Deadlines } from './expiry/deadlines.ts';
 
 /**
@@ -60,4 +60,13 @@ export function latestStamp({ writtenAt, deletedAt }: Lifetime): Stamp {
 function laterOf(a: Stamp | null, b: Stamp | null): Stamp | null {
   if (a === null || b === null) return a ?? b;
   return stampMax(a, b);
+}
+
+function encodeOptionalStamp(w: ByteWriter, stamp: Stamp | null): void {
+  w.bool(stamp !== null);
+  if (stamp !== null) encodeStamp(w, stamp);
+}
+
+function decodeOptionalStamp(r: ByteReader): Stamp | null {
+  return r.bool() ? decodeStamp(r) : null;
 }

@@ -122,15 +122,6 @@ export function clampStamp(stamp: Stamp, limitMs: number, floor: Stamp | null): 
   return stampAfter(floor, 0, stamp.replica);
 }
 
-export function encodeOptionalStamp(w: ByteWriter, stamp: Stamp | null): void {
-  w.bool(stamp !== null);
-  if (stamp !== null) encodeStamp(w, stamp);
-}
-
-export function decodeOptionalStamp(r: ByteReader): Stamp | null {
-  return r.bool() ? decodeStamp(r) : null;
-}
-
 /** The timestamp that lies `steps` places later in the total order, or earlier if `steps` is negative. */
 export function shiftStamp({ wallMs, counter, replica }: Stamp, steps: number): Stamp {
   const carry = Math.floor((replica + steps) / (replicaIdMax + 1));

@@ -1,10 +1,10 @@
 import type { CausalContext } from '../context.ts';
 import type { Dot } from '../dot.ts';
-import { compareStamps, stampZero, type Stamp } from '../stamp.ts';
+import { stampZero, type Stamp } from '../stamp.ts';
 import { crdtOf, type DeletedPart, type Part, type ValueType } from '../types/registry.ts';
 import { partOf, writeStamp, type Value } from '../value.ts';
 import { mergeProgress, unsetMs, type DeadlineChange } from './deadlines.ts';
-import { deadlinesInForce, hasSeenContent, isInForce, ownDeadlines, sinceOf, winningMs } from './rules.ts';
+import { deadlinesInForce, isInForce, ownDeadlines, winningMs, compareFirst, isRecreatedSince } from './rules.ts';
 
 /* Prepares what operations say about deadlines. */
 
@@ -52,9 +52,10 @@ function changeOf(
     sequence,
     givenCount: givenCount + Number(isGiven && replica === dot.replica),
   }));
-  if (part?.type === 'register') return { atMs, isGiven, seen, since: null, target: part.dot };
-  const [since = null] = part === null ? [] : deadlinesInForce(part).map(sinceOf).sort(compareStamps);
-  return { atMs, isGiven, seen, since, target: null };
+  if (part?.type === 'register') return { atMs, isGiven, seen, first: null, target: part.dot };
+  const [oldest] = part === null ? [] : deadlinesInForce(part).toSorted(compareFirst);
+  const first = oldest === undefined ? null : (oldest.first ?? { dot: oldest.dot, writtenAt: oldest.writtenAt });
+  return { atMs, isGiven, seen, first, target: null };
 }
 
 /** Dots that cover all writes in the part. Their number depends on the writers, and not on the size of the part. */
@@ -85,21 +86,17 @@ export interface DeadlineReceiver {
   readonly value: Value | null;
   /** The dots, of any key, that the replica has applied. */
   readonly applied: CausalContext;
-  /** True if a delete that is concurrent with the change may have been collected already. */
-  readonly isLate: boolean;
 }
 
 /** True if the replica has received the content that the operation refers to, and no longer has any of it. */
 export function hasLostTarget(
   { valueType, writtenAt, deadline }: DeadlineOperation,
   dot: Dot,
-  { value, applied, isLate }: DeadlineReceiver,
+  { value, applied }: DeadlineReceiver,
 ): boolean {
   const part = partOf(value, valueType);
-  const mayBeRecreated =
-    isLate && part !== null && part.type !== 'register' && compareStamps(writeStamp(part), writtenAt) > 0;
-  if (part !== null && (mayBeRecreated ? hasSeenContent(deadline, part) : isInForce({ ...deadline, writtenAt }, part)))
-    return false;
+  const entry = { ...deadline, dot, writtenAt };
+  if (part !== null && isInForce(entry, part) && !isRecreatedSince(entry, part, applied)) return false;
   if (deadline.target !== null) return applied.has(deadline.target);
   return deadline.seen.every(({ replica, sequence }) => {
     const last = replica === dot.replica ? sequence - 1 : sequence;

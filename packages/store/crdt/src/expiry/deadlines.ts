@@ -10,7 +10,7 @@ import {
   equalDots,
   type Dot,
 } from '../dot.ts';
-import { decodeOptionalStamp, decodeStamp, encodeOptionalStamp, encodeStamp, type Stamp } from '../stamp.ts';
+import { decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
 import type { DotRenamer } from '../type-description.ts';
 
 /* The deadlines of one part of a value, as a multi-value register. `rules.ts` decides which of them applies. */
@@ -36,15 +36,17 @@ export interface DeadlineChange {
   /** A version vector of the part, including this operation, sorted by writer. */
   readonly seen: readonly WriterProgress[];
   /**
-   * The `writtenAt` of the first deadline since the value was created, or null if this is the first. It distinguishes a
+   * The first deadline since the value was created, or null if this is the first. It distinguishes a
    * changed deadline from that of a recreated value.
    */
-  readonly since: Stamp | null;
+  readonly first: DeadlineOrigin | null;
   /** For a register, the write that the deadline is bound to. */
   readonly target: Dot | null;
 }
 
-export interface Deadline extends DeadlineChange {
+export type Deadline = DeadlineChange & DeadlineOrigin;
+
+export interface DeadlineOrigin {
   readonly dot: Dot;
   /** The timestamp of the latest content that the deadline was set for. */
   readonly writtenAt: Stamp;
@@ -115,13 +117,14 @@ export function mixDeadlines(deadlines: Deadlines): void {
   }
 }
 
-export function encodeDeadlineChange(w: ByteWriter, { atMs, isGiven, seen, since, target }: DeadlineChange): void {
+export function encodeDeadlineChange(w: ByteWriter, { atMs, isGiven, seen, first, target }: DeadlineChange): void {
   w.u48(atMs).bool(isGiven).varint(seen.length);
   for (const progress of seen) {
     encodeDot(w, progress);
     w.varint(progress.givenCount);
   }
-  encodeOptionalStamp(w, since);
+  w.bool(first !== null);
+  if (first !== null) encodeOrigin(w, first);
   encodeOptionalDot(w, target);
 }
 
@@ -130,9 +133,18 @@ export function decodeDeadlineChange(r: ByteReader): DeadlineChange {
     atMs: r.u48(),
     isGiven: r.bool(),
     seen: Array.from({ length: r.count(dotBytesMin) }, () => ({ ...decodeDot(r), givenCount: r.varint() })),
-    since: decodeOptionalStamp(r),
+    first: r.bool() ? decodeOrigin(r) : null,
     target: decodeOptionalDot(r),
   };
+}
+
+function encodeOrigin(w: ByteWriter, { dot, writtenAt }: DeadlineOrigin): void {
+  encodeDot(w, dot);
+  encodeStamp(w, writtenAt);
+}
+
+function decodeOrigin(r: ByteReader): DeadlineOrigin {
+  return { dot: decodeDot(r), writtenAt: decodeStamp(r) };
 }
 
 /** Precedes the deadlines of a part. Without deadlines, the part continues with a lower byte, as in releases before 0.7. */
@@ -143,8 +155,7 @@ export function encodeDeadlines(w: ByteWriter, deadlines: Deadlines): void {
   w.u8(deadlinesMarker).varint(deadlines.length);
   for (const deadline of deadlines) {
     encodeDeadlineChange(w, deadline);
-    encodeDot(w, deadline.dot);
-    encodeStamp(w, deadline.writtenAt);
+    encodeOrigin(w, deadline);
   }
 }
 
@@ -152,5 +163,5 @@ export function decodeDeadlines(r: ByteReader): Deadlines {
   if (!r.skipU8(deadlinesMarker)) return undefined;
   const length = r.count(dotBytesMin);
   if (length === 0) throw new DecodeError('an empty list of deadlines');
-  return Array.from({ length }, () => ({ ...decodeDeadlineChange(r), dot: decodeDot(r), writtenAt: decodeStamp(r) }));
+  return Array.from({ length }, () => ({ ...decodeDeadlineChange(r), ...decodeOrigin(r) }));
 }

@@ -5,6 +5,7 @@ import { isBoundTo } from '../types/register.ts';
 import { crdtOf, type Part } from '../types/registry.ts';
 import { isLiving, valueStamp, visiblePart, type Value } from '../value.ts';
 import { hasSeen, mergeProgress, neverMs, unsetMs, type Deadline, type DeadlineChange } from './deadlines.ts';
+import type { CausalContext } from '../context.ts';
 
 /* Derives a value's deadline and version from its state. docs/internals/expiry.md has the reasons for these rules. */
 
@@ -59,7 +60,7 @@ export function deadlinesInForce(part: Part): readonly Deadline[] {
 }
 
 /** False if all that the deadline was set for has been deleted, so that it must not apply to a recreated value. */
-export function isInForce(deadline: Omit<Deadline, 'dot'>, part: Part): boolean {
+export function isInForce(deadline: Deadline, part: Part): boolean {
   if (part.type === 'register') return isBoundTo(deadline, part);
   // A delete ends a document even if a concurrent change has a later timestamp.
   const mayBeDeleted =
@@ -78,10 +79,20 @@ export function hasSeenContent(deadline: DeadlineChange, part: Part): boolean {
  */
 export function winningMs(inForce: readonly Deadline[]): number {
   const counts = (one: Deadline): boolean =>
-    one.isGiven || !inForce.some((other) => other.isGiven && compareStamps(sinceOf(other), sinceOf(one)) <= 0);
+    one.isGiven || !inForce.some((other) => other.isGiven && compareFirst(other, one) <= 0);
   return inForce.reduce((latestMs, one) => (one.atMs > latestMs && counts(one) ? one.atMs : latestMs), unsetMs);
 }
 
-export function sinceOf({ since, writtenAt }: Deadline): Stamp {
-  return since ?? writtenAt;
+/** Orders deadlines by when their values got their first one. */
+export function compareFirst(a: Deadline, b: Deadline): number {
+  return compareStamps((a.first ?? a).writtenAt, (b.first ?? b).writtenAt);
+}
+
+/**
+ * True if `part` was created after a delete of the value that `deadline` belongs to, on a replica that has applied `applied`.
+ * This needs no tombstone: the replica once had the value's first deadline, and only a delete leaves no successor of that.
+ */
+export function isRecreatedSince(deadline: Deadline, part: Part, applied: CausalContext): boolean {
+  if (deadline.first === null || !applied.has(deadline.first.dot) || hasSeenContent(deadline, part)) return false;
+  return !deadlinesInForce(part).some((one) => compareFirst(one, deadline) <= 0);
 }

@@ -161,6 +161,7 @@ export class Cluster {
       operation = prepareOperation(held ? this.#view(member) : member.state, request, {
         dot,
         stamp,
+        timeMs: this.#nowMs + skewMs,
         home: { region: `r${at}`, isGone: () => false },
       });
     } catch (error) {

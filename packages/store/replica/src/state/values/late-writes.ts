@@ -89,13 +89,11 @@ export function lateEffect(
 
 /** True for a change of a deadline whose value is gone. Without a tombstone, it could apply to a recreated value. */
 export function isLostDeadline(
-  { body, dot, stamp }: Operation,
+  { body, dot }: Operation,
   { current, known }: { readonly current: KeyRecord | null; readonly known: LateWriteContext },
 ): boolean {
-  const isLate = compareStamps(stamp, known.collected) <= 0;
   return (
-    body.type === 'deadline' &&
-    hasLostTarget(body, dot, { value: current?.value ?? null, applied: known.context, isLate })
+    body.type === 'deadline' && hasLostTarget(body, dot, { value: current?.value ?? null, applied: known.context })
   );
 }
 

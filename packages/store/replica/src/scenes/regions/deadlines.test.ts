@@ -1,0 +1,86 @@
+import { describe, expect, it } from 'vitest';
+import { dayMs } from '../../testing/aging.ts';
+import { expire, expiring, watched } from '../../testing/deadlines.ts';
+import { addElement, connectOnly, del, elements, evict, hasRecord, healed, started } from '../../testing/evictions.ts';
+import { answerOf } from '../../testing/history.ts';
+import type { RegionsWorld } from '../../testing/regions-world.ts';
+import { get, set, valueOf } from '../../testing/world.ts';
+
+const ledger = (world: RegionsWorld, region: string) =>
+  answerOf(world.ask(region, { kind: 'conflicts', prefix: '', limit: 100 }), 'conflicts').entries.map(({ key }) => key);
+const metric = (world: RegionsWorld, name: string) =>
+  world.regions.map((region) => world.world(region).replica('n1').metrics()[name]);
+
+describe('deadlines in several regions', () => {
+  it('a renewal through a partition brings back a whole cart, but undoes neither a logout nor a new write', () => {
+    const world = started(2);
+    const events = world.call('r1', { kind: 'watch', key: 'k', prefix: false, cursor: null });
+    for (const write of [addElement('k', 'tea'), addElement('reused', 'old'), set('session', 'a')])
+      world.ask('r1', expiring(1_000, write));
+    world.run(300);
+    connectOnly(world);
+    for (const key of ['k', 'reused', 'session']) world.ask('r2', expire(key, dayMs));
+    world.run(5_000);
+    expect(elements(world, 'r1')).toBeNull();
+    world.ask('r1', del('session'));
+    world.ask('r1', addElement('reused', 'new'));
+    healed(world);
+    for (const region of world.regions)
+      expect([
+        elements(world, region),
+        elements(world, region, 'reused'),
+        valueOf(world.ask(region, get('session'))),
+      ]).toEqual([['tea'], ['new'], null]);
+    expect(watched(events)).toEqual(['set', 'expired', 'set']);
+    expect([ledger(world, 'r1'), ledger(world, 'r2')]).toEqual([[], ['reused']]);
+  });
+
+  it('regions whose clocks differ keep equal digests, and delete a value only when the last has passed its deadline', () => {
+    const world = started(2);
+    world.world('r2').setClock('n1', -6_000);
+    world.ask('r1', expiring(100, set('k', 'a')));
+    world.ask('r1', expiring(100, addElement('cart', 'a')));
+    world.run(5_000);
+    expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual([null, 'a']);
+    world.run(6_000);
+    for (const region of world.regions)
+      expect([hasRecord(world, region, 'k'), hasRecord(world, region, 'cart'), ledger(world, region)]).toEqual([
+        false,
+        false,
+        [],
+      ]);
+    expect(metric(world, 'region_digest_mismatches_total')).toEqual([0, 0]);
+  });
+
+  it('a report from a clock that was corrected since deletes nothing', () => {
+    const world = started(2);
+    world.ask('r1', expiring(3_000, set('k', 'a')));
+    world.world('r2').setClock('n1', 30_000);
+    world.run(1_500);
+    connectOnly(world);
+    world.world('r2').setClock('n1', 0);
+    expect(world.ask('r2', expire('k', dayMs))).toMatchObject({ outcome: 'applied' });
+    world.run(5_000);
+    healed(world);
+    expect(valueOf(world.ask('r1', get('k')))).toBe('a');
+  });
+
+  it('an evicted region revives no deleted value, and its renewal does not apply to a recreated one', () => {
+    const world = started(2);
+    world.ask('r1', expiring(500, set('session', 'a')));
+    world.ask('r1', expiring(500, addElement('k', 'old')));
+    world.run(300);
+    connectOnly(world);
+    for (const key of ['k', 'session']) world.ask('r2', expire(key, dayMs));
+    evict(world, 'r1', 'r2');
+    world.until(() => !hasRecord(world, 'r1', 'k'));
+    world.ask('r1', addElement('k', 'new'));
+    healed(world);
+    for (const region of world.regions) {
+      expect([elements(world, region), valueOf(world.ask(region, get('session')))]).toEqual([['new'], null]);
+      expect(world.ask(region, { kind: 'read', key: 'k', type: 'set', consistent: true })).not.toHaveProperty(
+        'expiresAtMs',
+      );
+    }
+  });
+});
