@@ -97,6 +97,7 @@ export class Observer {
     this.#reservesStamps =
       (plan.accounts ?? 0) > 0 ||
       plan.splits !== undefined ||
+      plan.deadlines !== undefined ||
       plan.instances !== undefined ||
       plan.sessions !== undefined;
     this.#clamps = new ClampChecker({ promises: this.#reservesStamps });
@@ -400,7 +401,7 @@ function emptyGeneration(): GenerationHash {
 function ownPart({ records }: GenerationHash, partition: number, modulus: number): GenerationHash {
   const own = emptyGeneration();
   for (const [name, hash] of records) {
-    const key = /^(?:k|q\/[^/]+)\/(.*)$/s.exec(name)?.[1];
+    const key = /^(?:k|[qEX]\/[^/]+)\/(.*)$/s.exec(name)?.[1];
     if (key === undefined ? name !== 'm' : hashText(key) % modulus === partition) put(own, name, hash);
   }
   return own;

@@ -1,5 +1,6 @@
 import { age } from './age/option.ts';
 import { bank, keys } from './clients/options.ts';
+import { deadlines } from './deadlines/option.ts';
 import { evictions } from './disturbances/evictions.ts';
 import { lasting } from './disturbances/lasting.ts';
 import { olderDisks } from './disturbances/older-disks.ts';
@@ -45,6 +46,7 @@ export const options: readonly Option[] = [
   survivors,
   returns,
   lasting,
+  deadlines,
   users,
   upgrade,
   olderDisks,

@@ -263,6 +263,19 @@ export const sometimesNames = [
   'region evicted during a transfer',
   'large values crossed a slow line',
   'caught up over a slow line',
+  'expiring key checked by the model',
+  'expiring key written in a lost region',
+  'expiring pair read in a transaction',
+  'expiry watched',
+  'expired key shown again',
+  'hidden value deleted by prefix',
+  'session renewed after its logout',
+  'cart returned after a partition',
+  'deadline refused before the finalization',
+  'regions expired values at different times',
+  'flood of sessions expired',
+  'sole region a year ahead',
+  'one of three regions a year ahead',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

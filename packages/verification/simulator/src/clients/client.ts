@@ -354,6 +354,6 @@ export class Client implements Caller {
   }
 }
 
-export function newClientId({ sessionStartMs }: Load, random: SeededRandom): ClientId {
+export function newClientId({ sessionStartMs }: Pick<Load, 'sessionStartMs'>, random: SeededRandom): ClientId {
   return clientId(sessionStartMs().toString(16).padStart(12, '0') + randomHex(random, 10));
 }

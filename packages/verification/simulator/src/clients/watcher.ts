@@ -8,16 +8,19 @@ export interface Delivery {
   readonly from: string | null;
   readonly to: string;
   readonly events: readonly WatchEvent[];
+  /** The true time of its arrival. */
+  readonly atMs: number;
 }
 
 /**
- * Maintains a copy of one key or of all keys of a region through a watch. It reads pages slowly, and resumes on a
+ * Maintains a copy of one key or of a prefix in a region through a watch. It reads pages slowly, and resumes on a
  * random node whenever its connection is lost, and also at random times. Sometimes it requests a new snapshot.
  */
 export class Watcher {
   readonly world: World;
-  /** The watched key, or null for all keys. */
+  /** The watched key, or null for all keys under {@link prefix}. */
   readonly key: string | null;
+  readonly prefix: string;
   readonly deliveries: Delivery[] = [];
   /** Responses that no watch should get. */
   readonly unexpected: Answer[] = [];
@@ -31,10 +34,11 @@ export class Watcher {
   #restores = 0;
   #isFinishing = false;
 
-  constructor(world: World, random: SeededRandom) {
+  constructor(world: World, random: SeededRandom, prefix = '') {
     this.world = world;
     this.#random = random;
-    this.key = randomChance(random, 0.2) ? 'k1' : null;
+    this.prefix = prefix;
+    this.key = prefix === '' && randomChance(random, 0.2) ? 'k1' : null;
     this.#connect();
   }
 
@@ -71,7 +75,12 @@ export class Watcher {
       });
     };
     const ready = (): void => world.ready(handle);
-    const operation = { kind: 'watch', key: this.key ?? '', prefix: this.key === null, cursor: this.#cursor } as const;
+    const operation = {
+      kind: 'watch',
+      key: this.key ?? this.prefix,
+      prefix: this.key === null,
+      cursor: this.#cursor,
+    } as const;
     const handle = world.request(
       machine.name,
       { operation, timeoutMs: null },
@@ -105,7 +114,12 @@ export class Watcher {
       if (event.value === null && event.view === undefined) this.copy.delete(event.key);
       else this.copy.set(event.key, event);
     }
-    this.deliveries.push({ from: reset === 'last' ? null : this.#cursor, to: cursor, events });
+    this.deliveries.push({
+      from: reset === 'last' ? null : this.#cursor,
+      to: cursor,
+      events,
+      atMs: this.world.queue.nowMs,
+    });
     this.#cursor = cursor;
   }
 }

@@ -1,5 +1,6 @@
 import { randomChance, randomInt, randomPick, type NodeId, type SeededRandom } from '@skerry/base';
 import type { Answer, ProgramOperation, RequestHandle, Seen, WriteId, WriteOperation } from '@skerry/replica';
+import type { SometimesName } from '../sometimes.ts';
 import type { World } from '../world.ts';
 
 /** The outcome of a write, as its client saw it. */
@@ -28,14 +29,21 @@ export interface WriteCallOptions {
   readonly answeredBelow: () => number;
   /** Null for a blocking call. */
   readonly timeoutMs: number | null;
+  /** True if a node may refuse the write until it knows that the cluster is finalized. */
+  readonly mayNeedUpgrade?: boolean;
   readonly pickNode: (world: World) => NodeId;
   readonly onEnd: (end: CallEnd) => void;
   /** Called for a response that no correct node would send. */
   readonly onAnomaly: (message: string) => void;
 }
 
-/** Error codes that mean that the node rejected the request without processing it. */
-const refusals = new Set(['OVERLOADED', 'STORAGE_FULL', 'PENDING_FULL']);
+/** Error codes that mean that the node rejected the request without processing it, with their coverage events. */
+const refusals: Readonly<Record<string, SometimesName>> = {
+  OVERLOADED: 'overloaded',
+  STORAGE_FULL: 'storage full',
+  PENDING_FULL: 'pending full',
+  UPGRADE_FIRST: 'deadline refused before the finalization',
+};
 
 /**
  * Drives one write to completion: sends it, retries at another node if no response arrives, and resolves its ticket.
@@ -91,16 +99,11 @@ export class WriteCall {
   #answered(answer: Answer, { label, seen, attempt }: { label: string; seen: Seen | null; attempt: number }): void {
     if (this.#over) return;
     if (this.#isOfLostLife) return this.#end({ kind: 'unknown' });
-    const { world, onAnomaly, random, timeoutMs } = this.#options;
+    const { world, onAnomaly, random, timeoutMs, mayNeedUpgrade = false } = this.#options;
     if (answer.kind === 'error') {
-      if (refusals.has(answer.code)) {
-        world.sometimes.saw(
-          answer.code === 'OVERLOADED'
-            ? 'overloaded'
-            : answer.code === 'STORAGE_FULL'
-              ? 'storage full'
-              : 'pending full',
-        );
+      const refusal = refusals[answer.code];
+      if (refusal !== undefined && (mayNeedUpgrade || answer.code !== 'UPGRADE_FIRST')) {
+        world.sometimes.saw(refusal);
         if (this.#attempts === 1 && !this.#resolving) return this.#end({ kind: 'noEffect' });
         return this.#againSoon(attempt);
       }

@@ -1,5 +1,6 @@
 import { hashText } from '@skerry/base';
 import type { WatchEvent } from '@skerry/replica';
+import { startWallMs } from '@skerry/testing/internal';
 import { textOf } from '../clients/caller.ts';
 import type { Delivery, Watcher } from '../clients/watcher.ts';
 import type { Committed } from '../observer.ts';
@@ -12,7 +13,8 @@ type Change = Pick<Committed, 'value' | 'typed'> & { readonly version: string | 
  * feed.
  */
 export function judgeCopy({ world, key, copy }: Watcher, stored: readonly WatchEvent[]): string[] {
-  const wanted = new Map(stored.filter((one) => key === null || one.key === key).map((one) => [one.key, one]));
+  const visible = stored.filter(({ expiresAtMs = Infinity }) => expiresAtMs > startWallMs + world.queue.nowMs);
+  const wanted = new Map(visible.filter((one) => key === null || one.key === key).map((one) => [one.key, one]));
   const show = (event: WatchEvent | undefined): string =>
     event === undefined ? 'nothing' : `${JSON.stringify(event.view ?? textOf(event.value))} @${event.version}`;
   return [...new Set([...wanted.keys(), ...copy.keys()])].flatMap((name) => {
@@ -25,12 +27,14 @@ export function judgeCopy({ world, key, copy }: Watcher, stored: readonly WatchE
  * Checks I16 against the log. A snapshot must equal the state at its cursor, and a response must have exactly the
  * changes between its two cursors.
  */
-export function judgeWatch({ world, key, deliveries, unexpected }: Watcher): string[] {
+export function judgeWatch({ world, key, prefix, deliveries, unexpected }: Watcher): string[] {
   const problems = unexpected.map((answer) => `a watch received ${JSON.stringify(answer)}`);
   // After a restore, log indices are reused, so the comparison with the log is skipped.
   if (world.firstLife === null) {
     const history = byKey(
-      world.observer.committed.filter((one) => key === null || one.key === key).sort((a, b) => a.index - b.index),
+      world.observer.committed
+        .filter((one) => (key === null ? one.key.startsWith(prefix) : one.key === key))
+        .sort((a, b) => a.index - b.index),
     );
     problems.push(...deliveries.flatMap((delivery) => differences(delivery, history, world.plan)));
   }

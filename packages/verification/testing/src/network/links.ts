@@ -15,6 +15,8 @@ interface Direction {
   readonly from: RegionId;
   readonly to: RegionId;
   cut: boolean;
+  /** The time at which the latest cut began. */
+  cutAtMs: number;
   /** A lasting break, which is independent of `cut` and outlasts `healAll`. */
   broken: Break | null;
   /** If true, frames are held back but not lost. */
@@ -81,6 +83,7 @@ export class Links {
             from,
             to,
             cut: false,
+            cutAtMs: 0,
             broken: null,
             stalled: false,
             held: [],
@@ -129,7 +132,14 @@ export class Links {
     const direction = this.#direction(from, to);
     if (direction.cut) return;
     direction.cut = true;
+    direction.cutAtMs = this.#options.shared.queue.nowMs;
     this.#tellBoth(direction, false);
+  }
+
+  /** True if the direction has been cut without interruption since `sinceMs`. */
+  isCutSince(from: RegionId, to: RegionId, sinceMs: number): boolean {
+    const { cut, cutAtMs } = this.#direction(from, to);
+    return cut && cutAtMs <= sinceMs;
   }
 
   heal(from: RegionId, to: RegionId): void {

@@ -1,0 +1,59 @@
+/** Checks of I26 that read the replicas' storage. */
+import { deadlineOf, isTombstone } from '@skerry/crdt';
+import { defaultTiming } from '@skerry/replica';
+import { startWallMs } from '@skerry/testing/internal';
+import { replicasIn } from '../age/replicas.ts';
+import { sleep } from '../framework/time.ts';
+import { unsettled } from '../liveness.ts';
+import type { System } from '../system.ts';
+import { prefix, shortRetentionMsMax } from './plan.ts';
+
+const lookEveryMs = 250;
+const drainMsMax = 90_000;
+/** A deadline within this time counts as a short one, even if a fast clock has set it. */
+const soonMs = 60_000;
+
+export function retentionMsOf({ plan }: System): number {
+  return plan.timing.tombstoneKeepMs ?? defaultTiming.tombstoneKeepMs;
+}
+
+/**
+ * Waits until the regions agree, and all short deadlines have passed. With a short retention, those values must also
+ * leave the storage, with their index records and tombstones. Returns null, or describes what is left.
+ */
+export async function drain(system: System): Promise<string | null> {
+  for (const endMs = system.queue.nowMs + drainMsMax; ; await sleep(system, lookEveryMs)) {
+    const problem = leftover(system) ?? unsettled(system);
+    if (problem === null) return null;
+    if (system.queue.nowMs >= endMs) return `after ${drainMsMax} ms without faults, ${problem}`;
+  }
+}
+
+function leftover(system: System): string | null {
+  const isCollected = retentionMsOf(system) <= shortRetentionMsMax;
+  const nowMs = startWallMs + system.queue.nowMs;
+  for (const { name, partition } of replicasIn(system.worlds.filter(({ isGone }) => !isGone))) {
+    const { state } = partition;
+    const keysUnder = (start: string): string[] => {
+      const from = state.keys.from + start;
+      return Array.from(state.store.scan({ from, to: `${from}\uffff` }), ({ key }) => key.slice(key.indexOf(prefix)));
+    };
+    let expiringCount = 0;
+    for (const key of keysUnder(`k/${prefix}`)) {
+      const record = state.read(key);
+      if (record === null || isTombstone(record.value)) {
+        if (isCollected) return `${name} still has the tombstone of ${key}`;
+        continue;
+      }
+      const deadlineMs = deadlineOf(record.value) ?? Infinity;
+      const isHidden = record.hiddenAtMs !== undefined;
+      if (deadlineMs < Infinity) expiringCount++;
+      if (isHidden ? isCollected || deadlineMs > nowMs : deadlineMs < nowMs + soonMs)
+        return `${name} still ${isHidden ? 'hides' : 'shows'} ${key}, whose deadline is ${deadlineMs}`;
+    }
+    const indexed = [...keysUnder('E/'), ...keysUnder('X/')];
+    if (indexed.length !== expiringCount)
+      return `${name} has ${expiringCount} values with a deadline, but index records for ${indexed.join(', ')}`;
+  }
+  return null;
+}
