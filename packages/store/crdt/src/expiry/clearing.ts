@@ -1,4 +1,4 @@
-import { replicaId } from '@skerry/base';
+import { replicaId, assertPresent } from '@skerry/base';
 import { prepareDelete, type DeleteOperation } from '../delete.ts';
 import { equalDots, type Dot } from '../dot.ts';
 import { shiftStamp, stampAfter, stampZero, type Stamp } from '../stamp.ts';
@@ -17,7 +17,8 @@ export interface Clearing extends DeleteOperation {
 
 export function prepareClearing(expired: Value): Clearing {
   const part = visiblePart(expired) as Part;
-  const { dot } = part.type === 'register' ? part : (part.deadlines?.[0] as { readonly dot: Dot });
+  const { dot } =
+    part.type === 'register' ? part : assertPresent(part.deadlines?.[0], 'an expired value has a deadline');
   return { ...prepareDelete(expired), dot };
 }
 

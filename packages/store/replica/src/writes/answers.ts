@@ -11,7 +11,7 @@ import type {
 } from '@skerry/api';
 import { resultKeyOf } from '../state/result.ts';
 import type { KeyedAnswer } from '../replica-api.ts';
-import { viewOf } from '../state/values/view.ts';
+import { viewOf, deadlineField } from '../state/values/view.ts';
 import type { WriteOutcome } from './waiting-writes.ts';
 
 type WriteKind = WriteOperation['kind'] | 'program' | 'resolve';
@@ -165,13 +165,7 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
     case 'refused':
       return withDeadline(keyAnswer(result.stamp, 'refused', result.value), result.expiresAtMs);
     case 'txn':
-      return {
-        kind: 'txn',
-        timeout: false,
-        outcome: 'applied',
-        succeeded: result.succeeded,
-        results: result.results.map(({ stamp, ...read }) => ({ ...read, version: versionOf(stamp) })),
-      };
+      return txnAnswer(result);
     case 'lease':
       return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: result.ttlMs };
     case 'leaseAt':
@@ -189,6 +183,16 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
         return errorAnswer('TICKET_UNKNOWN', 'the session has expired');
       return errorAnswer(result.code, errorDetails[result.code]);
   }
+}
+
+function txnAnswer({ succeeded, results: all }: Extract<WriteOutcome, { kind: 'txn' }>): Answer {
+  const results = all.map(({ key, value, stamp, expiresAtMs }) => ({
+    key,
+    value,
+    version: versionOf(stamp),
+    ...deadlineField(expiresAtMs),
+  }));
+  return { kind: 'txn', timeout: false, outcome: 'applied', succeeded, results };
 }
 
 function compactAnswer({ verdict, revision }: Extract<WriteOutcome, { kind: 'compact' }>): Answer {

@@ -13,6 +13,7 @@ import {
   valueStamp,
   forCollectedKey,
   hasLostTarget,
+  partOf,
   type Dot,
   type Operation,
   type Stamp,
@@ -75,8 +76,15 @@ export function lateEffect(
   }: { readonly current: KeyRecord | null; readonly known: LateWriteContext & Pick<StateHeader, 'takenAway'> },
 ): Operation | null {
   const { body } = op;
+  if (body.type === 'deadline') {
+    // Where the delete is still known, the deadline has no effect. It is merged anyway, so that all digests agree.
+    const part = partOf(current?.value ?? null, body.valueType);
+    const deletedAt = (part?.type === 'register' ? part.stamp : part?.deletedAt) ?? stampZero;
+    const mayBeCollected =
+      compareStamps(deletedAt, body.writtenAt) <= 0 && compareStamps(body.writtenAt, known.collected) <= 0;
+    return mayBeCollected && isLostDeadline(op, { current, known }) ? null : op;
+  }
   if (body.type === 'delete' || compareStamps(op.stamp, known.collected) > 0) return op;
-  if (body.type === 'deadline') return isLostDeadline(op, { current, known }) ? null : op;
   if (known.takenAway.has(key, op) && !knowsWrite(current?.value ?? null, body.type, op.dot)) {
     const residual = remainingDelete(op, { current, known });
     if (residual === null) known.takenAway.record(key, body, known.context);
