@@ -1,6 +1,6 @@
 import { expiryFeature, nodeFeatures } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
-import { applied, FakeCluster, track } from './testing/fake-cluster.ts';
+import { applied, FakeCluster, keyAnswer, track } from './testing/fake-cluster.ts';
 
 const hour = { expiresInMs: 3_600_000 };
 
@@ -28,6 +28,24 @@ it('expire needs a time, and a bounded counter takes none', async () => {
   await expect(db.expireAt('k', new Date('soon'))).rejects.toThrow('got NaN');
   await expect(db.boundedCounter('k').add(1, hour as object)).rejects.toThrow('cannot have a deadline');
 });
+
+it.for([
+  { timeMs: 4_999, behind: true },
+  { timeMs: 5_000, behind: undefined },
+])(
+  'a local read that misses a value which expires at 5000 has behind: $behind at $timeMs',
+  async ({ timeMs, behind }) => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    const status = { node: cluster.welcomeOf('a').node, partitions: [], storageFull: false, peers: [], timeMs };
+    const reads = [keyAnswer({ value: Uint8Array.of(97), version: '1'.repeat(28), expiresAtMs: 5_000 })];
+    cluster.onRequest = ({ request }) =>
+      request.operation.kind === 'status' ? { kind: 'status', status } : (reads.shift() ?? keyAnswer({}));
+    const second = track(db.get('k', { consistent: false }).then(() => db.get('k', { consistent: false })));
+    await cluster.host.settle();
+    expect([second.value?.value, second.value?.behind]).toEqual([null, behind]);
+  },
+);
 
 describe('with a node of 0.6', () => {
   const old = { ...nodeFeatures, features: nodeFeatures.features.filter((name) => name !== expiryFeature) };

@@ -57,6 +57,7 @@ it('undefined options, and the extra options of released packages, cause no warn
     db.get('k', js({ ttl: undefined })),
     db.lease(1_000, { key: 'k', ...atHome }),
     db.watch('k', { cursor: '', ...atHome }),
+    db.get('k', js({ bypass: 'incident', skipSchema: true })),
     db.txn({}, js({ consistent: true })),
   ];
   expect(await warningsOf(run)).toEqual([]);

@@ -40,7 +40,8 @@ export function optionChecker(onWarning: Warn | undefined): CheckOptions {
   return (place, given, known) => {
     if (typeof given !== 'object') return;
     for (const name in given) {
-      if (known.has(name) || warned.size >= warningsMax || isHarmless(name, given[name as keyof object])) continue;
+      if (known.has(name) || warned.size >= warningsMax || isHarmless(name, given[name as keyof object], known))
+        continue;
       const shortName = name.slice(0, nameLengthMax);
       const problem = `${place} ignores the unknown option ${JSON.stringify(shortName)}.`;
       if (warned.has(problem)) continue;
@@ -50,9 +51,11 @@ export function optionChecker(onWarning: Warn | undefined): CheckOptions {
   };
 }
 
-/** True if ignoring the option changes nothing. A call without the option `consistent` has no weaker mode. */
-function isHarmless(name: string, value: unknown): boolean {
-  return value === undefined || (name === 'consistent' && value === true);
+/** True if the call does what its caller expects, although it ignores the option. */
+function isHarmless(name: string, value: unknown, known: OptionNames): boolean {
+  if (value === undefined || (name === 'consistent' && value === true)) return true;
+  // Applications, and the CLI, pass the options of a write to the reads that precede it.
+  return known.has('blocking') && ['w', 'message', 'skipSchema', 'bypass'].includes(name);
 }
 
 function adviceFor(name: string, known: OptionNames): string {

@@ -108,7 +108,10 @@ test('old and new clients that watch the same change each receive the fields tha
   ];
   shareList(events);
   for (const features of [[expiryFeature], [], [expiryFeature], []]) {
-    socket = new SlowSocket();
+    // This socket lets the connection send events immediately, past its queue.
+    socket = Object.assign(new SlowSocket(), {
+      sendShort: (frame: Uint8Array) => socket.send(frame, { fin: true }, () => {}),
+    });
     connection = new ClientConnection(socket, host);
     socket.emit('message', hello, true);
     socket.emit('message', encodeFrame([{ kind: 'features', features }]), true);

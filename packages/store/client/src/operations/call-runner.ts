@@ -16,7 +16,7 @@ import { SkerryError } from '../errors.ts';
 import { isOfHome } from '../failover/of-home.ts';
 import type { CallRequest, CallResult } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
-import { SeenVersions } from '../session/seen.ts';
+import { SeenVersions, type Versioned } from '../session/seen.ts';
 import { isQuorumless, traitsOf } from '../dispatch/traits.ts';
 import type {
   BypassOptions,
@@ -112,7 +112,7 @@ export class CallRunner {
       if (!consistent && answer.valid) requireFresh(answer.stalenessMs, options);
       if (!consistent && answer.valid && this.#seen.isBehind(key, answer.version))
         return this.#catchUp(operation, answer, options).then(shape);
-      if (answer.valid) this.#seen.note(key, answer.version, consistent && answer.behind !== true);
+      if (answer.valid) this.#seen.note(key, answer, consistent && answer.behind !== true);
       return shape(answer);
     });
   }
@@ -126,22 +126,27 @@ export class CallRunner {
     local: KeyResult,
     { timeoutMs = timeoutMsDefault, signal }: ReadOptions,
   ): Promise<KeyResult> {
-    const answer = await this.call(
-      { ...operation, consistent: true },
-      {
-        blocking: false,
-        // The local result is available as a fallback, so this read must not wait indefinitely.
-        timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : timeoutMsDefault,
-        // The caller did not request a quorum, so this read must not wait for an unreachable home region either.
-        failover: true,
-        regions: 1,
-        ...(signal === undefined ? {} : { signal }),
-      },
-      itself,
-    );
+    const { key } = operation;
+    const options = {
+      blocking: false,
+      // The local result is available as a fallback, so this read must not wait indefinitely.
+      timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : timeoutMsDefault,
+      // The caller did not request a quorum, so this read must not wait for an unreachable home region either.
+      failover: true,
+      regions: 1,
+      ...(signal === undefined ? {} : { signal }),
+    };
+    if (local.version === null && this.#seen.hasDeadline(key)) {
+      // The value has either expired or not reached the node. The node's clock decides that without a quorum.
+      const { settlement } = await this.ask({ kind: 'status' }, options);
+      if (settlement.kind === 'expired') return { ...local, behind: true };
+      this.#seen.noteTime(key, expect(settlement.answer, 'status').status.timeMs ?? 0);
+      if (!this.#seen.isBehind(key, null)) return local;
+    }
+    const answer = await this.call({ ...operation, consistent: true }, options, itself);
     if (!answer.valid) return { ...local, behind: true };
-    this.#seen.note(operation.key, answer.version, true);
-    return this.#seen.isBehind(operation.key, answer.version) ? { ...answer, behind: true } : answer;
+    this.#seen.note(key, answer, true);
+    return this.#seen.isBehind(key, answer.version) ? { ...answer, behind: true } : answer;
   }
 
   call<T>(
@@ -167,7 +172,7 @@ export class CallRunner {
     answer.region = region;
     if (behind && !given.timeout) answer.behind = true;
     if (operation.kind !== 'get' && operation.kind !== 'read' && answer.version !== null)
-      this.#seen.note(operation.key, answer.version, answer.receipt === undefined && answer.behind !== true);
+      this.#seen.note(operation.key, answer, answer.receipt === undefined && answer.behind !== true);
     if (!isQuorumless(operation)) {
       if (ticket !== null) answer.ticket ??= ticket;
     } else if (answer.ticket !== undefined) delete answer.ticket;
@@ -222,8 +227,8 @@ export class CallRunner {
   }
 
   /** Records a version from a consistent response other than that of a single-key call, such as a transaction's. */
-  saw(key: string, version: string | null): void {
-    this.#seen.note(key, version, true);
+  saw(key: string, result: Versioned): void {
+    this.#seen.note(key, result, true);
   }
 
   #requestOf(

@@ -130,7 +130,7 @@ export function checkTxnNames(txn: Txn, check: CheckOptions): void {
 /** Implements `Client.txn`. */
 export async function runTxn(calls: CallRunner, txn: Txn, options: TxnOptions): Promise<TxnResponse> {
   const response = toTxnResponse(await calls.ask(txnOperation(txn), options));
-  if (response.outcome === 'applied') for (const result of response.results) calls.saw(result.key, result.version);
+  if (response.outcome === 'applied') for (const result of response.results) calls.saw(result.key, result);
   return response;
 }
 

@@ -4,6 +4,16 @@ interface Seen {
   version: string;
   /** True if a quorum had this version. Otherwise, a node that reports "no such key" may not have received it yet. */
   committed: boolean;
+  /** The deadline of that version, if it has one. */
+  expiresAtMs: number | undefined;
+  /** True once a node's clock has passed the deadline. "No such key" is then the newer state. */
+  hasExpired: boolean;
+}
+
+/** The fields of a response that identify the state of a key. */
+export interface Versioned {
+  readonly version: string | null;
+  readonly expiresAtMs?: number;
 }
 
 /**
@@ -24,7 +34,7 @@ export class SeenVersions {
    * Records the version of `key` in a response. A `committed` response comes from the region's quorum, so it replaces
    * older information, even if it reports a deletion.
    */
-  note(key: string, version: string | null, committed: boolean): void {
+  note(key: string, { version, expiresAtMs }: Versioned, committed: boolean): void {
     const young = this.#younger.get(key);
     const known = young ?? this.#older.get(key);
     if (version === null) {
@@ -34,7 +44,7 @@ export class SeenVersions {
       return;
     }
     if (known === undefined) {
-      this.#remember(key, { version, committed });
+      this.#remember(key, { version, committed, expiresAtMs, hasExpired: false });
       return;
     }
     // Most reads return the known version, and need no allocation.
@@ -44,14 +54,32 @@ export class SeenVersions {
       known.version = version;
       known.committed = committed;
     }
+    if (known.expiresAtMs !== expiresAtMs && known.version === version) {
+      known.expiresAtMs = expiresAtMs;
+      known.hasExpired = false;
+    }
     if (young === undefined) this.#remember(key, known);
   }
 
   /** True if `version` is older than a version of the key that this client has already seen. */
   isBehind(key: string, version: string | null): boolean {
-    const known = this.#younger.get(key) ?? this.#older.get(key);
+    const known = this.#find(key);
     if (known === undefined || known.version === version) return false;
-    return version === null || compareText(version, known.version) < 0;
+    return version === null ? !known.hasExpired : compareText(version, known.version) < 0;
+  }
+
+  hasDeadline(key: string): boolean {
+    return this.#find(key)?.expiresAtMs !== undefined;
+  }
+
+  /** Records the wall clock of a node that does not show the key. */
+  noteTime(key: string, timeMs: number): void {
+    const known = this.#find(key);
+    if (known?.expiresAtMs !== undefined) known.hasExpired = timeMs >= known.expiresAtMs;
+  }
+
+  #find(key: string): Seen | undefined {
+    return this.#younger.get(key) ?? this.#older.get(key);
   }
 
   #remember(key: string, seen: Seen): void {
