@@ -1,4 +1,5 @@
 import { ageBugs } from './bugs-age.ts';
+import { backupBugs } from './bugs-backups.ts';
 import { clientBugs } from './bugs-client.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
@@ -31,6 +32,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...placementBugs,
   ...mergeBugs,
   ...historyBugs,
+  ...backupBugs,
   ...frontEndBugs,
   ...rolloutBugs,
   ...repositoryBugs,

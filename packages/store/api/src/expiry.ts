@@ -27,3 +27,15 @@ export interface ExpireOperation {
   readonly message?: string;
   readonly bypass?: string;
 }
+
+/**
+ * The deadline with which a discarded change is restored into a value that merges. `current` is null if the key is missing.
+ * The key's own content is not the discarded write's, so the restore never makes it expire earlier.
+ */
+export function restoredDeadline(
+  loserExpiresAtMs: number | undefined,
+  current: { readonly expiresAtMs?: number } | null,
+): number | undefined {
+  if (current === null) return loserExpiresAtMs;
+  return current.expiresAtMs === undefined ? undefined : Math.max(current.expiresAtMs, loserExpiresAtMs ?? 0);
+}

@@ -36,12 +36,27 @@ export interface RollbackRequest extends PastState {
   readonly reserve?: ((difference: RangeEntry) => ErrorAnswer | null) | undefined;
 }
 
-export interface RollbackChange {
+/** The deadlines of the two sides of a difference, in milliseconds since the Unix epoch. */
+export interface DeadlineChange {
+  /** The deadline of `from`. Absent if it has none. */
+  readonly fromExpiresAtMs?: number;
+  /** The deadline of `to`. Absent if it has none. */
+  readonly toExpiresAtMs?: number;
+}
+
+export function deadlineChange(fromMs: number | undefined, toMs: number | undefined): DeadlineChange {
+  return {
+    ...(fromMs !== undefined && { fromExpiresAtMs: fromMs }),
+    ...(toMs !== undefined && { toExpiresAtMs: toMs }),
+  };
+}
+
+export interface RollbackChange extends DeadlineChange {
   readonly key: string;
   /** The current value. It and `version` are null if the key does not exist. */
   readonly from: Uint8Array | null;
   readonly version: string | null;
-  /** The value to restore, or null to delete the key. */
+  /** The value to restore, or null to delete the key. If `from` is null too, the change removes a hidden value. */
   readonly to: Uint8Array | null;
   /** The flags to restore, unless they are 0. */
   readonly flags?: string;
@@ -65,6 +80,8 @@ export interface RollbackResult {
   readonly applied: number;
   readonly changes: readonly RollbackChange[];
   readonly skipped: readonly SkippedKey[];
+  /** The keys that stay unchanged because the deadline of their past value has passed. Absent if there are none. */
+  readonly expired?: readonly string[];
   /** A key that caused the outcome `refused`, if it could be determined. */
   readonly refusedKey?: string;
   readonly timeout: boolean;
@@ -85,7 +102,7 @@ const differenceBytesMax = 256 * 1_024 * 1_024;
 const changeOverheadBytes = 256;
 const requestOverheadBytes = 1_024 + messageBytesMax;
 
-/** Reads all registers whose value in the past differs from the current one, in key order. */
+/** Reads all registers whose value or deadline in the past differs from the current one, in key order. */
 export async function readDifferences(
   ask: AskOperation,
   past: PastState,
@@ -94,7 +111,8 @@ export async function readDifferences(
   const entries: RangeEntry[] = [];
   for await (const page of differencePages(ask, past, { limit })) {
     if ('kind' in page) return page;
-    for (const entry of page) entries.push(entry);
+    // A hidden value does not differ from a missing one.
+    for (const entry of page) if (entry.version !== null || entry.current?.version !== null) entries.push(entry);
   }
   return entries;
 }
@@ -126,7 +144,7 @@ async function* differencePages(
 export async function rollback(ask: AskOperation, request: RollbackRequest): Promise<RollbackResult | ErrorAnswer> {
   const plan = await planOf(ask, request);
   if ('kind' in plan) return plan;
-  const { batches, skipped, isExpected } = plan;
+  const { batches, skipped, expired, isExpected } = plan;
   const changes = batches.flat();
   const result = {
     kind: 'rollback',
@@ -134,6 +152,7 @@ export async function rollback(ask: AskOperation, request: RollbackRequest): Pro
     applied: 0,
     changes,
     skipped,
+    ...(expired.length > 0 && { expired }),
     timeout: false,
   } as const;
   if (!isExpected) return { ...result, outcome: 'refused', refusedKey: request.key };
@@ -183,6 +202,7 @@ async function changedKeyOf(
 
 interface Plan {
   readonly skipped: readonly SkippedKey[];
+  readonly expired: readonly string[];
   /** The changes in key order, one list per transaction. */
   readonly batches: readonly (readonly RollbackChange[])[];
   /** False if the key does not have the version that the caller expects. */
@@ -200,20 +220,22 @@ async function planOf(ask: AskOperation, request: RollbackRequest): Promise<Plan
   const mustBeAtomic = request.dryRun !== true && request.atomic !== false;
   const batches = new Batches(limits);
   const skipped: SkippedKey[] = [];
+  const expired: string[] = [];
   // A mistaken time, such as one in seconds, would otherwise delete every key.
   for await (const page of differencePages(ask, { ...request, recordedOnly: true }, { limit: limits.listLimitMax })) {
     if ('kind' in page) return page;
     for (const entry of page) {
-      const reason = prefix ? reasonToSkip(entry) : null;
+      const reason = entry.expired === true ? 'expired' : prefix ? reasonToSkip(entry) : null;
       const problem = (reason === null ? problemOf(entry) : null) ?? request.reserve?.(entry) ?? null;
       if (problem !== null) return problem;
       if (reason === null) batches.add(changeOf(entry));
+      else if (reason === 'expired') expired.push(entry.key);
       else skipped.push({ key: entry.key, reason });
       if (mustBeAtomic && batches.all.length > 1) return notAtomicFailure(limits);
     }
   }
   const isExpected = ifVersion === undefined || batches.all.flat().every(({ version }) => version === ifVersion);
-  return { batches: batches.all, skipped, isExpected };
+  return { batches: batches.all, skipped, expired, isExpected };
 }
 
 /** Why the key cannot return to its past value; null if it can. */
@@ -227,9 +249,16 @@ function problemOf({ key, otherType, arrivedLate, purged, modRevision }: RangeEn
   return purged ? purgedFailure(key, modRevision) : null;
 }
 
-function changeOf({ key, value, current, flags }: RangeEntry): RollbackChange {
+function changeOf({ key, value, current, flags, expiresAtMs }: RangeEntry): RollbackChange {
   const [from, version] = [current?.value ?? null, current?.version ?? null];
-  return { key, from, to: value, ...(flags !== undefined && { flags }), version };
+  return {
+    key,
+    from,
+    to: value,
+    ...(flags !== undefined && { flags }),
+    version,
+    ...deadlineChange(current?.expiresAtMs, expiresAtMs),
+  };
 }
 
 function reasonToSkip({ key, leased, otherType }: RangeEntry): SkippedKey['reason'] | null {
@@ -247,19 +276,25 @@ async function undoPlan(ask: AskOperation, { key, ifVersion, limits }: RollbackR
   if ('kind' in found) return found;
   const { latest, previous } = found;
   if (previous.purged) return purgedFailure(key, previous.revision);
-  if (latest.deleted) {
-    // The history does not show that another type has taken the place of the register.
+  const version = latest.deleted ? null : latest.version;
+  const plan = { batches: [], skipped: [], expired: [], isExpected: ifVersion === undefined || ifVersion === version };
+  if (latest.deleted || previous.expiresAtMs !== undefined) {
+    // The history shows neither that another type has taken the place of the register, nor the region's time.
     const differences = await readDifferences(ask, { key, prefix: false, revision: previous.revision }, 1);
     if ('kind' in differences) return differences;
+    if (differences[0]?.expired === true) return { ...plan, expired: [key] };
     if (differences[0]?.otherType === true) return otherTypeFailure(key);
   }
   const { value: to, flags } = previous;
-  const version = latest.deleted ? null : latest.version;
-  const change = { key, from: latest.value, to, version, ...(flags !== undefined && { flags }) };
-  return { batches: [[change]], skipped: [], isExpected: ifVersion === undefined || ifVersion === version };
+  const deadlines = deadlineChange(
+    latest.deleted ? undefined : latest.expiresAtMs,
+    previous.deleted ? undefined : previous.expiresAtMs,
+  );
+  const change = { key, from: latest.value, to, version, ...(flags !== undefined && { flags }), ...deadlines };
+  return { ...plan, batches: [[change]] };
 }
 
-/** The key's latest change, and the last earlier one with another value. A deployment often writes the same value again. */
+/** The key's latest change, and the last earlier one with another value or deadline. A deployment often writes the same value again. */
 async function lastDifference(
   ask: AskOperation,
   key: string,
@@ -283,8 +318,10 @@ async function lastDifference(
   );
 }
 
-function isSameValue(a: HistoryEntry, b: HistoryEntry): boolean {
-  return a.value !== null && b.value !== null && a.flags === b.flags && equalBytes(a.value, b.value);
+/** True if two changes wrote the same bytes, flags and deadline. */
+export function isSameValue(a: HistoryEntry, b: HistoryEntry): boolean {
+  if (a.value === null || b.value === null) return false;
+  return a.flags === b.flags && a.expiresAtMs === b.expiresAtMs && equalBytes(a.value, b.value);
 }
 
 /** Divides changes into transactions that fit the limits. */
@@ -317,12 +354,16 @@ function transactionOf(changes: readonly RollbackChange[], message: string | und
   return {
     kind: 'txn',
     compares: changes.map(({ key, version }): Compare => ({ kind: 'version', key, relation: '=', version })),
-    then: changes.map(({ key, to, flags }): TxnOperation =>
-      to === null ? { kind: 'delete', key } : { kind: 'set', key, value: to, ...(flags !== undefined && { flags }) },
-    ),
+    then: changes.map(stepOf),
     otherwise: [],
     ...(message !== undefined && { message }),
   };
+}
+
+function stepOf({ key, to, flags, toExpiresAtMs }: RollbackChange): TxnOperation {
+  if (to === null) return { kind: 'delete', key };
+  const expiry = toExpiresAtMs !== undefined && { expiry: { kind: 'at', ms: toExpiresAtMs } as const };
+  return { kind: 'set', key, value: to, ...(flags !== undefined && { flags }), ...expiry };
 }
 
 function notAtomicFailure({ txnOperationsMax, frameBytesMax }: RollbackRequest['limits']): ErrorAnswer {

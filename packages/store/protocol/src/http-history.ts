@@ -49,9 +49,13 @@ export interface HttpRollbackResponse {
     readonly to: string | null;
     readonly encoding?: 'base64';
     readonly version: string | null;
+    readonly fromExpiresAtMs?: number;
+    readonly toExpiresAtMs?: number;
   }[];
   /** The keys under the prefix that differ but were left unchanged. */
   readonly skipped: readonly SkippedKey[];
+  /** The keys that were left unchanged because the deadline of their past value has passed. */
+  readonly expired?: readonly string[];
   readonly region: string;
 }
 
@@ -89,8 +93,17 @@ export const httpRollbackResponseSchema: z.ZodType<HttpRollbackResponse> = z.str
   atomic: z.boolean(),
   applied: z.int(),
   changes: z.array(
-    z.strictObject({ key: z.string(), from: textOrNull, to: textOrNull, encoding, version: textOrNull }),
+    z.strictObject({
+      key: z.string(),
+      from: textOrNull,
+      to: textOrNull,
+      encoding,
+      version: textOrNull,
+      fromExpiresAtMs: z.int().exactOptional(),
+      toExpiresAtMs: z.int().exactOptional(),
+    }),
   ),
   skipped: z.array(z.strictObject({ key: z.string(), reason: z.enum(['lock', 'leased', 'otherType']) })),
+  expired: z.array(z.string()).exactOptional(),
   region: z.string(),
 });

@@ -48,8 +48,8 @@ export async function writeTogether(
   keys: readonly BackupKey[],
   call: ApplyOptions,
 ): Promise<boolean> {
-  const values = keys.flatMap(({ key, stored }) =>
-    stored.type === 'register' ? [{ key, value: stored.value, flags: stored.flags }] : [],
+  const values = keys.flatMap(({ key, stored, expiresAtMs }) =>
+    stored.type === 'register' ? [{ key, value: stored.value, flags: stored.flags, expiresAtMs }] : [],
   );
   try {
     return (await createTogether(session, values, call)).valid;

@@ -1,4 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Client } from '@skerry/client';
+import { CliError, exitCode } from '@skerry/processes';
 import { isTypedError } from '../base/typed-error.ts';
 import { ApiError } from '../session/http-api.ts';
 
@@ -25,4 +27,24 @@ export function onceFinalized(isNew: boolean, signal: AbortSignal): Finalized {
 
 export function needsUpgrade(error: unknown): boolean {
   return (error instanceof ApiError ? error.problem.code : isTypedError(error) && error.code) === 'UPGRADE_FIRST';
+}
+
+/** Refuses a restore that would stop at its first live value with a deadline. `latestMs` is the backup's latest deadline. */
+export async function requireDeadlines(
+  db: Client,
+  latestMs: number,
+  { isNew, signal }: { readonly isNew: boolean; readonly signal: AbortSignal },
+): Promise<void> {
+  const untilMs = performance.now() + (isNew ? finalizeMsMax : 0);
+  for (;;) {
+    const { acceptsDeadlines, timeMs = Date.now() } = await db.status({ signal });
+    if (acceptsDeadlines === true || latestMs <= timeMs) return;
+    if (performance.now() >= untilMs)
+      throw new CliError(
+        'UPGRADE_FIRST: the backup has keys with a deadline, which need cluster version 0.7. Nothing was changed. ' +
+          'Upgrade all nodes and run skerry upgrade finalize, or select other keys with --prefix',
+        exitCode.refused,
+      );
+    await delay(finalizePollMs, undefined, { signal });
+  }
 }

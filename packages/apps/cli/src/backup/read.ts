@@ -5,7 +5,7 @@ import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } fr
 import { CliError } from '@skerry/processes';
 import { decompressed } from '../files/decompress.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
-import { storedRegister, type ExportedValue } from '../types/records.ts';
+import { storedRegister, type ExportedKey, type ExportedValue } from '../types/records.ts';
 
 /** The header line of a backup. */
 export interface BackupHeader {
@@ -25,9 +25,7 @@ export interface BackupHeader {
 }
 
 /** A key and its value at the time of the backup. */
-export interface BackupKey {
-  readonly key: string;
-  readonly stored: ExportedValue;
+export interface BackupKey extends ExportedKey {
   readonly version: string;
   /** The lease that the key was attached to, if any. */
   readonly lease: string | null;
@@ -208,9 +206,11 @@ function headOf(fields: Record<string, unknown>): BackupHeader | string {
   return fields as unknown as BackupHeader;
 }
 
-function keyOf({ key, version, lease, ...entry }: KeyLine, bytes: number): BackupKey | null {
+function keyOf({ key, version, lease, expiresAtMs, ...entry }: KeyLine, bytes: number): BackupKey | null {
   const stored = entry.view === undefined ? registerOf(entry) : storedOf(entry.view);
-  return stored === null ? null : { key, stored, version, lease: lease ?? null, bytes };
+  if (stored === null) return null;
+  // A value with a deadline has no lease. Its line names one only so that earlier releases skip it.
+  return { key, stored, expiresAtMs, version, lease: expiresAtMs === undefined ? (lease ?? null) : null, bytes };
 }
 
 function registerOf({ value, encoding, flags }: Pick<KeyLine, 'value' | 'encoding' | 'flags'>): ExportedValue | null {

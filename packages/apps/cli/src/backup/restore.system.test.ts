@@ -1,46 +1,9 @@
-import { createHash } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { proxyOf } from '@skerry/testing/internal';
 import { expect, test } from 'vitest';
-import { temporaryFolder } from '../testing/fake-node.ts';
+import { backupOf, restored } from '../testing/backups.ts';
 import { startCli, type TestCli } from '../testing/test-cli.ts';
-import { testTerminal } from '../testing/test-terminal.ts';
-import { backupInput } from './input.ts';
-import { restore, type RestoreCounts, type RestoreMode } from './restore.ts';
 
 const counter = { key: 'k', value: null, view: { type: 'counter', total: '3' }, version: '1' };
-
-/** Restores a complete backup that consists of these lines. */
-async function restored(
-  lines: readonly object[],
-  {
-    cli,
-    mode = 'merge',
-    isNew = false,
-    signal = new AbortController().signal,
-  }: {
-    readonly cli: TestCli;
-    readonly mode?: RestoreMode;
-    readonly isNew?: boolean;
-    readonly signal?: AbortSignal;
-  },
-): Promise<RestoreCounts> {
-  using folder = temporaryFolder();
-  const file = join(folder.path, 'backup.jsonl');
-  const head = { skerry: 'backup', format: 1, cluster: 'c', region: 'r', node: 'n', prefix: '', timeMs: 0 };
-  const text = [head, ...lines].map((line) => `${JSON.stringify(line)}\n`).join('');
-  const end = { skerry: 'end', sha256: createHash('sha256').update(text).digest('hex') };
-  writeFileSync(file, `${text}${JSON.stringify(end)}\n`);
-  const terminal = { ...testTerminal({}), interrupted: signal };
-  return await restore(backupInput(file, terminal), await cli.session(terminal), {
-    mode,
-    prefix: '',
-    isNew,
-    keys: lines.length,
-    call: { blocking: true, consistent: true, signal },
-  });
-}
 
 /** Runs `happens` after the restore has read the key, and before it writes anything. */
 function meanwhile(cli: TestCli, happens: () => Promise<unknown>): void {
@@ -59,7 +22,7 @@ function meanwhile(cli: TestCli, happens: () => Promise<unknown>): void {
 test('a merge restore keeps a key that another client concurrently creates with a different type', async () => {
   const cli = await startCli();
   meanwhile(cli, () => cli.db.set('k', 'theirs'));
-  expect(await restored([counter], { cli })).toEqual({ written: 0, kept: 1, held: 0, deleted: 0 });
+  expect(await restored([counter], { cli })).toEqual({ written: 0, kept: 1, held: 0, expired: 0, deleted: 0 });
   expect(await cli.text('k')).toBe('theirs');
 });
 
@@ -103,7 +66,13 @@ test('a rewind restore writes only the keys that changed since the backup, and d
     lines.push({ key, value: 'then', version: (await cli.db.set(key, 'then')).version });
   for (const key of ['changed', 'later']) await cli.db.set(key, 'now');
   await cli.db.delete('gone');
-  expect(await restored(lines, { cli, mode: 'rewind' })).toEqual({ written: 2, kept: 1, held: 0, deleted: 1 });
+  expect(await restored(lines, { cli, mode: 'rewind' })).toEqual({
+    written: 2,
+    kept: 1,
+    held: 0,
+    expired: 0,
+    deleted: 1,
+  });
   expect(await cli.pairs()).toEqual(['changed=then', 'gone=then', 'same=then']);
   expect(await cli.version('same')).toBe(lines[0]?.version);
 });
@@ -144,3 +113,10 @@ test.each([{ mode: 'merge' }, { mode: 'rewind' }, { isNew: true }] as const)(
     ]);
   },
 );
+
+test('a backup with a live deadline is refused by a cluster that is not finalized, before any key is written', async () => {
+  const cli = await startCli({ release: 6 });
+  const session = { key: 'session', value: 'v', version: '1', expiresAtMs: cli.cluster.wallMs + 60_000 };
+  const { code, err } = await cli.line('backup restore - --mode merge', { input: backupOf([counter, session]) });
+  expect([code, err, await cli.keys()]).toEqual([2, expect.stringMatching(/UPGRADE_FIRST.*Nothing was changed/), []]);
+});

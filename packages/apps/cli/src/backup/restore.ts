@@ -6,7 +6,9 @@ import { isTypedError } from '../base/typed-error.ts';
 import type { Terminal } from '../base/terminal.ts';
 import { deleteKey, createTogether } from '../cluster/conditional-writes.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
-import { applyStored, elementGate, type ApplyOptions } from '../files/apply-record.ts';
+import { readClusterClock, type ClusterClock } from '../cluster/cluster-clock.ts';
+import { withExpiresAt } from '../cluster/deadline-writes.ts';
+import { applyStored, elementGate, type ApplyContext, type ApplyOptions } from '../files/apply-record.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
 import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
@@ -19,8 +21,8 @@ import { explainViolation, requireValid } from './violations.ts';
 
 /**
  * - `merge`: restores missing keys, and keeps existing keys, whether they are newer or older.
- * - `rewind`: resets every key under the prefix to its saved value, and deletes the other keys there. These are new
- *   writes, so they replicate to all regions.
+ * - `rewind`: resets every key under the prefix to its saved value, and deletes the other keys there, including
+ *   hidden values and keys whose saved value has expired. These are new writes, so they replicate to all regions.
  */
 export type RestoreMode = 'merge' | 'rewind';
 
@@ -42,9 +44,16 @@ export interface RestoreCounts {
   kept: number;
   /** Skipped keys, such as locks and keys attached to a lease, which only their owners may write. */
   held: number;
-  /** Keys that a rewind deleted because they are not in the backup. */
+  /** Keys that were skipped because their saved deadline has passed. */
+  expired: number;
+  /** Keys that a rewind deleted because the backup has no live value for them. Hidden values are not counted. */
   deleted: number;
 }
+
+type Fate = Exclude<keyof RestoreCounts, 'deleted'>;
+
+/** The {@link stateText} of each stored key, or null if its value is hidden. */
+type Present = Map<string, string | null>;
 
 /**
  * After an interrupt, writes in progress get this long to finish. The next merge would mistake a partly restored set
@@ -66,32 +75,35 @@ export async function restore(
   { mode, prefix, isNew, keys, call, hasSchemas = false }: RestoreOptions,
 ): Promise<RestoreCounts> {
   const { db, terminal } = session;
-  const restored: RestoreCounts = { written: 0, kept: 0, held: 0, deleted: 0 };
+  const restored: RestoreCounts = { written: 0, kept: 0, held: 0, expired: 0, deleted: 0 };
   const spinner = new Spinner(terminal);
   const signal = terminal.interrupted;
   const late = abortedAfter(signal, graceMs);
   const context = { call: { ...call, signal: late }, elements: elementGate(), signal: late };
-  let present: Map<string, string> = new Map();
+  const clock = await readClusterClock(db, call);
+  let present: Present = new Map();
+  const fateOf = (key: BackupKey): Fate => restoreActionFor(key, { present, mode, clock });
   let done = 0;
   async function* toValidate(): AsyncGenerator<BackupKey, void, undefined> {
     let read = 0;
     for await (const key of keysOf(input, prefix)) {
       spinner.show(`Validating: ${read++} of ${countOf(keys, 'key')}`);
-      if (restoreActionFor(key, present, mode) === 'written') yield key;
+      if (fateOf(key) === 'written') yield key;
     }
   }
   async function* toChange(): AsyncGenerator<string, void, undefined> {
     const others = new Set(mode === 'rewind' ? present.keys() : []);
     for await (const key of keysOf(input, prefix)) {
-      others.delete(key.key);
-      if (restoreActionFor(key, present, mode) === 'written') yield key.key;
+      const fate = fateOf(key);
+      if (fate !== 'expired') others.delete(key.key);
+      if (fate === 'written') yield key.key;
     }
     yield* others;
   }
   async function* toWrite(): AsyncGenerator<BackupKey, void, undefined> {
     for await (const key of keysOf(input, prefix)) {
-      const fate = restoreActionFor(key, present, mode);
-      present.delete(key.key);
+      const fate = fateOf(key);
+      if (fate !== 'expired') present.delete(key.key);
       spinner.show(`Restoring: ${done++} of ${countOf(keys, 'key')}`);
       if (fate === 'written') yield key;
       else restored[fate]++;
@@ -100,8 +112,7 @@ export async function restore(
   const write = async (batch: readonly BackupKey[]): Promise<void> => {
     const isWhole = batch.length > 1 && (await writeTogether(session, batch, context.call));
     const writeOne = mode === 'merge' ? addMissing : overwriteKey;
-    for (const { key, stored } of batch)
-      restored[isWhole || (await writeOne(session, { key, stored }, context)) ? 'written' : 'kept']++;
+    for (const key of batch) restored[isWhole ? 'written' : await writeOne(session, key, context)]++;
   };
   try {
     present = await versionsBelow(session, { prefix, call, spinner });
@@ -110,7 +121,7 @@ export async function restore(
     const pool = { limit: keysMax, bytesMax, bytesOf, signal };
     const partitionCount = isNew ? (await db.status({ signal })).partitions.length : null;
     await forEachLimited(batchesOf(toWrite(), partitionCount), pool, write);
-    if (mode === 'rewind') restored.deleted = await deleteAll(session, present.keys(), { call, signal });
+    if (mode === 'rewind') restored.deleted = await deleteAll(session, present, { call, signal });
   } catch (error) {
     throw explainRefusal(explainViolation(error));
   } finally {
@@ -119,17 +130,22 @@ export async function restore(
   return restored;
 }
 
-/** `present` has the versions of the keys that exist. */
 function restoreActionFor(
-  { key, stored, version, lease }: BackupKey,
-  present: ReadonlyMap<string, string>,
-  mode: RestoreMode,
-): 'held' | 'kept' | 'written' {
+  saved: BackupKey,
+  { present, mode, clock }: { readonly present: Present; readonly mode: RestoreMode; readonly clock: ClusterClock },
+): Fate {
+  const { key, stored, lease, expiresAtMs } = saved;
   if (lease !== null || lockKeySkipReason(key) !== null) return 'held';
-  const there = present.get(key);
+  const there = present.get(key) ?? null;
+  if (there !== null && mode === 'merge') return 'kept';
+  if (clock.hasPassed(expiresAtMs)) return 'expired';
   // A value that merges can receive changes from other regions without a new version.
-  const isKept = there !== undefined && (mode === 'merge' || (stored.type === 'register' && there === version));
-  return isKept ? 'kept' : 'written';
+  return stored.type === 'register' && there === stateText(saved) ? 'kept' : 'written';
+}
+
+/** Two regions that change the deadline of one value report the same version, so the version does not identify it. */
+function stateText({ version, expiresAtMs }: Pick<BackupKey, 'version' | 'expiresAtMs'>): string {
+  return expiresAtMs === undefined ? version : `${version} ${expiresAtMs}`;
 }
 
 /**
@@ -144,14 +160,14 @@ function bytesOf(batch: readonly BackupKey[]): number {
 async function versionsBelow(
   session: ClientSession,
   { prefix, call, spinner }: { readonly prefix: string; readonly call: ApplyOptions; readonly spinner: Spinner },
-): Promise<Map<string, string>> {
-  const versions = new Map<string, string>();
+): Promise<Present> {
+  const versions: Present = new Map();
   for (let after: string | null = ''; after !== null;) {
     const page: Page = session.checkOrigin(
-      await session.db.list(prefix, { ...call, after, limit: pageLimit, keysOnly: true }),
+      await session.db.list(prefix, { ...call, after, limit: pageLimit, keysOnly: true, withExpired: true }),
     );
     if (page.timeout) throw timedOut();
-    for (const { key, version } of page.entries) versions.set(key, version);
+    for (const entry of page.entries) versions.set(entry.key, entry.expired === true ? null : stateText(entry));
     spinner.show(`Comparing: ${countOf(versions.size, 'key')}`);
     after = page.next;
   }
@@ -173,89 +189,90 @@ function abortedAfter(signal: AbortSignal, ms: number): AbortSignal {
   return late.signal;
 }
 
-type Context = Parameters<typeof applyStored>[2];
-
-/** Creates a key if it is missing. Returns false if it exists, with any type. */
-async function addMissing(session: ClientSession, record: ExportedKey, context: Context): Promise<boolean> {
-  const { key, stored } = record;
+/** Creates a key if it is missing. Keeps it if it exists, with any type. */
+async function addMissing(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
+  const { key, stored, expiresAtMs } = record;
   try {
     if (stored.type === 'register' && stored.flags !== undefined) {
-      const { timeout, valid } = await createTogether(session, [{ key, ...stored }], context.call);
+      const { timeout, valid } = await createTogether(session, [{ key, ...stored, expiresAtMs }], context.call);
       if (timeout) throw timedOut();
-      return valid;
+      return valid ? 'written' : 'kept';
     }
     if (stored.type === 'register') {
-      const { timeout, outcome } = session.checkOrigin(await session.db.swap(key, stored.value, null, context.call));
+      const options = withExpiresAt(context.call, expiresAtMs);
+      const { timeout, outcome } = session.checkOrigin(await session.db.swap(key, stored.value, null, options));
       if (timeout) throw timedOut();
-      return outcome === 'applied';
+      return outcome === 'applied' ? 'written' : 'kept';
     }
     const type = await cliType(stored.type);
     const { valid, view } = session.checkOrigin(await type.read(session.db, key, context.call));
     if (!valid) throw timedOut();
-    if (view !== null) return false;
+    if (view !== null) return 'kept';
     if (stored.type === 'counter' || stored.type === 'boundedCounter')
       return await addCounter(session, record, context.call);
-    if (!(await applyStored(session, record, context)))
+    const result = await applyStored(session, record, context);
+    if (result === 'timeout')
       throw new CliError(
         `timeout: ${visible(key)} may be only partly restored. To complete it, restore with --mode rewind and ` +
           'that key as --prefix',
         exitCode.timeout,
       );
-    return true;
+    return result;
   } catch (error) {
     // This includes a key that another client has just created, which is newer than the backup.
-    if (isWrongType(error)) return false;
+    if (isWrongType(error)) return 'kept';
     throw error;
   }
 }
 
 /**
- * Creates a counter. If another client, such as a second restore, created it since the check, undoes the increment and
- * returns false. Otherwise the two totals would add up.
+ * Creates a counter. If another client, such as a second restore, created it since the check, undoes the increment.
+ * Otherwise the two totals would add up.
  */
-async function addCounter(session: ClientSession, { key, stored }: ExportedKey, call: ApplyOptions): Promise<boolean> {
+async function addCounter(
+  session: ClientSession,
+  { key, stored, expiresAtMs }: ExportedKey,
+  call: ApplyOptions,
+): Promise<Fate> {
+  const options = withExpiresAt(call, expiresAtMs);
   const type = await cliType(stored.type as 'counter');
   let total = 0n;
   for (const change of type.changesTo(stored, null)) {
     const amount = 'amount' in change ? change.amount : 0n;
-    const { valid, view } = session.checkOrigin(await type.update(session.db, { key, change }, call));
+    const { valid, view } = session.checkOrigin(await type.update(session.db, { key, change }, options));
     if (!valid) throw timedOut();
     const isFirst = total === 0n;
     total += amount;
     if (!isFirst || view?.type !== 'counter' || view.total === amount) continue;
     for (const back of type.changesTo({ ...stored, total: view.total - amount } as typeof stored, view))
-      session.checkOrigin(await type.update(session.db, { key, change: back }, call));
-    return false;
+      session.checkOrigin(await type.update(session.db, { key, change: back }, options));
+    return 'kept';
   }
-  return true;
+  return 'written';
 }
 
-async function overwriteKey(session: ClientSession, record: ExportedKey, context: Context): Promise<true> {
-  const apply = async (): Promise<void> => {
-    if (!(await applyStored(session, record, context))) throw timedOut();
-  };
-  try {
-    await apply();
-  } catch (error) {
+async function overwriteKey(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
+  const result = await applyStored(session, record, context).catch(async (error: unknown) => {
     if (!isWrongType(error)) throw error;
     // The key has changed its type since the backup.
     await deleteKey(session, record.key, context.call);
-    await apply();
-  }
-  return true;
+    return applyStored(session, record, context);
+  });
+  if (result === 'timeout') throw timedOut();
+  return result;
 }
 
 /** Deletes the keys, except for locks and similar keys, which only their owners may write. */
 async function deleteAll(
   session: ClientSession,
-  keys: Iterable<string>,
+  present: Present,
   { call, signal }: { readonly call: ApplyOptions; readonly signal: AbortSignal },
 ): Promise<number> {
   let deleted = 0;
-  await forEachLimited(keys, { limit: keysMax, signal }, async (key) => {
+  await forEachLimited(present, { limit: keysMax, signal }, async ([key, state]) => {
     if (lockKeySkipReason(key) !== null) return;
     if ((await deleteKey(session, key, call)).timeout) throw timedOut();
-    deleted++;
+    if (state !== null) deleted++;
   });
   return deleted;
 }

@@ -2,18 +2,26 @@
 import type { Client, Response } from '@skerry/client';
 import type { CallOptions, WriteOptions } from './call-options.ts';
 import type { ClientSession } from './client-session.ts';
+import { withExpiresAt } from './deadline-writes.ts';
 import type { DeleteResult, KeyResult } from './results.ts';
 
 /** Creates keys of one partition atomically. If any of them exists, it creates none, and `valid` is false. */
 export async function createTogether(
   { db, checkOrigin }: ClientSession,
-  values: readonly { readonly key: string; readonly value: Uint8Array; readonly flags?: string | undefined }[],
+  values: readonly {
+    readonly key: string;
+    readonly value: Uint8Array;
+    readonly flags?: string | undefined;
+    readonly expiresAtMs?: number | undefined;
+  }[],
   options: CallOptions,
 ): Promise<{ readonly valid: boolean; readonly timeout: boolean }> {
   const { timeout, outcome, succeeded, region } = await db.txn(
     {
       if: values.map(({ key }) => ({ key, version: null })),
-      then: values.map(({ key, value, flags }) => ({ set: key, value, ...(flags !== undefined && { flags }) })),
+      then: values.map(({ key, value, flags, expiresAtMs }) =>
+        withExpiresAt({ set: key, value, ...(flags !== undefined && { flags }) }, expiresAtMs),
+      ),
     },
     options,
   );

@@ -10,6 +10,7 @@ import {
   ruleCounts,
   type SavedDelivery,
 } from '../delivery/backup-records.ts';
+import { requireDeadlines } from '../backup/finalization.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
 import {
@@ -18,6 +19,7 @@ import {
   type BackupRecord,
   type BackupHeader,
   type BackupInput,
+  type BackupKey,
   type BackupSchema,
 } from '../backup/read.ts';
 import { restore, type RestoreMode, type RestoreCounts } from '../backup/restore.ts';
@@ -88,7 +90,8 @@ function saveCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
-A backup contains values of all types, their versions, schemas, apply records, lock regions and the conflict ledger.
+A backup contains values of all types, their versions and deadlines, schemas, apply records, lock regions and the
+conflict ledger.
 It includes every consistent write acknowledged before it, and each transaction entirely or not at all. The region stays
 available.
 With --local, it can lack recent writes and contain half of a cross-partition transaction.
@@ -149,7 +152,7 @@ interface Counts extends SavedDelivery {
 async function scanBackup(
   input: BackupInput,
   terminal: Terminal,
-  onKey: (key: string, version: string) => void = () => {},
+  onKey: (key: BackupKey) => void = () => {},
 ): Promise<Counts & { readonly head: BackupHeader }> {
   const spinner = new Spinner(terminal);
   let head: BackupHeader | null = null;
@@ -174,7 +177,7 @@ async function scanBackup(
       else if (item.kind === 'changeRule') counts.changeRules.push(item.rule);
       else if (item.kind !== 'key') counts.access.push(item);
       else {
-        onKey(item.key.key, item.key.version);
+        onKey(item.key);
         counts.keys++;
         spinner.show(`Reading: ${countOf(counts.keys, 'key')}`);
       }
@@ -211,7 +214,7 @@ function listCommand(context: CliContext): Command {
     .option('--prefix <prefix>', 'list only keys with this prefix', '');
   return onRun<{ prefix: string }>(context, command, async ({ prefix }, [file = '']) => {
     const { terminal } = context;
-    await scanBackup(backupInput(file, terminal), terminal, (key, version) => {
+    await scanBackup(backupInput(file, terminal), terminal, ({ key, version }) => {
       if (key.startsWith(prefix)) terminal.out(`${version}  ${visible(key)}\n`);
     });
     return exitCode.valid;
@@ -256,6 +259,8 @@ The backup is verified first, so a corrupt or truncated file changes nothing. Lo
 attached to a lease are skipped. To resume an interrupted restore, run the same command again. A backup from a pipe is
 copied to a temporary file first.
 
+Keys keep their deadlines. A saved value whose deadline has passed is skipped and counted, and a rewind deletes its key.
+
 A restore that would violate the cluster's schemas, protections or freezes changes nothing. Missing apply records, schemas,
 protections and freezes are restored last, and existing ones are kept in every mode. A cluster of an older version gets
 everything that it supports. The command names each record, action and setting that it leaves out, and then exits with code 4.
@@ -290,8 +295,11 @@ async function restoreFrom(
   const { terminal, output } = session;
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
-  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, (key) => {
-    if (key.startsWith(prefix)) keys++;
+  let latestDeadlineMs = 0;
+  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key, expiresAtMs = 0 }) => {
+    if (!key.startsWith(prefix)) return;
+    keys++;
+    latestDeadlineMs = Math.max(latestDeadlineMs, expiresAtMs);
   });
   if (flags.as === 'new') await requireNew(session);
   else if (flags.otherCluster !== true) requireSameCluster(session, input.name, head);
@@ -304,14 +312,15 @@ async function restoreFrom(
     throw new CliError(
       `${input.name} was saved without --with-access, so it has no roles or tokens. Nothing was changed`,
     );
+  const isNew = flags.as === 'new';
+  if (latestDeadlineMs > 0)
+    await requireDeadlines(session.db, latestDeadlineMs, { isNew, signal: terminal.interrupted });
   const endpoint = session.db.connection?.url ?? null;
   const api = { endpoints: endpoint === null ? [] : [endpoint], credentials: context.credentials ?? {} };
   const missing = withAccess ? await missingAccess(access, api, context) : [];
   if (mode === 'rewind' && flags.yes !== true) await confirm(terminal, prefix, { head, keys });
   const call = { ...callOptions(flags, terminal), consistent: true };
-  if (flags.as === 'new' || (await isEmpty(session, call)))
-    await skipEarlierRevisions(session, head.timeMs, context.credentials);
-  const isNew = flags.as === 'new';
+  if (isNew || (await isEmpty(session, call))) await skipEarlierRevisions(session, head.timeMs, context.credentials);
   const schemaApi = new SchemaApi(api, terminal);
   const writes = {
     call: { ...call, ...schemaOption(flags), ...bypassOption(flags) },
@@ -328,7 +337,7 @@ async function restoreFrom(
     ...(withAccess && accessCounts(accessResult.restored)),
     ...(Object.values(wanted).some(({ length }) => length > 0) && delivery),
   };
-  if (output === 'json') terminal.out(formatJson({ ...restored, ...others }));
+  if (output === 'json') terminal.out(formatJson({ ...restored, expired: restored.expired || undefined, ...others }));
   else {
     terminal.out(restoredText(restored, mode));
     if (lockRegions > 0) terminal.out(`restored ${countOf(lockRegions, 'lock-region rule')}\n`);
@@ -438,11 +447,12 @@ function accessText(access: readonly BackupAccess[]): string {
     .join(', ');
 }
 
-function restoredText({ written, kept, deleted, held }: RestoreCounts, mode: RestoreMode): string {
+function restoredText({ written, kept, deleted, held, expired }: RestoreCounts, mode: RestoreMode): string {
   const others = [
     ...(kept === 0 ? [] : [`${kept} ${mode === 'merge' ? 'already existed' : 'unchanged'}`]),
-    ...(deleted === 0 ? [] : [`${deleted} deleted (not in the backup)`]),
+    ...(deleted === 0 ? [] : [`${deleted} deleted (not in the backup${expired === 0 ? '' : ', or expired'})`]),
     ...(held === 0 ? [] : [`${held} skipped (attached to a lease)`]),
+    ...(expired === 0 ? [] : [`${expired} skipped (expired)`]),
   ];
   return `restored ${[countOf(written, 'key'), ...others].join('; ')}\n`;
 }

@@ -143,7 +143,8 @@ function restoreCommand(context: CliContext): Command {
       'after',
       `
 The effect depends on the discarded write: a value is set, a delete is repeated, a multi-value register gains the value,
-set elements and counter amounts are added, a flag is enabled or disabled, and a document change is merged.`,
+set elements and counter amounts are added, a flag is enabled or disabled, and a document change is merged.
+A value returns with its deadline, unless that has passed. A change to an existing value never makes it expire earlier.`,
     );
   return onLongSession<WriteFlags & { as?: string }>(
     context,
@@ -157,7 +158,7 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
         const where = `the conflict ledger of ${db.connection?.region ?? 'the region'}`;
         throw new CliError(`${where} has no ${what}`, exitCode.refused);
       }
-      const { id } = record;
+      const { id, loserExpiresAtMs: expiresAtMs } = record;
       const key = flags.as ?? record.key;
       const restoration = await restorationOf(record);
       if (restoration.kind === 'impossible')
@@ -166,11 +167,16 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
         throw new CliError(`${id} is a delete and cannot be restored to another key`, exitCode.refused);
       const hold = restoration.kind === 'delete' ? null : lockKeySkipReason(key);
       if (hold !== null) throw new CliError(`${id} cannot be restored: it is ${hold}`, exitCode.refused);
-      const result = await restore(session, { key, restoration }, writeOptions(flags, session)).catch(
+      const result = await restore(session, { key, restoration, expiresAtMs }, writeOptions(flags, session)).catch(
         (error: unknown) => {
           throw explainRestoreError(error, { id, key, record });
         },
       );
+      if (result === 'expired')
+        throw new CliError(
+          `${id} cannot be restored: its deadline has passed. To see the value, run: skerry conflicts show ${id}`,
+          exitCode.refused,
+        );
       const failed = describeFailure(result);
       if (output === 'json') {
         const { view: _, ...rest } = result;

@@ -57,12 +57,12 @@ export function exportCommand(context: CliContext): Command {
     .addHelpText(
       'after',
       `
---format jsonl preserves full key names, value types, binary values and Consul's flags.
+--format jsonl preserves full key names, value types, binary values, deadlines and Consul's flags.
 Load the file with skerry kv import.
 
 A directory export writes registers unchanged, counters and flags as a line of text, and other types as JSON. Importing
-those files creates registers. The export skips a key, and exits with code 4, if the key is not a valid relative path,
-if its path conflicts with another key, or if its file already exists with different content.
+those files creates registers without a deadline. The export skips a key, and exits with code 4, if the key is not a
+valid relative path, if its path conflicts with another key, or if its file already exists with different content.
 
 --sync lists the files that it wrote in .skerry-sync, in the directory. It never removes any other file, or a file that
 was edited since, and replaces such a file only with --overwrite.
@@ -97,12 +97,18 @@ async function exportToFolder(session: Session, flags: ExportFlags, target: stri
     else copy.skip({ name: target, reason: 'no files were removed, because the node is behind and may lack keys' });
   }
   const checkJoin = joinChecker(flags.prefix, terminal);
+  let expiring = 0;
   await eachKey(session, flags, copy, (entry) => {
+    if (entry.expiresAtMs !== undefined) expiring++;
     const path = entry.key.slice(flags.prefix.length);
     if (path !== '') checkJoin(path);
     return folder.write(path, entry);
   });
   folder.finish();
+  if (expiring > 0)
+    copy.warn(
+      `files cannot hold deadlines, so an import would make ${countOf(expiring, 'key')} permanent; use --format jsonl to preserve deadlines`,
+    );
   const code = copy.print(terminal, { output, verbose: flags.verbose === true });
   if (flags.format === undefined && /\.(jsonl|ndjson)$/.test(target))
     terminal.err(
@@ -139,7 +145,7 @@ async function exportLines(session: Session, flags: ExportFlags, target: string)
       const stored = storedOf(entry);
       if (stored === null) return;
       copy.copied(storedBytes(stored));
-      text += formatLine({ kind: 'key', key: entry.key, stored });
+      text += formatLine({ kind: 'key', key: entry.key, stored, expiresAtMs: entry.expiresAtMs });
       if (text.length < pieceLength) return;
       await file.write(text);
       text = '';

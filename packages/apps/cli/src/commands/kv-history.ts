@@ -1,4 +1,4 @@
-import { equalBytes } from '@skerry/base';
+import { isSameValue } from '@skerry/protocol';
 import type { Change, HistoryPage } from '@skerry/client';
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
@@ -218,8 +218,4 @@ async function beforeLastChange(session: Session, flags: DiffFlags, key: string)
   if (last === undefined) throw new CliError(noHistoryText(key), exitCode.refused);
   if (last.baseline) throw new CliError(`not found: history has no change of ${key}`, exitCode.refused);
   return { revision: last.revision - 1 };
-}
-
-function isSameValue(a: Row, b: Row): boolean {
-  return a.value !== null && b.value !== null && a.flags === b.flags && equalBytes(a.value, b.value);
 }

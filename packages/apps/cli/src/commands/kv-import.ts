@@ -87,7 +87,8 @@ export function importCommand(context: CliContext): Command {
       `
 A file may be the output of skerry kv export --format jsonl, consul kv export, or etcdctl get -w json. It may be
 compressed with gzip, xz, zstd or bzip2. The format is detected from the content. If a filter has left only
-"key" and "value", give the encoding with --base64, --base64-values or --plain.
+"key" and "value", give the encoding with --base64, --base64-values or --plain. Keys keep their deadlines, and keys
+whose deadline has passed are left out and counted.
 
 A directory import skips files that are too large, unreadable or not UTF-8, counts them by reason, and exits with
 code 4. Special files, and files larger than an explicit --max-bytes, are also counted but leave the exit code at 0.

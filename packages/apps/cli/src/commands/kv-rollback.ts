@@ -56,7 +56,8 @@ interface Target {
 /** A time that kv history printed comes from the leader's clock, which may be ahead of this one. */
 const clockSkewMsMax = 60_000;
 
-const skipReasons: Readonly<Record<SkippedKey['reason'], string>> = {
+const skipReasons: Readonly<Record<SkippedKey['reason'] | 'expired', string>> = {
+  expired: 'the deadline of its earlier value has passed',
   lock: 'it belongs to a lock or an election',
   leased: 'its current or earlier value has a lease',
   otherType: 'it now holds another type',
@@ -82,6 +83,7 @@ export function rollbackCommand(context: CliContext): Command {
 A rollback is a conditional write. It replicates and appears in the history, so a second rollback without --to undoes the
 first. A timestamp without a zone is local time. With --prefix, it skips and lists locks, elections, leased values and keys
 that now hold another type. On a terminal, a rollback that would delete its one key asks first.
+A value returns with the deadline that it had. If that deadline has passed, the key is skipped and listed.
 
 Examples:
   skerry kv rollback app/mode
@@ -186,10 +188,12 @@ async function printRollback(
   { result, target }: { readonly result: Result; readonly target: string },
 ): Promise<ExitCode> {
   const { terminal, output } = session;
-  const { outcome, changes, applied, atomic, skipped, refusedKey } = result;
+  const { outcome, changes, applied, atomic, refusedKey } = result;
+  const skipped = [...result.skipped, ...(result.expired ?? []).map((key) => ({ key, reason: 'expired' as const }))];
   const keys = countOf(changes.length, 'key');
   const deleteCount = changes.filter(({ to }) => to === null).length;
-  const summary = `${keys} to ${target}${deleteCount === 0 ? '' : `, deleting ${deleteCount}`}`;
+  const expiredText = result.expired === undefined ? '' : `; ${result.expired.length} skipped (expired)`;
+  const summary = `${keys} to ${target}${deleteCount === 0 ? '' : `, deleting ${deleteCount}`}${expiredText}`;
   const failed =
     outcome === 'planned'
       ? null

@@ -2,6 +2,7 @@ import { forEachLimited } from '@skerry/base';
 import { CliError, exitCode } from '@skerry/processes';
 import type { Terminal } from '../base/terminal.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
+import { readClusterClock, type ClusterClock } from '../cluster/cluster-clock.ts';
 import { countOf } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { storedBytes, type ExportedKey } from '../types/records.ts';
@@ -42,12 +43,18 @@ export async function importFile(
   const over = new AbortController();
   /** The last write in flight for each key. Writes of one key are chained, so that the later line wins. */
   const underWay = new Map<string, Promise<void>>();
-  const elements = elementGate();
-  const apply = async ({ key, stored, bytes }: Sized): Promise<void> => {
+  const context = { call, elements: elementGate(), signal: terminal.interrupted };
+  let clock: Promise<ClusterClock> | undefined;
+  const hasExpired = async ({ expiresAtMs }: ExportedKey): Promise<boolean> =>
+    expiresAtMs !== undefined && (await (clock ??= readClusterClock(session.db, call))).hasPassed(expiresAtMs);
+  const apply = async (record: Sized): Promise<void> => {
+    const { key, stored, bytes } = record;
     const reason = lockKeySkipReason(key);
     if (reason !== null) return copy.leaveOut({ name: key, reason });
     try {
-      if (!(await applyStored(session, { key, stored }, { call, elements, signal: terminal.interrupted })))
+      const result = (await hasExpired(record)) ? 'expired' : await applyStored(session, record, context);
+      if (result === 'expired') return copy.leaveOut({ name: key, reason: 'the deadline has passed' });
+      if (result === 'timeout')
         throw new CliError(
           `timeout at ${key} after ${countOf(copy.keys, 'key')}; it is safe to run the import again`,
           exitCode.timeout,
@@ -73,9 +80,9 @@ export async function importFile(
     }
   }
   async function* records(): AsyncGenerator<Sized> {
-    for await (const { key, stored } of keysIn(counted(), { copy, ...source })) {
+    for await (const { key, stored, expiresAtMs } of keysIn(counted(), { copy, ...source })) {
       checkJoin(key);
-      yield { key: `${prefix}${key}`, stored, bytes: storedBytes(stored) };
+      yield { key: `${prefix}${key}`, stored, expiresAtMs, bytes: storedBytes(stored) };
     }
   }
   const pool = { limit: concurrency, bytesMax, bytesOf: ({ bytes }: Sized) => bytes, signal: terminal.interrupted };

@@ -10,7 +10,7 @@ const perKeyErrorCodes: ReadonlySet<SkerryError['code']> = new Set<SkerryError['
   'VALUE_TOO_LARGE',
   'LIMIT_EXCEEDED',
   'WRONG_TYPE',
-  // The key has flags, or a type, that some node does not support yet.
+  // The key has flags, a deadline or a type that some node does not support yet.
   'UPGRADE_FIRST',
 ]);
 

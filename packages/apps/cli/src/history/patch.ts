@@ -1,4 +1,4 @@
-import { utf8Decode } from '@skerry/base';
+import { equalBytes, utf8Decode } from '@skerry/base';
 import type { Difference } from '@skerry/client';
 import { structuredPatch } from 'diff';
 import {
@@ -29,20 +29,27 @@ const signs = { note: '', added: '+', removed: '-' } as const;
 
 /** A unified diff of one key, with control characters escaped. The change of an encrypted file is described instead. */
 export function patchOf(
-  { key, from, to, purged, otherType }: Difference<Uint8Array>,
+  { key, from, to, purged, otherType, fromExpiresAtMs, toExpiresAtMs }: Difference<Uint8Array>,
   labels: Labels,
   { isSecret = false, encrypted = describeEncrypted({ key, from, to }) }: PatchOptions = {},
 ): string {
-  const note = (value: Uint8Array | null): string => (value === null ? ', absent' : '');
   const head = [
-    `--- ${key} (${labels.from}${purged === true ? ', purged' : note(from)})`,
-    `+++ ${key} (${labels.to}${otherType === true ? ', not a register' : note(to)})`,
+    `--- ${key} (${labels.from}${purged === true ? ', purged' : note(from, fromExpiresAtMs)})`,
+    `+++ ${key} (${labels.to}${otherType === true ? ', not a register' : note(to, toExpiresAtMs)})`,
   ];
   const description = encrypted && encryptedLines(encrypted).map(({ kind, text }) => signs[kind] + text);
   const body = description ?? (isSecret ? ['Secret values differ; use --show-secrets to see them'] : hunksOf(from, to));
+  const isDeadlineOnly = fromExpiresAtMs !== toExpiresAtMs && from !== null && to !== null && equalBytes(from, to);
   // A byte-order mark would be an invisible difference.
-  const lines = [...head, ...body].map((line) => line.replaceAll('\uFEFF', '\\ufeff'));
+  const lines = [...head, ...(isDeadlineOnly ? ['Only the deadline differs'] : body)].map((line) =>
+    line.replaceAll('\uFEFF', '\\ufeff'),
+  );
   return lines.map((line) => `${line.split('\t').map(visible).join('\t')}\n`).join('');
+}
+
+function note(value: Uint8Array | null, expiresAtMs: number | undefined): string {
+  if (value === null) return ', absent';
+  return expiresAtMs === undefined ? '' : `, expires ${new Date(expiresAtMs).toISOString()}`;
 }
 
 function hunksOf(from: Uint8Array | null, to: Uint8Array | null): string[] {

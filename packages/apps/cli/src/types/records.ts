@@ -1,5 +1,5 @@
 import { isWellFormed, utf8Decode } from '@skerry/base';
-import { isFlags, valueTypes, type FieldKinds, type ValueType } from '@skerry/protocol';
+import { expiresAtMsMax, isFlags, valueTypes, type FieldKinds, type ValueType } from '@skerry/protocol';
 import type { ListPage } from '../cluster/results.ts';
 import { shownType } from '../output/shown.ts';
 
@@ -29,6 +29,8 @@ export type ExportedValue =
 export interface ExportedKey {
   readonly key: string;
   readonly stored: ExportedValue;
+  /** The value's deadline, in milliseconds since the Unix epoch. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** A line of an export. */
@@ -79,8 +81,10 @@ export function formatLine(line: ExportLine): string {
       return `${JSON.stringify({ skerry: 'export', format })}\n`;
     case 'end':
       return `${JSON.stringify({ skerry: 'end' })}\n`;
-    case 'key':
-      return `${JSON.stringify({ key: line.key, type: line.stored.type, ...fieldsOf(line.stored) })}\n`;
+    case 'key': {
+      const { key, stored, expiresAtMs } = line;
+      return `${JSON.stringify({ key, type: stored.type, ...fieldsOf(stored), expiresAtMs })}\n`;
+    }
   }
 }
 
@@ -128,9 +132,20 @@ export function lineOf(line: unknown): ExportLine {
   fields.delete('key');
   fields.delete('type');
   const stored = storedFrom(type, fields);
+  const hasDeadline = fields.has('expiresAtMs') && stored.type !== 'boundedCounter';
+  const deadline = hasDeadline && { expiresAtMs: toDeadline(take(fields, 'expiresAtMs')) };
   const [unknown] = fields.keys();
   if (unknown !== undefined) throw new Error(`a ${stored.type} has no field ${JSON.stringify(unknown)}`);
-  return { kind: 'key', key, stored };
+  return { kind: 'key', key, stored, ...deadline };
+}
+
+/** A smaller number is most likely in seconds, and would make an import leave out a live key. */
+const deadlineMsMin = 1e11;
+
+function toDeadline(value: unknown): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= deadlineMsMin && value <= expiresAtMsMax)
+    return value;
+  throw new Error(`"expiresAtMs" must be an integer of milliseconds since the Unix epoch, not ${String(value)}`);
 }
 
 function markOf(fields: ReadonlyMap<string, unknown>): ExportLine {

@@ -1,4 +1,5 @@
-import type { BypassOptions, Client, Conflict } from '@skerry/client';
+import type { BypassOptions, Client, Conflict, UpdateOptions } from '@skerry/client';
+import { restoredDeadline } from '@skerry/protocol';
 import { readKey } from './keys.ts';
 
 type Record = Conflict<Uint8Array>;
@@ -17,22 +18,37 @@ export function whyNotRestored({ loser, reason }: Record): string | null {
     : null;
 }
 
-/** Repeats a discarded write. Resolves to the outcome of the last write, or of the first that failed. */
-export async function restore(db: Client, { key, loser }: Record, bypass: BypassOptions): Promise<string> {
+/** Repeats a discarded write. Resolves to the outcome of the last write or of the first that failed, or to `expired`. */
+export async function restore(
+  db: Client,
+  { key, loser, loserExpiresAtMs }: Record,
+  bypass: BypassOptions,
+): Promise<string> {
   const bounded = { ...patience, ...bypass };
+  if (loserExpiresAtMs !== undefined && loserExpiresAtMs <= ((await db.status()).timeMs ?? 0)) return 'expired';
   const current = await readKey(db, key, true);
-  switch (loser?.type) {
-    case undefined:
-      return (
-        await db
-          .txn()
-          .if({ key, version: current?.version ?? null })
-          .then({ delete: key })
-          .commit(bounded)
-      ).outcome;
-    case 'register':
-      // Compare-and-swap protects a concurrent write from being overwritten.
-      return (await db.swap(key, loser.value, current?.value ?? null, bounded)).outcome ?? 'applied';
+  const remove = async (version: string | null): Promise<string> =>
+    (await db.txn().if({ key, version }).then({ delete: key }).commit(bounded)).outcome;
+  if (loser === null) return remove(current?.version ?? null);
+  if (loser.type === 'register') {
+    const options = { ...bounded, expiresAtMs: loserExpiresAtMs };
+    // Compare-and-swap protects a concurrent write from being overwritten.
+    return (await db.swap(key, loser.value, current?.value ?? null, options)).outcome ?? 'applied';
+  }
+  const expiresAtMs = restoredDeadline(loserExpiresAtMs, current);
+  const outcome = await update(db, { key, loser }, { ...bounded, expiresAtMs });
+  if (expiresAtMs === undefined || outcome !== 'applied' || (await readKey(db, key, true)) !== null) return outcome;
+  // The deadline passed between two writes, so only a part of the value is hidden, and an extension would show it.
+  await remove(null);
+  return 'expired';
+}
+
+async function update(
+  db: Client,
+  { key, loser }: { readonly key: string; readonly loser: Exclude<Record['loser'], { type: 'register' } | null> },
+  bounded: UpdateOptions,
+): Promise<string> {
+  switch (loser.type) {
     case 'multiRegister':
       return all(loser.values, (value) => db.multi(key).set(value, bounded));
     case 'counter':

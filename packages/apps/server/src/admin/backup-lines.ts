@@ -38,9 +38,15 @@ const pieceLength = 128 * 1_024;
 const checksumEveryLength = 1_024 * 1_024;
 
 /**
- * Generates a backup as JSON Lines, in pieces. Each key has the same form as in HTTP responses, with its version, flags
- * and lease. A partition's conflict ledger follows its keys. Each `{"skerry":"sum"}` line, and the last line, has the
- * SHA-256 of all bytes before it.
+ * The `lease` of a value with a deadline. Releases up to 0.6 ignore `expiresAtMs`, and would restore the value for good.
+ * They skip and count a leased key instead. A new format would also keep them from saving a backup.
+ */
+const deadlineLease = 'deadline';
+
+/**
+ * Generates a backup as JSON Lines, in pieces. Each key has the same form as in HTTP responses, with its version, flags,
+ * lease and deadline. Hidden values are included. A partition's conflict ledger follows its keys. Each `{"skerry":"sum"}`
+ * line, and the last line, has the SHA-256 of all bytes before it.
  */
 export function* backupPieces(
   view: StorageReader,
@@ -74,7 +80,11 @@ export function* backupPieces(
     add({ skerry: 'partition', partition: partition.partition, applied: partition.applied });
     for (const { lease, flags, ...entry } of storedEntries(view, partition, header.prefix)) {
       if (isSystemKey(entry.key)) continue;
-      add({ ...entryBody(entry), flags, lease: lease ?? undefined });
+      add({
+        ...entryBody(entry),
+        flags,
+        lease: entry.expiresAtMs === undefined ? (lease ?? undefined) : deadlineLease,
+      });
       counts.keys++;
       yield* flushIfFull();
     }

@@ -220,7 +220,7 @@ function refusalDetail({ refusedKey, applied, changes }: RollbackResult): string
 }
 
 function rollbackBody(answer: RollbackResult, region: string): RollbackBody {
-  const { outcome, atomic, applied, changes, skipped } = answer;
+  const { outcome, atomic, applied, changes, skipped, expired } = answer;
   if (outcome === 'refused')
     throw new HttpError('PRECONDITION_FAILED', refusalDetail(answer), { definite: applied === 0 });
   if (outcome === 'notApplied' && applied > 0) {
@@ -234,14 +234,15 @@ function rollbackBody(answer: RollbackResult, region: string): RollbackBody {
     applied,
     changes: changeBodies(changes),
     skipped,
+    ...(expired && { expired }),
     region,
   };
 }
 
 function* changeBodies(changes: RollbackResult['changes']): RollbackBody['changes'] {
-  for (const { key, from, to, version } of changes) {
+  for (const { key, from, to, flags: _, ...rest } of changes) {
     const { texts, ...encoding } = textsOf([from ?? new Uint8Array(), to ?? new Uint8Array()]);
-    yield { key, from: from && (texts[0] ?? ''), to: to && (texts[1] ?? ''), ...encoding, version };
+    yield { key, from: from && (texts[0] ?? ''), to: to && (texts[1] ?? ''), ...encoding, ...rest };
   }
 }
 

@@ -1,4 +1,4 @@
-import type { HistoryEntry, Outcome, SkippedKey } from '@skerry/protocol';
+import type { DeadlineChange, HistoryEntry, Outcome, SkippedKey } from '@skerry/protocol';
 import type {
   BypassOptions,
   CallOptions,
@@ -66,7 +66,7 @@ export interface DiffOptions<F extends Form = Form> extends CallOptions {
 }
 
 /** Two values of one key. A value is null if the key does not exist, and a `Uint8Array` if it is not UTF-8. */
-export interface Difference<V = string> {
+export interface Difference<V = string> extends DeadlineChange {
   /** The key whose values differ. */
   readonly key: string;
   /** The past value in a diff, and the current value in a rollback. */
@@ -119,6 +119,8 @@ export interface RollbackResponse<V = string> extends DiffResponse<V> {
   readonly applied: number;
   /** The keys under the prefix that differ but were left unchanged, each with the reason. */
   readonly skipped: readonly SkippedKey[];
+  /** The keys that were left unchanged because the deadline of their past value has passed. Absent if there are none. */
+  readonly expired?: readonly string[];
   /** A key that caused the outcome `refused`, if it could be determined. */
   readonly refusedKey?: string;
   /** Identifies an `undecided` write. Pass it to `db.resolve()` to learn the outcome. */

@@ -1,6 +1,7 @@
 /* The calls on the history of registers. Revisions belong to one region, so these calls never fail over. */
 import { utf8Decode } from '@skerry/base';
 import {
+  deadlineChange,
   historyStatusOf,
   readDifferences,
   rollback,
@@ -82,11 +83,12 @@ export async function readDiff<F extends Form>(
     calls.limits?.listLimitMax ?? pageLimitDefault,
   );
   if ('kind' in entries) throw new SkerryError(entries);
-  const changes = entries.map(({ key: changed, value, current, purged, otherType }) => ({
+  const changes = entries.map(({ key: changed, value, current, purged, otherType, expiresAtMs }) => ({
     key: changed,
     from: textOrBytes(value, form),
     to: textOrBytes(current?.value ?? null, form),
     version: current?.version ?? null,
+    ...deadlineChange(expiresAtMs, current?.expiresAtMs),
     ...(purged && { purged }),
     ...(otherType && { otherType }),
   }));
@@ -167,11 +169,18 @@ export async function getPastValue<F extends Form>(
   const query = { key, prefix: false, after: '', limit: 1, consistent, changedOnly: false, ...point };
   const { settlement, region } = await calls.ask({ kind: 'range', ...query }, options);
   const page = settlement.kind === 'expired' ? null : expect(settlement.answer, 'range');
-  const { value = null, version = null, purged = false } = page?.entries[0] ?? {};
+  const { value = null, version = null, purged = false, expiresAtMs } = page?.entries[0] ?? {};
   const when = revision == null ? 'that time' : `revision ${revision}`;
   if (purged) throw new SkerryError({ code: 'HISTORY_TRIMMED', detail: `the value at ${when} was purged` });
   const timeout = page?.timeout ?? true;
-  return responseIn(options.as ?? ('text' as F))({ valid: !timeout, timeout, value, version, region });
+  return responseIn(options.as ?? ('text' as F))({
+    valid: !timeout,
+    timeout,
+    value,
+    version,
+    region,
+    ...(expiresAtMs !== undefined && { expiresAtMs }),
+  });
 }
 
 async function readStatus(calls: CallRunner, options: CallOptions): Promise<HistoryStatus> {

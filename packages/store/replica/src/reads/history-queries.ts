@@ -31,7 +31,7 @@ export const historyDisabled = {
 
 interface QueryContext {
   readonly partitionCount: number;
-  /** The node's time. Without it, every recorded time counts as right. */
+  /** The node's time. Without it, every recorded time counts as right, and every deadline as passed. */
   readonly nowMs?: number;
 }
 
@@ -94,7 +94,7 @@ function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: numbe
         return { kind: 'range', entries, next: entries.at(-1)?.key ?? null, timeout: false };
       const past = state.owns(one) ? yield* reader.versionAt(one, revision) : null;
       const entry = operation.changedOnly
-        ? changedEntry(one, past, reader.current(one))
+        ? (changedEntry(one, past, reader.current(one)) ?? hiddenEntry(state, one))
         : past && rangeEntry(one, past);
       if (entry === null) continue;
       const isUnknown =
@@ -102,7 +102,13 @@ function* rangePage(state: StateMachine, operation: RangeOperation, nowMs: numbe
         timeMs !== undefined &&
         (yield* arrivedLate(reader, one, { region: state.regions.own, revision, timeMs }));
       const isOtherType = entry.current?.version === null && valueType(valueAt(state, one)) !== null;
-      entries.push({ ...entry, ...(isUnknown && { arrivedLate: true }), ...(isOtherType && { otherType: true }) });
+      const isExpired = operation.changedOnly && entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs;
+      entries.push({
+        ...entry,
+        ...(isExpired && { expired: true }),
+        ...(isUnknown && { arrivedLate: true }),
+        ...(isOtherType && { otherType: true }),
+      });
       bytes += one.length + (entry.value?.length ?? 0) + (entry.current?.value?.length ?? 0);
     }
     keys = prefix ? reader.keysAfter(key, keys.at(-1) as string) : [];
@@ -148,6 +154,13 @@ function changedEntry(key: string, past: RegisterVersion | null, current: Regist
     current: valueFields(current),
     ...((past?.isLeased === true || current?.isLeased === true) && { leased: true }),
   };
+}
+
+/** Lists a hidden register, so that a rollback removes it. An extension could otherwise bring it back. */
+function hiddenEntry(state: StateMachine, key: string): RangeEntry | null {
+  const record = state.owns(key) ? state.values.read(key) : null;
+  if (record?.hiddenAtMs === undefined || valueType(record.value) !== 'register') return null;
+  return { ...rangeEntry(key, null), current: valueFields(null) };
 }
 
 /** Copies the value, because a view would keep its whole chunk in memory. */

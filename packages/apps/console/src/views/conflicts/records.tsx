@@ -83,6 +83,7 @@ function Explained({ record, secrets, region, databases, withKeys = false }: Exp
       const texts: Readonly<{ [outcome: string]: string }> = {
         ...outcomeTexts,
         applied: 'The write was restored and will replicate to the other regions.',
+        expired: 'The write was not restored because its deadline has passed.',
         refused: 'The write was not restored because the key changed concurrently. Try again.',
       };
       setSaid(texts[outcome] ?? outcome);

@@ -26,6 +26,7 @@ const texts = {
   ...outcomeTexts,
   applied: 'The key was rolled back. The change will replicate to the other regions.',
   refused: 'The key was not rolled back because it changed in the meantime.',
+  expired: 'The key cannot be rolled back to this value, because its deadline has passed.',
   planned: '',
 };
 
@@ -36,19 +37,20 @@ export function Rollback(props: RollbackProps): JSX.Element {
   const [status, setStatus] = useState('');
   const preview = async (): Promise<string> => {
     const db = await databases.ofRegion(region);
-    const { changes, timeout } = await db.rollback(name, { ...patience, revision, dryRun: true });
+    const { changes, timeout, expired } = await db.rollback(name, { ...patience, revision, dryRun: true });
     setPlan(changes[0] ?? null);
     if (timeout) return outcomeTexts.notApplied;
+    if (expired !== undefined) return texts.expired;
     return changes.length === 0 ? 'The key already has this value.' : '';
   };
   const write = async (ifVersion: string | null): Promise<string> => {
     setPlan(null);
     const db = await databases.ofRegion(region);
-    const { outcome } = await withBypass((bypass) =>
+    const { outcome, expired } = await withBypass((bypass) =>
       db.rollback(name, { ...patience, ...bypass, revision, ifVersion, message }),
     );
     onWritten();
-    return texts[outcome];
+    return texts[expired === undefined ? outcome : 'expired'];
   };
   const report = (step: Promise<string>): void => void step.catch(whyOf).then(setStatus);
   return (
@@ -66,6 +68,13 @@ export function Rollback(props: RollbackProps): JSX.Element {
               ? 'Delete this key in all regions?'
               : 'Change the current value in all regions like this?'}
           </p>
+          {plan.to !== null && plan.fromExpiresAtMs !== plan.toExpiresAtMs && (
+            <p>
+              {plan.toExpiresAtMs === undefined
+                ? 'The key will no longer expire.'
+                : `The key will expire at ${new Date(plan.toExpiresAtMs).toISOString()}.`}
+            </p>
+          )}
           <ManagedWarning name={name} database={() => databases.ofRegion(region)} />
           <Secret name={name} isSecret={isSecret}>
             <Diff name={name} label="Effect of the rollback" from={plan.from} to={plan.to} />

@@ -1,0 +1,33 @@
+import { createHash } from 'node:crypto';
+import { restore, type RestoreCounts, type RestoreMode } from '../backup/restore.ts';
+import type { TestCli } from './test-cli.ts';
+import { testTerminal } from './test-terminal.ts';
+
+/** A complete backup of the test cluster that consists of these lines. */
+export function backupOf(lines: readonly object[]): string {
+  const head = { skerry: 'backup', format: 1, cluster: 'test', region: 'r', node: 'n', prefix: '', timeMs: 0 };
+  const text = [head, ...lines].map((line) => `${JSON.stringify(line)}\n`).join('');
+  return `${text}${JSON.stringify({ skerry: 'end', sha256: createHash('sha256').update(text).digest('hex') })}\n`;
+}
+
+interface Options {
+  readonly cli: TestCli;
+  readonly mode?: RestoreMode;
+  readonly isNew?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+/** Restores the keys of {@link backupOf} these lines. */
+export async function restored(
+  lines: readonly object[],
+  { cli, mode = 'merge', isNew = false, signal = new AbortController().signal }: Options,
+): Promise<RestoreCounts> {
+  const terminal = { ...testTerminal({ input: backupOf(lines) }), interrupted: signal };
+  return restore({ name: 'the backup', bytes: () => terminal.input() }, await cli.session(terminal), {
+    mode,
+    prefix: '',
+    isNew,
+    keys: lines.length,
+    call: { blocking: true, consistent: true, signal },
+  });
+}
