@@ -9,19 +9,29 @@ export interface Snapshot extends Pick<
 > {
   /** The keys that have a file, are recorded or were pruned, by their path below the prefix. */
   readonly stored: ReadonlyMap<string, StoredValue>;
+  /** The paths of the keys whose values are hidden. */
+  readonly expired?: ReadonlySet<string>;
 }
 
 /**
  * Decides what an apply would do with each key. The caller fills in `secret`, `changedBy` and `problems`, which need
  * requests to the cluster.
  */
-export function compare(files: Files, { stored, ...state }: Snapshot, mayPrune: (path: string) => boolean): Plan {
+export function compare(
+  files: Files,
+  { stored, expired, ...state }: Snapshot,
+  mayPrune: (path: string) => boolean,
+): Plan {
   const recorded = state.record?.hashes ?? new Map<string, string>();
   const pruned = new Set(state.record?.pruned?.filter((path) => stored.has(path) && !recorded.has(path)));
   const entries: PlanEntry[] = [];
   const unchanged = new Map<string, string>();
   for (const path of [...new Set([...files.keys(), ...recorded.keys(), ...pruned])].toSorted(compareText)) {
-    const sides = { file: files.get(path) ?? null, stored: stored.get(path) ?? null };
+    const sides = {
+      file: files.get(path) ?? null,
+      stored: stored.get(path) ?? null,
+      ...(expired?.has(path) === true && { expired: true as const }),
+    };
     // A pruned key that has returned has no recorded hash, so it is drift.
     const action = actionOf(sides, recorded.get(path), sides.file === null && (pruned.has(path) || mayPrune(path)));
     if (action !== null) entries.push({ key: state.prefix + path, action, ...sides, secret: false, changedBy: null });
@@ -40,16 +50,18 @@ export function isFromApply({ changedBy }: PlanEntry): boolean {
 
 /** Returns null if the key already agrees with the directory. */
 function actionOf(
-  { file, stored }: Pick<PlanEntry, 'file' | 'stored'>,
+  { file, stored, expired }: Pick<PlanEntry, 'file' | 'stored' | 'expired'>,
   recordedHash: string | undefined,
   prune: boolean,
 ): Action | null {
   if (stored === null) {
+    // A hidden value that merely left the record could return as a key that no apply manages.
+    if (file === null && expired === true) return prune ? 'delete' : 'orphan';
     if (file === null) return null;
     return recordedHash === undefined ? 'create' : 'drift';
   }
   if (file === null && !prune) return 'orphan';
-  if (stored.value === null) return 'drift';
+  if (stored.value === null || stored.expiresAtMs !== undefined) return 'drift';
   if (file !== null && equalBytes(file, stored.value)) return null;
   if (hashOf(stored.value) !== recordedHash) return 'drift';
   return file === null ? 'delete' : 'update';

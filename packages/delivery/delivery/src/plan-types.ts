@@ -13,6 +13,8 @@ export interface StoredValue {
   readonly version: string;
   /** Consul's flags, which an update preserves. */
   readonly flags?: string;
+  /** The value's deadline, in milliseconds since the Unix epoch. An apply gives none, so a deadline is drift. */
+  readonly expiresAtMs?: number;
 }
 
 /** One key to write. Together, the changes of a plan are all that its transaction needs besides the record. */
@@ -38,6 +40,8 @@ export interface PlanEntry {
   readonly action: Action;
   /** Null if the key does not exist. */
   readonly stored: StoredValue | null;
+  /** Present if `stored` is null because the value has expired. It can still return, until it is replaced or deleted. */
+  readonly expired?: true;
   /** Null if the file is gone. */
   readonly file: Uint8Array | null;
   /** True if a schema marks the values of the key as secret. The plan still contains them. */

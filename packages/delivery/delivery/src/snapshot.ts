@@ -73,19 +73,34 @@ async function readKeys(
   isManaged: (path: string) => boolean,
   { prefix, call, onProgress }: SnapshotOptions,
 ): Promise<
-  Pick<Snapshot, 'stored' | 'unmanaged' | 'unmanagedKeys' | 'behind'> & {
+  Pick<Snapshot, 'stored' | 'expired' | 'unmanaged' | 'unmanagedKeys' | 'behind'> & {
     readonly regions: ReadonlySet<Page['region']>;
   }
 > {
   const stored = new Map<string, StoredValue>();
+  const expired = new Set<string>();
   const regions = new Set<Page['region']>();
   const unmanagedKeys: string[] = [];
   let behind = false;
   for (let after: string | null = ''; after !== null;) {
-    const page: Page<Uint8Array> = await db.list(prefix, { ...call, as: 'bytes', after, limit: pageKeysMax });
-    for (const { key, value, version, flags } of inTime(page, prefix, call).entries) {
+    const page: Page<Uint8Array> = await db.list(prefix, {
+      ...call,
+      as: 'bytes',
+      after,
+      limit: pageKeysMax,
+      withExpired: true,
+    });
+    for (const entry of inTime(page, prefix, call).entries) {
+      const { key, value, version, flags, expiresAtMs } = entry;
       const path = key.slice(prefix.length);
-      if (isManaged(path)) stored.set(path, { value, version, ...(flags !== undefined && { flags }) });
+      if (entry.expired === true) expired.add(path);
+      else if (isManaged(path))
+        stored.set(path, {
+          value,
+          version,
+          ...(flags !== undefined && { flags }),
+          ...(expiresAtMs !== undefined && { expiresAtMs }),
+        });
       else unmanagedKeys.push(key);
     }
     regions.add(page.region);
@@ -93,5 +108,5 @@ async function readKeys(
     after = page.next;
     onProgress(stored.size + unmanagedKeys.length);
   }
-  return { stored, unmanaged: unmanagedKeys.length, unmanagedKeys, behind, regions };
+  return { stored, expired, unmanaged: unmanagedKeys.length, unmanagedKeys, behind, regions };
 }

@@ -8,7 +8,7 @@ export interface Entry {
   readonly version: string;
 }
 
-/** The newest state of one key or prefix that an instance has seen. It never regresses, and survives reconnects and restarts. */
+/** The newest state of one key or prefix that an instance has seen. It survives restarts, and regresses only to undo an expiry. */
 export interface Knowledge {
   /** The newest value of each key. */
   readonly held: ReadonlyMap<string, Entry>;
@@ -131,8 +131,18 @@ export class StoreState {
   }
 }
 
+/**
+ * True if `mine` is the expiry of the value that the node shows, as after a clock correction. An expiry's version
+ * immediately follows the value's, so this also recognizes one that was saved, or that an older client delivered.
+ */
+function isReturn(theirs: Shown, mine: Shown): boolean {
+  if (theirs.raw === null || mine.raw !== null) return false;
+  const areVersions = [theirs, mine].every(({ version }) => /^[0-9a-f]{28}$/.test(version));
+  return areVersions && BigInt(`0x${mine.version}`) - BigInt(`0x${theirs.version}`) === 1n;
+}
+
 function wins(theirs: Shown, mine: Shown, coverage: FeedBatch['coverage']): boolean {
-  const order = compareText(theirs.version, mine.version);
+  const order = isReturn(theirs, mine) ? 1 : compareText(theirs.version, mine.version);
   switch (coverage) {
     case 'complete':
       return true;

@@ -64,7 +64,9 @@ function identityOf({ path, entry }: Change, options: OutputOptions): string {
   const { action, stored, file } = entry;
   const encrypted = encryptedChangeOf(entry);
   if (encrypted !== null && hasPlaintext(encrypted)) return JSON.stringify([action, path, encrypted]);
-  const values = isHidden(entry, options) ? [] : [stored === null, digestOf(stored?.value ?? null), digestOf(file)];
+  const values = isHidden(entry, options)
+    ? []
+    : [stored === null, stored?.expiresAtMs, digestOf(stored?.value ?? null), digestOf(file)];
   return JSON.stringify([action, path, encrypted?.format, entry.generated, values]);
 }
 

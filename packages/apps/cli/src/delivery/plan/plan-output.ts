@@ -133,6 +133,8 @@ function entryJson(entry: PlanEntry, options: OutputOptions): object {
     ...(entry.hasPrivateKey && { hasPrivateKey: true }),
     ...reviewJson(values, encryptedChangeOf(entry), hidesValues(entry, options)),
     ...(stored?.value === null && { otherType: true }),
+    ...(stored?.expiresAtMs !== undefined && { expiresAtMs: stored.expiresAtMs }),
+    ...(entry.expired && { expired: true }),
     ...(action === 'drift' && { changedBy: changedBy && attributionJson(changedBy) }),
   };
 }

@@ -7,6 +7,7 @@ import {
   type Plan,
   type PlanEntry,
 } from '@skerry/delivery';
+import { deadlineChange } from '@skerry/protocol';
 import { patchOf } from '../../history/patch.ts';
 import type { Markup } from '../report/markup.ts';
 
@@ -45,7 +46,13 @@ const diffs = new WeakMap<PlanEntry, string>();
 export function diffOf(entry: PlanEntry): string {
   const { key, stored, file } = entry;
   const labels = { from: stored?.value === null ? 'stored as another type' : 'stored', to: 'file' };
-  const difference = { key, from: stored?.value ?? null, to: file, version: null };
+  const difference = {
+    key,
+    from: stored?.value ?? null,
+    to: file,
+    version: null,
+    ...deadlineChange(stored?.expiresAtMs, undefined),
+  };
   let encrypted = encryptedChangeOf(entry);
   // The list of invalid files already gives the reason.
   if (encrypted !== null && entry.isRefused === true)
@@ -61,7 +68,8 @@ export function diffOf(entry: PlanEntry): string {
 export function driftText(entry: PlanEntry, markup: Markup): string {
   const { stored, changedBy } = entry;
   if (stored?.value === null) return 'The key holds another type than a register.';
-  const verb = stored === null ? 'Deleted' : 'Written';
+  if (entry.expired === true) return 'The key has expired. It was given a deadline outside of apply.';
+  const verb = stored === null ? 'Deleted' : stored.expiresAtMs === undefined ? 'Written' : 'Given a deadline';
   if (changedBy === null) return `${verb} outside of apply. The history does not have this change.`;
   const how = isFromApply(entry)
     ? 'by another apply than the recorded one, probably in another region,'

@@ -65,7 +65,9 @@ export async function writePromotion(
   if ('kind' in schemas) return schemas;
   const all = changes.map((change) => {
     const [current, value] = [stored.values.get(change.key), decodeValue(change)];
-    return { ...change, value, version: current?.version ?? null, isStored: holdsValue(current, value) };
+    // An equal value is still written to remove its deadline, and a missing key is deleted in case it is only hidden.
+    const isStored = current !== undefined && current.expiresAtMs === undefined && holdsValue(current, value);
+    return { ...change, value, version: current?.version ?? null, isStored };
   });
   const written = all.filter(({ isStored }) => !isStored);
   const txn = transactionOf({ prefix: store.prefix, changes: written, record, recordVersion });

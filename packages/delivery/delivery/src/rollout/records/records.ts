@@ -31,6 +31,7 @@ export interface Stored {
   /** Null if the key holds another type than a register. */
   readonly value: Uint8Array | null;
   readonly version: string;
+  readonly expiresAtMs?: number;
 }
 
 /** The stored values of some ordinary keys. A key that does not exist has no entry. */
