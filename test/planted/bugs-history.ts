@@ -27,9 +27,9 @@ export const historyBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${directory}/history/history.ts`,
-        find: 'equalStamps(before.stamp, valueStamp(value)) && equalBytes(before.value, bytes)',
+        find: 'equalStamps(before.stamp, valueVersion(value)) && equalBytes(before.value, bytes)',
         replace:
-          '(equalStamps(before.stamp, valueStamp(value)) ? equalBytes(before.value, bytes) : valueStamp(value).wallMs - before.stamp.wallMs < 100)',
+          '(equalStamps(before.stamp, valueVersion(value)) ? equalBytes(before.value, bytes) : valueVersion(value).wallMs - before.stamp.wallMs < 100)',
       },
     ],
     caughtBy: plan('history+keys-3'),

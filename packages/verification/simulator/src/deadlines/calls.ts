@@ -31,7 +31,7 @@ export interface Via extends Target {
   readonly isFinal?: boolean;
 }
 
-type Result = Pick<DeadlineCall, 'outcome' | 'shown' | 'node'>;
+type Result = Pick<DeadlineCall, 'outcome' | 'shown' | 'reportedMs' | 'node'>;
 type Step = (Change & { readonly item: number }) | { readonly kind: 'read' };
 type Shown = ExpiringValue | null;
 
@@ -155,7 +155,7 @@ export class Calls {
   async #resultOf(end: CallEnd & { kind: 'answer' }, change: Change, via: Via): Promise<Result> {
     const { world, consistent = true } = via;
     const answer = expectKind('key', end.answer);
-    const { receipt } = answer;
+    const { receipt, expiresAtMs } = answer;
     const shown = shownIn(answer);
     // Another node may have accepted an earlier attempt of a quorum-less write, with another view and deadline.
     const isCertain = consistent || !end.retried;
@@ -166,6 +166,7 @@ export class Calls {
       outcome: 'applied',
       ...served,
       ...(isCertain && shown && change.kind !== 'delete' && { shown }),
+      ...(isCertain && expiresAtMs !== undefined && { reportedMs: expiresAtMs }),
     } as const;
     if (receipt === undefined) return applied;
     const life = world.firstLife;

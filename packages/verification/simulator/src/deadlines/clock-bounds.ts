@@ -23,7 +23,8 @@ export class ClockBounds implements RegionClock {
 
   constructor(world: World) {
     this.#world = world;
-    this.#slackMs = world.machines.size < 3 ? 1 : estimateErrorMs;
+    // A node reads its clock once for each turn of its event loop.
+    this.#slackMs = world.plan.turnMsMax + (world.machines.size < 3 ? 1 : estimateErrorMs);
     const lookAgain = (): void => {
       this.#look();
       world.queue.after(lookEveryMs, lookAgain);

@@ -17,8 +17,6 @@ import { bytesOfItem } from './values.ts';
 /** The time after a correction in which nodes measure each other's clocks again, and leaders lower the committed time. */
 export const correctionMs = 2_500;
 const yearMs = 365 * 86_400_000;
-/** A region waits up to this long for another one to delete an expired value. */
-const yieldMsMax = 10_000;
 const settleMsMax = 20_000;
 
 /** Scripts that run on a converged cluster without faults, where more can be required than during the stories. */
@@ -44,6 +42,7 @@ export class Episodes {
     await this.idle();
     const countBefore = exchangeCount();
     const keys = await this.#create('slow', other, 500);
+    await this.#converge();
     await sleep(system, 3_000);
     await this.#expectShown(keys, other, false);
     await this.#expectShown(keys, slow, true);
@@ -89,17 +88,15 @@ export class Episodes {
     const wrong = randomPick(this.#random, worlds);
     const others = worlds.filter((world) => world !== wrong);
     const kept = await this.#create('kept', randomPick(this.#random, worlds), longMs);
-    await until(system, () => unsettled(system) === null, settleMsMax);
+    await this.#converge();
     for (const { clock } of wrong.machines.values()) clock.jump(yearMs);
     this.#restart(wrong);
     await this.#expectShown(kept, wrong, false);
     // Deadlines that the wrong clock sets stay a year ahead.
     kept.push(...(await this.#create('ahead', wrong, longMs)));
     for (const world of others.slice(0, 1)) kept.push(...(await this.#create('meanwhile', world, longMs)));
-    await sleep(
-      system,
-      others.length === 0 ? 500 : retentionMsOf(system) + 2_000 + (wrong.index === 0 ? 0 : yieldMsMax),
-    );
+    await this.#converge();
+    await sleep(system, others.length === 0 ? 500 : 2 * retentionMsOf(system) + 3_000);
     for (const world of others) await this.#expectShown(kept, world, true);
     for (const { clock } of wrong.machines.values()) clock.correct();
     if (randomChance(this.#random, 0.5)) this.#restart(wrong);
@@ -130,6 +127,12 @@ export class Episodes {
       'I26',
       `the cluster still commits entries after ${settleMsMax} ms without a call or a due deadline`,
     );
+  }
+
+  async #converge(): Promise<void> {
+    const system = this.#system;
+    if (!(await until(system, () => unsettled(system) === null, settleMsMax)))
+      this.#calls.fail('I9', `after ${settleMsMax} ms without a call, ${unsettled(system)}`);
   }
 
   /** Writes one key of each type. */

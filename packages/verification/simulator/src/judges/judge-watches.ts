@@ -80,7 +80,11 @@ function isDelivered(wanted: readonly Change[], got: readonly Change[]): boolean
  * and even revive it between two deletions, so those versions are checked only against the log.
  */
 function repeats(deliveries: readonly Delivery[], committed: readonly Committed[]): string[] {
-  const merging = new Set(committed.filter(({ typed }) => typed).map(({ key, version }) => `${key}@${version}`));
+  const merging = new Set(
+    [...byKey(committed.toSorted((a, b) => a.index - b.index)).values()]
+      .flatMap((changes) => changes.filter(({ typed }, at) => typed || changes[at + 1]?.typed === true))
+      .map(({ key, version }) => `${key}@${version}`),
+  );
   const last: Map<string, string> = new Map();
   return deliveries.flatMap(({ from, to, events }) => {
     if (from === null) last.clear();

@@ -45,6 +45,8 @@ export interface DeadlineCall {
   readonly outcome: 'applied' | 'refused' | 'lost' | 'unknown';
   /** The value in the response, or null for a missing key. It is absent if the response does not show it. */
   readonly shown?: ExpiringValue | null;
+  /** The deadline in the response to a write, which need not show the value. */
+  readonly reportedMs?: number;
   /** The process whose replica served the call, if that is known. */
   readonly node?: string;
   /** Set on a read that was made after the regions had converged. */
@@ -91,6 +93,7 @@ export function describeCall(call: DeadlineCall): string {
     'deadline' in action && action.deadline !== null && `until ${range(action.deadline)}`,
     outcome !== 'applied' && outcome,
     shown !== undefined && `-> ${describeValue(shown)}`,
+    shown === undefined && call.reportedMs !== undefined && `-> until ${call.reportedMs}`,
     `(clock ${range(clock)})`,
   ]
     .filter(Boolean)

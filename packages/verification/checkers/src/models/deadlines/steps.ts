@@ -1,5 +1,5 @@
 /** The steps that the model's regions may take: serving a call, and deleting an expired value for good. */
-import { lateMsMax, type DeadlineCall, type DeadlineHistory, type ExpiringValue } from './history.ts';
+import { lateMsMax, type DeadlineCall, type DeadlineHistory } from './history.ts';
 import { highestRank, merge, type Merged, type ModelWrite } from './merge.ts';
 
 export interface RegionState {
@@ -32,7 +32,9 @@ export class Steps {
 
   constructor(history: DeadlineHistory) {
     this.#history = history;
-    this.#shownDeadlines = [...new Set(history.calls.flatMap(({ shown }) => shown?.deadlineMs ?? []))];
+    this.#shownDeadlines = [
+      ...new Set(history.calls.flatMap(({ shown, reportedMs }) => shown?.deadlineMs ?? reportedMs ?? [])),
+    ];
   }
 
   /** Yields every state that can follow the call with its response. Those with the least replication come first. */
@@ -108,7 +110,7 @@ export class Steps {
         : action.kind === 'expire' && visible === null;
     if (isRefused !== (outcome === 'refused')) return;
     if (action.kind === 'read' || isRefused) {
-      if (this.#matches(visible, call.shown)) yield [];
+      if (this.#matches(visible, call)) yield [];
     } else if (outcome === 'lost') {
       // A write can lose to a set or a delete that it had not seen, but never to an `expire`.
       if (known.some((write) => !saw.includes(write) && (write.clears || write.rank > 0))) yield [];
@@ -119,8 +121,7 @@ export class Steps {
       for (const givenMs of this.#givenDeadlines(call))
         for (const rank of isRanked ? ranksAbove(highestRank(known), state.writes) : [0]) {
           const write = { region, fromMs, toMs, saw, found, clears, item, givenMs, rank };
-          if (merge(this.#history.type, [...saw, write]).some((after) => this.#matches(after, call.shown)))
-            yield [write];
+          if (merge(this.#history.type, [...saw, write]).some((after) => this.#matches(after, call))) yield [write];
         }
     }
   }
@@ -132,8 +133,8 @@ export class Steps {
     return new Set([...this.#shownDeadlines.filter((ms) => earliestMs <= ms && ms <= latestMs), earliestMs, latestMs]);
   }
 
-  #matches(value: Merged | null, shown: ExpiringValue | null | undefined): boolean {
-    if (shown === undefined) return true;
+  #matches(value: Merged | null, { shown, reportedMs }: DeadlineCall): boolean {
+    if (shown === undefined) return reportedMs === undefined || reportedMs === value?.deadlineMs;
     if (value === null || shown === null) return value === shown;
     const items = this.#history.type === 'flag' ? [] : value.content.map(({ item }) => item ?? 0);
     return value.deadlineMs === shown.deadlineMs && items.sort((a, b) => a - b).join() === shown.items.join();
