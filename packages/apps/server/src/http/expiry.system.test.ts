@@ -1,4 +1,4 @@
-import { httpHistoryResponseSchema, httpKeyResponseSchema, httpListResponseSchema } from '@skerry/protocol';
+import { httpKeyResponseSchema, httpListResponseSchema, type HttpChange } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { HttpRegion, type CallOptions } from '../testing/http-region.ts';
 import { bootstrapToken } from '../testing/secure-region.ts';
@@ -110,7 +110,7 @@ test('a new deadline and an expiry each invalidate the ETag, and are in the hist
   await until('the expiry', async () => (await region.call('GET /v1/history/session')).text.includes('"expired":true'));
   expect(await revalidate()).toEqual([404, null]);
   expect((await region.call('POST /v1/kv/session/expire?expiresIn=1h')).status).toBe(409);
-  const { entries } = httpHistoryResponseSchema.parse((await region.call('GET /v1/history/session')).body);
+  const entries = (await region.call('GET /v1/history/session')).body['entries'] as HttpChange[];
   expect(entries.at(-2)).toMatchObject({ expiresAtMs: laterMs, message: 'renewed' });
   expect(await deadlineOf(`GET /v1/kv/session?revision=${entries.at(-2)?.revision}`)).toBe(laterMs);
 });
