@@ -35,12 +35,18 @@ async function set(key: string, expiry: Expiry): Promise<boolean> {
 test('an expiry ends a blocking query with a higher index, and no cached range keeps the key', async () => {
   const range = async (): Promise<string> =>
     JSON.stringify((await etcd.call('Range', { key: base64('s/'), range_end: base64('s0') })).responses);
-  await set('s/a', { kind: 'in', ms: 1_000 });
-  const { index, status } = await consul.call('GET /v1/kv/s/?recurse');
-  expect([status, await range()]).toEqual([200, expect.stringContaining(base64('s/a'))]);
-  const after = await consul.call(`GET /v1/kv/s/?recurse&index=${index}`);
-  expect(after.status).toBe(404);
-  expect(after.index).toBeGreaterThan(index);
+  await set('s/a', { kind: 'in', ms: 3_600_000 });
+  let last = await consul.call('GET /v1/kv/s/?recurse');
+  expect([last.status, await range()]).toEqual([200, expect.stringContaining(base64('s/a'))]);
+  await native.ask({ kind: 'expire', key: 's/a', expiry: { kind: 'in', ms: 200 }, consistent: true });
+  // The new deadline is a change too, so the query can return once before the expiry.
+  while (last.status === 200) {
+    const { index } = last;
+    await range();
+    last = await consul.call(`GET /v1/kv/s/?recurse&index=${index}`);
+    expect(last.index).toBeGreaterThan(index);
+  }
+  expect(last.status).toBe(404);
   expect(await range()).not.toContain(base64('s/a'));
 });
 
