@@ -1,10 +1,10 @@
 import { durationMsOf } from '@skerry/base';
 import { InvalidArgumentError } from 'commander';
+import { timestampOf } from '../base/timestamp.ts';
 
 /** A point in a key's history, as the client takes it. */
 export type Point = { readonly revision: number } | { readonly time: Date };
 
-const timestamp = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d(?::?\d\d)?)?)?$/i;
 const forms = 'a timestamp such as 2026-12-24T09:00Z, or a duration such as 90s, 30m, 2h or 1d';
 
 /** Parses a timestamp, or a duration before now. A timestamp without a zone is local time. */
@@ -26,16 +26,6 @@ export function parsePoint(text: string): Point {
 
 export function pointText(point: Point): string {
   return 'revision' in point ? `revision ${point.revision}` : point.time.toISOString();
-}
-
-export function timestampOf(text: string): Date | null {
-  const [, day, clock = '00:00', zone = ''] = timestamp.exec(text) ?? [];
-  if (day === undefined) return null;
-  // Date turns February 30 into a day in March.
-  if (new Date(`${day}T00:00Z`).getUTCDate() !== Number(day.slice(-2))) return null;
-  const offset = zone.length < 3 ? zone.toUpperCase() : `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}`;
-  const time = new Date(`${day}T${clock}${offset}`);
-  return Number.isNaN(time.getTime()) ? null : new Date(Math.max(0, time.getTime()));
 }
 
 function durationAgo(text: string): Date | null {

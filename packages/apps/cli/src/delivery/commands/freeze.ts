@@ -4,7 +4,7 @@ import type { Freeze } from '@skerry/delivery-records';
 import { Command, InvalidArgumentError } from 'commander';
 import { CliError } from '@skerry/processes';
 import type { Terminal } from '../../base/terminal.ts';
-import { timestampOf } from '../../history/point.ts';
+import { timestampOf } from '../../base/timestamp.ts';
 import { freezeState } from '../rules/rule-text.ts';
 import { listCommand, onSet, removeCommand, setCommand, type ScopeFlags } from '../rules/rule-commands.ts';
 import type { CliContext } from '../../session/command.ts';
