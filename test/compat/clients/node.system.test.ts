@@ -1,7 +1,7 @@
 import { afterAll, beforeAll } from 'vitest';
 import { compatTest, targetOf } from '../lib/scenario.ts';
 import { Skerry } from '../lib/skerry.ts';
-import { testNodeLibraries } from './node-libraries.ts';
+import { testExpiryInNodeLibraries, testNodeLibraries } from './node-libraries.ts';
 
 let skerry: Skerry;
 
@@ -13,3 +13,4 @@ afterAll(() => skerry.stop());
 testNodeLibraries((protocol, row, body) =>
   compatTest(row, 'skerry', (sandbox) => body(sandbox, targetOf(skerry.endpoints(protocol)))),
 );
+testExpiryInNodeLibraries(() => skerry);

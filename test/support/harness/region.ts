@@ -182,6 +182,12 @@ export class Region {
     }
   }
 
+  /** Waits until all running nodes have the newest cluster version, which a new cluster commits by itself. */
+  async finalized(): Promise<void> {
+    for (const node of this.running)
+      await until(`${node.name} to be finalized`, async () => (await node.status())?.upgrade?.state === 'finalized');
+  }
+
   /** These nodes take orders, though they may have no quorum yet. */
   async listening(nodes: readonly RegionNode[], timeoutMs = 30_000): Promise<void> {
     for (const node of nodes) {
