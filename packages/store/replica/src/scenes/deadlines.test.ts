@@ -9,6 +9,7 @@ import { program, put as putStep } from '../testing/programs.ts';
 import { k0, k2, put, read, region, txn, valuesOf } from '../testing/spanning.ts';
 import { keysIn, listAll, manyKeys, setOn, split } from '../testing/splits.ts';
 import { get, set, swap, valueOf, type World } from '../testing/world.ts';
+import { lock, session } from '../testing/leases.ts';
 
 const local = (operation: Operation) => ({ ...operation, consistent: false }) as Operation;
 const add = (amount: number) => update('k', { type: 'counter', action: 'add', amount });
@@ -128,7 +129,10 @@ describe('a value with a deadline', () => {
     const stock = update('stock', { type: 'boundedCounter', action: 'add', amount: 1 });
     for (const one of [{ kind: 'leaseGrant', lease: 'l', key: 'k', ttlMs: 9_000 } as const, setOn('l', 'k'), stock])
       ask(one);
+    ask(session('consul:s'));
+    expect(ask(program(lock('held', 'consul:s')))).toMatchObject({ outcome: 'applied' });
     for (const one of [
+      expiring(9, set('held', 'a')),
       expire('k', 9),
       expire('k', 9, false),
       expire('stock', 9),

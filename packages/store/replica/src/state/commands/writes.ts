@@ -1,5 +1,13 @@
 import { equalBytes } from '@skerry/base';
-import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest, type Value } from '@skerry/crdt';
+import {
+  decodeRequest,
+  encodeRequest,
+  registerValue,
+  valueType,
+  neverMs,
+  type UpdateRequest,
+  type Value,
+} from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
 import { deleteKey, valueAt, registerAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bytes, optional, text, deadline, uint48 } from '../record.ts';
@@ -130,18 +138,24 @@ function setKey(
   { key, value, lease, expiresAtMs }: Omit<Extract<WriteCommand, { kind: 'set' }>, 'kind' | 'id'>,
 ): CommandResult {
   if (lease !== null && leases.find(lease) === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
+  const current = (expiresAtMs ?? neverMs) === neverMs ? null : values.read(key);
+  if (current !== null && values.keptSession(current, current.value) !== null)
+    return reject('a session holds the lock of the key, so it cannot have a deadline; release the lock first');
   return toCommandResult(values.write(key, { type: 'register', value, expiresAtMs }, lease));
 }
 
 /** Why `value`, which the caller sees under the key, cannot have a deadline; null if it can. */
 export function refusalOfDeadline({ values }: Machine, key: string, value: Value | null): CommandResult | null {
   if (valueType(value) === null) return { kind: 'refused', value: null, stamp: null };
-  const reject = (detail: string): Rejection => ({ kind: 'rejected', code: 'BAD_REQUEST', detail });
   if (valueType(value) === 'boundedCounter') return reject('a bounded counter cannot have a deadline');
   const record = values.read(key);
   if (record === null || !sameRegister(value, record.value) || (record.lease ?? leaseOriginOf(key, record)) === null)
     return null;
   return reject('the key is attached to a lease, so it cannot have a deadline; set it again, without the lease');
+}
+
+function reject(detail: string): Rejection {
+  return { kind: 'rejected', code: 'BAD_REQUEST', detail };
 }
 
 function toCommandResult(written: WriteResult): CommandResult {
