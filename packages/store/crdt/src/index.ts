@@ -111,3 +111,4 @@ export { hasLostTarget } from './expiry/changes.ts';
 export { prepareExpiryDelete, removesContent } from './expiry/clearing.ts';
 export { neverMs } from './expiry/deadlines.ts';
 export { deadlineOf, expiredForm, isExpired, valueAsOf, valueVersion } from './expiry/rules.ts';
+export { inheritsPassedDeadline, isUnawareOfExpiry, losesRenewedContent } from './expiry/losses.ts';

@@ -61,19 +61,19 @@ export function prepareOperation(
   request: WriteRequest,
   identity: WriteIdentity,
 ): Operation | null {
+  if (state !== null && request.type !== 'delete' && isExpired(state, identity.timeMs ?? 0))
+    return request.type === 'deadline' ? null : prepareOverExpired(state, request, identity);
   const body = prepareBody(state, request, identity);
   return body === null ? null : { dot: identity.dot, stamp: identity.stamp, body };
 }
 
 function prepareBody(state: Value | null, request: WriteRequest, identity: WriteIdentity): OperationBody | null {
-  const { dot, timeMs = 0 } = identity;
+  const { dot } = identity;
   const part = state && visiblePart(state);
   if (request.type === 'delete') {
     const deadline = deadlineOfDelete(part, dot);
     return deadline === undefined ? prepareDelete(state) : { ...prepareDelete(state), deadline };
   }
-  if (state !== null && isExpired(state, timeMs))
-    return request.type === 'deadline' ? null : prepareOverExpired(state, request, identity);
   const write = request.type === 'deadline' ? null : prepareContent(state, request, identity);
   // An update that changes no content, such as the removal of an absent element, still sets its deadline.
   if (write !== null || part === null || request.expiresAtMs === undefined) return write;
@@ -81,13 +81,17 @@ function prepareBody(state: Value | null, request: WriteRequest, identity: Write
 }
 
 /** The write starts from nothing, and removes the expired content, which a late extension would otherwise bring back. */
-function prepareOverExpired(state: Value, request: ContentRequest, identity: WriteIdentity): OperationBody | null {
+function prepareOverExpired(state: Value, request: ContentRequest, identity: WriteIdentity): Operation | null {
   // Clients compact documents by themselves, so a compaction must not remove a value that is alive elsewhere.
   if (request.type === 'document' && request.action === 'compact') return null;
+  const { dot, stamp } = identity;
+  // A removal has no effect on a missing key, but a late extension must not bring back what it names. A refused take leaves no trace.
+  if (prepareContent(null, request, identity) === null)
+    return request.type === 'boundedCounter' ? null : { dot, ...prepareExpiryDelete(state) };
   const clears = prepareClearing(state);
   const cleared = mergeValues(state, clearingDelta(clears, { ...identity, type: request.type })).state;
   const write = prepareContent(cleared, request, identity);
-  return write === null ? prepareExpiryDelete(state).body : { ...write, clears };
+  return write && { dot, stamp, body: { ...write, clears } };
 }
 
 function prepareContent(state: Value | null, request: ContentRequest, identity: WriteIdentity): ContentWrite | null {

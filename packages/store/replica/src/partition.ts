@@ -500,7 +500,7 @@ export class Partition implements OfflineCore {
       // disks.
       if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleApplied();
       this.lockedKeyReads.onApplied();
-      this.expiryBarrier.onApplied();
+      this.expiryBarrier.review();
       this.#events.onApplied(this, batch);
       this.causality.wakeSatisfied();
     } else this.state.skip(entry.index, entry.term, config);
@@ -629,7 +629,7 @@ export class Partition implements OfflineCore {
     this.writes.onSnapshotInstalled();
     this.links.positionsChanged();
     this.lockedKeyReads.onApplied();
-    this.expiryBarrier.onApplied();
+    this.expiryBarrier.review();
     this.causality.wakeSatisfied();
     this.#events.onInstalled(this);
   }
@@ -662,6 +662,7 @@ export class Partition implements OfflineCore {
     this.#reads.prune();
     this.pendingWriteBarriers.prune();
     this.causality.prune();
+    this.expiryBarrier.review();
     this.promotions.prune();
   }
 

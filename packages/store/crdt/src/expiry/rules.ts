@@ -69,8 +69,12 @@ export function isInForce(deadline: Deadline, part: Part): boolean {
 }
 
 export function hasSeenContent(deadline: DeadlineChange, part: Part): boolean {
+  return contentDotsOf(part).some((dot) => hasSeen(deadline, dot));
+}
+
+export function contentDotsOf(part: Part): readonly Dot[] {
   const type = crdtOf(part);
-  return (type.contentDots?.(part) ?? type.dots(part)).some((dot) => hasSeen(deadline, dot));
+  return type.contentDots?.(part) ?? type.dots(part);
 }
 
 /**

@@ -17,6 +17,7 @@ import type { Refusal } from '../validation/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { withNote } from '../writes/to-command.ts';
 import type { OpenRequest } from './open-request.ts';
+import { afterHiddenDeletes, certainDeletesOf } from './hidden-deletes.ts';
 
 /** Why the region cannot run programs; null if it can. Only the log knows whether a retry took effect before a split. */
 function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
@@ -88,13 +89,13 @@ export class Programs {
         timeoutMs: leftMs,
         waiter: open,
       });
-    if (typeof keys === 'string' && !id.retry && partition.expiryBarrier.isNeeded)
+    if (typeof keys === 'string' && !id.retry && partition.state.header.expiry !== undefined)
       this.#afterExpiries(open, operation, { timeoutMs, submit });
     else submit(timeoutMs);
     return null;
   }
 
-  /** The command would publish all due expiries in its ranges within one entry, so the leader's small steps go first. */
+  /** The command would handle all expired values of its ranges within one entry, so smaller steps go first. */
   #afterExpiries(
     open: OpenRequest,
     operation: ProgramOperation,
@@ -108,7 +109,9 @@ export class Programs {
       isSubmitted = true;
       submit(timeoutMs === null ? null : Math.max(0, untilMs - turn.now.monoMs));
     };
-    this.#partition.expiryBarrier.whenPublished(intervalsOf(operation), { run, isOpen });
+    const deleteHidden = (): void =>
+      afterHiddenDeletes(this.#partition, certainDeletesOf(operation.steps), { run, isOpen });
+    this.#partition.expiryBarrier.whenPublished(intervalsOf(operation), { run: deleteHidden, isOpen });
     if (timeoutMs === null) return;
     turn.atDeadline(untilMs, isOpen, () => {
       if (isOpen()) open.answer(writeAnswer('program', '', { kind: 'timedOut' }));

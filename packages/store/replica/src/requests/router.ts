@@ -24,6 +24,7 @@ import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { LocalVisibility } from './local-visibility.ts';
 import { WaitStage, type WaitParts } from './wait-stage.ts';
 import { refusalOfDeadlines, withAbsoluteDeadlines } from '../validation/deadlines.ts';
+import { VersionWait } from './version-wait.ts';
 
 /** The delay before an unlimited wait is retried, because a busy replica can reject it. */
 const waitRetryMs = 100;
@@ -49,6 +50,7 @@ export class RequestRouter {
   /** The number of open renewals. */
   #renewalCount = 0;
   readonly #regionStage: RegionStage;
+  readonly #versionWait: VersionWait;
   readonly #waitStage: WaitStage;
   readonly #serveStage: ServeStage;
   readonly #forwarder: RequestForwarder;
@@ -83,6 +85,7 @@ export class RequestRouter {
       park: (open) => this.#park(open),
       proceed: (open, request) => this.#route(this.#successorOf(open, request)),
     });
+    this.#versionWait = new VersionWait(turn, (open) => this.#start(this.#successorOf(open), false));
     this.#waitStage = new WaitStage(turn, {
       partitions,
       places,
@@ -135,7 +138,8 @@ export class RequestRouter {
     const split = regionCallOf(request);
     const open = new OpenRequest(this.#table, handle, split?.request ?? request, null);
     open.regionCall = split?.call ?? null;
-    this.#start(open, isAdmitted);
+    if (this.#versionWait.mustWait(open)) this.#versionWait.hold(this.#park(open));
+    else this.#start(open, isAdmitted);
   }
 
   /** Returns false if one of the partitions is not on this node. */
@@ -155,7 +159,7 @@ export class RequestRouter {
     const call = open.regionCall;
     const refusal =
       refusalOf(open.request.operation, this.#turn.options.limits) ??
-      refusalOfDeadlines(open.request.operation, this.#turn.versions.cluster) ??
+      refusalOfDeadlines(open.request.operation, this.#turn.versions) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);

@@ -39,6 +39,7 @@ import { partitionsOf } from './route.ts';
 import { isRemoteOnly, isRemoval, submitSecondStep } from './second-step.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import type { Upgrade } from '../admin/upgrade.ts';
+import { refusalOfLockedKeys } from '../validation/deadlines.ts';
 
 export interface ServeParts {
   readonly partitions: readonly Partition[];
@@ -243,8 +244,10 @@ export class ServeStage {
     const id = first.regionState.wantsHistory ? withNote(request.id, request) : request.id;
     const keys = keysOf(operation);
     const partition = this.#partitionOfKey(open, assertPresent(keys[0], 'a write names a key'));
-    const overload = id.idempotency === undefined || id.retry ? null : this.#refusalOfNewKey(partition, id.idempotency);
-    if (overload !== null) return overload;
+    const refusal = id.retry
+      ? null
+      : (refusalOfLockedKeys(operation, partition.state) ?? this.#refusalOfNewKey(partition, id.idempotency));
+    if (refusal !== null) return refusal;
     if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(partition, operation))) {
       submitSecondStep(partition, { operation, id, timeoutMs, waiter: open });
       return null;
@@ -277,7 +280,8 @@ export class ServeStage {
    * Refuses a new idempotency key when the stored results are at their limit. Results are never dropped early, because
    * a retry would then be applied again. A `mark` is exempt, because it records writes that have already happened.
    */
-  #refusalOfNewKey({ state, pending }: Partition, idempotency: Idempotency): Refusal | null {
+  #refusalOfNewKey({ state, pending }: Partition, idempotency: Idempotency | undefined): Refusal | null {
+    if (idempotency === undefined) return null;
     const { idempotencyBytesMax } = this.#turn.options.limits;
     const bytes = this.#parts.partitions.reduce((sum, one) => sum + one.state.idempotency.bytes, 0);
     if (bytes < idempotencyBytesMax || idempotency.mode === 'mark') return null;

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Operation } from '@skerry/api';
 import { dayMs, recordCount, stateOf } from '../testing/aging.ts';
 import { expire, expiring, watched } from '../testing/deadlines.ts';
@@ -10,6 +10,7 @@ import { k0, k2, put, read, region, txn, valuesOf } from '../testing/spanning.ts
 import { keysIn, listAll, manyKeys, setOn, split } from '../testing/splits.ts';
 import { get, set, swap, valueOf, type World } from '../testing/world.ts';
 import { lock, session } from '../testing/leases.ts';
+import { Budget } from '../state/program/budget.ts';
 
 const local = (operation: Operation) => ({ ...operation, consistent: false }) as Operation;
 const add = (amount: number) => update('k', { type: 'counter', action: 'add', amount });
@@ -68,6 +69,45 @@ describe('a value with a deadline', () => {
     world.heal();
     expect(ask({ kind: 'receipt', receipt: receipt!, wait: true })).toMatchObject({ state });
     expect(valueOf(ask(get('k')))).toBe(value);
+  });
+
+  it.each([
+    [0, '7'],
+    [3_000, '2'],
+  ])('counts a pending creation after %i ms as concurrent only before its deadline', (ms, total) => {
+    const { world, ask } = withRevisions();
+    ask(add(1));
+    ask(del('k'));
+    world.isolate('n1');
+    world.settle(world.call('n2', expiring(2_000, add(5)), { client: 'b' }));
+    world.run(ms);
+    ask(local(expiring(dayMs, add(2))));
+    world.run(3_000 - ms);
+    world.heal();
+    expect(ask(add(0))).toMatchObject({ view: { total } });
+  });
+
+  it('is not created again by a reset, nor removed by a refused take', () => {
+    const { world, ask } = single();
+    ask(expiring(10, add(5)));
+    world.run(100);
+    ask(update('k', { type: 'boundedCounter', action: 'take', amount: 1 }));
+    expect(records(world)).toEqual([1, 0, 1]);
+    ask(update('k', { type: 'counter', action: 'reset' }));
+    expect([keysIn(ask(listAll)), records(world)]).toEqual([[], [1, 0, 0]]);
+  });
+
+  it('is absent while full disks prevent a commit, and a read of the current revision waits', () => {
+    const { world, ask } = withRevisions();
+    ask(expiring(500, set('k', 'a')));
+    const leader = world.awaitLeader();
+    for (const name of world.names.filter((one) => one !== leader)) {
+      world.setStorageFull(name, true);
+      world.hangDisk(name, true);
+    }
+    world.run(600);
+    expect(valueOf(world.settle(world.call(leader, get('k')), 100))).toBeNull();
+    expect(world.settle(world.call(leader, select(allKeys), { timeoutMs: 100 }))).toMatchObject({ timeout: true });
   });
 
   it('is read consistently by the clock of the leader, however far ahead the clock of the reading node is', () => {
@@ -129,10 +169,12 @@ describe('a value with a deadline', () => {
     const stock = update('stock', { type: 'boundedCounter', action: 'add', amount: 1 });
     for (const one of [{ kind: 'leaseGrant', lease: 'l', key: 'k', ttlMs: 9_000 } as const, setOn('l', 'k'), stock])
       ask(one);
-    ask(session('consul:s'));
-    expect(ask(program(lock('held', 'consul:s')))).toMatchObject({ outcome: 'applied' });
+    ask(session('s'));
+    expect(ask(program(lock('held', 's')))).toMatchObject({ outcome: 'applied' });
     for (const one of [
       expiring(9, set('held', 'a')),
+      expiring(9, set('held', 'a', false)),
+      txn([expiring(9, put('held', 'a'))]),
       expire('k', 9),
       expire('k', 9, false),
       expire('stock', 9),
@@ -169,6 +211,15 @@ describe('while the events of many expiries lag', () => {
     expect(world.replica('n1').metrics()['expiry_lag_seconds']).toBeGreaterThan(0);
   });
 
+  it('a range delete removes them in small commands, which its limit does not count', () => {
+    const { world, ask } = lagging();
+    const charges = vi.spyOn(Budget.prototype, 'chargeDelete');
+    expect(ask(program({ kind: 'delete', interval: allKeys }))).toMatchObject({ results: [{ count: 1 }] });
+    expect(charges.mock.calls.length).toBeLessThanOrEqual(256);
+    charges.mockRestore();
+    expect(records(world).slice(1)).toEqual([0, 0]);
+  });
+
   it('a read of the current revision waits for the expiries in its range', () => {
     expect(answerOf(lagging().ask(select(allKeys)), 'range').summary?.count).toBe(1);
   });
@@ -182,4 +233,15 @@ it('a transaction across partitions sees two values with one deadline both alive
     seen.add(valuesOf(world.settle(world.call('n2', ms % 2 === 0 ? read(k0, k2) : read(k2, k0)), 300)).join());
   }
   expect([...seen]).toEqual([',', 'a,a']);
+});
+
+it('a transaction across partitions completes although the clock of its home partition has passed a deadline', () => {
+  const world = region({ nodeCount: 2 });
+  const home = world.awaitLeader(0);
+  const to = world.names.find((name) => name !== home)!;
+  world.call(home, { kind: 'transferLeadership', partition: 2, to });
+  world.until(() => world.leader(2) === to);
+  expect(world.settle(world.call('n2', expiring(20_000, set(k2, 'a'))))).toMatchObject({ outcome: 'applied' });
+  world.setClock(home, 30_000);
+  expect(valuesOf(world.settle(world.call('n2', read(k0, k2)), 500))).toEqual([null, 'a']);
 });

@@ -14,7 +14,7 @@ import {
 import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Writes } from '../writes/writes.ts';
 import type { TransactionRelay, PartitionLocator } from './transaction-relay.ts';
-import { currentAttempt } from '../state/transactions/one-time.ts';
+import { currentAttempt, promptRestartsMax } from '../state/transactions/one-time.ts';
 
 /** The parts of a partition that a transaction needs. */
 export interface Participant extends OfflineCore {
@@ -34,6 +34,7 @@ interface Call {
   txn: CrossPartitionTxn;
   /** The home partition's applied index when `txn` was last found to be the current attempt. */
   checkedIndex: number;
+  restartCount: number;
   readonly waiter: WriteWaiter;
   /** Receives the result from the home partition's log. */
   readonly homeWaiter: WriteWaiter;
@@ -98,6 +99,7 @@ export class CrossPartitionCalls {
     const call: Call = {
       txn,
       checkedIndex: -1,
+      restartCount: 0,
       waiter,
       homeWaiter: {
         open: true,
@@ -263,12 +265,12 @@ export class CrossPartitionCalls {
   }
 }
 
-/** Continues with the next attempt, without delay, if an expiry has ended the last one. */
+/** Continues with the next attempt if an expiry has ended the last one. Repeated restarts wait like retransmissions. */
 function followRestarts(call: Call): void {
   const { state } = call.home;
   if (call.checkedIndex === state.applied) return;
   call.checkedIndex = state.applied;
   const txn = currentAttempt(state, call.txn);
-  if (txn !== call.txn) call.sentMs = Number.NEGATIVE_INFINITY;
+  if (txn !== call.txn && ++call.restartCount <= promptRestartsMax) call.sentMs = Number.NEGATIVE_INFINITY;
   call.txn = txn;
 }

@@ -1,6 +1,8 @@
 import { expiresAtMsMax, expiresInMsMax, isSystemKey, type ClientRequest, type Expiry } from '@skerry/api';
-import { isAtLeast, type ClusterVersion } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { badRequest, type Refusal } from './refusals.ts';
+import type { Machine } from '../state/machine.ts';
+import type { Versions } from '../versions/versions.ts';
 
 type Operation = ClientRequest['operation'];
 
@@ -21,16 +23,32 @@ function writesWithExpiry(operation: Operation): readonly Write[] {
   return 'expiry' in operation && operation.expiry !== undefined ? [operation] : noWrites;
 }
 
-export function refusalOfDeadlines(operation: Operation, version: ClusterVersion): Refusal | null {
+export function hasDeadlines(operation: Operation): boolean {
+  return writesWithExpiry(operation).length > 0;
+}
+
+export function refusalOfDeadlines(operation: Operation, versions: Versions): Refusal | null {
   const writes = writesWithExpiry(operation);
-  if (writes.length > 0 && !isAtLeast(version, 7))
-    return {
-      code: 'UPGRADE_FIRST',
-      detail: 'a deadline needs cluster version 0.7; see skerry upgrade status, and run skerry upgrade finalize',
-    };
+  if (writes.length > 0 && !isAtLeast(versions.cluster, 7)) {
+    const remedy = versions.mayReach(7)
+      ? 'a new cluster reaches it once all of its regions have connected; see skerry upgrade status'
+      : 'run: skerry upgrade finalize';
+    return { code: 'UPGRADE_FIRST', detail: `a deadline needs cluster version 0.7; ${remedy}` };
+  }
   for (const write of writes) {
     const problem = targetProblem(write) ?? rangeProblem(write);
     if (problem !== null) return badRequest(problem);
+  }
+  return null;
+}
+
+/** A plain write keeps the lock that a Consul session has on its key, and the key's expiry would end that lock. */
+export function refusalOfLockedKeys(operation: Operation, { values, leases }: Machine): Refusal | null {
+  if (leases.earliestExpiryMs === Number.POSITIVE_INFINITY) return null;
+  for (const { key, expiry } of writesWithExpiry(operation)) {
+    const record = expiry?.kind === 'never' ? null : values.read(key);
+    if (record !== null && values.keptSession(record, record.value) !== null)
+      return badRequest('a session holds the lock of the key, so it cannot have a deadline; release the lock first');
   }
   return null;
 }
@@ -53,7 +71,7 @@ function rangeProblem({ expiry }: Write): string | null {
 /** Turns valid durations into times, so that waiting and forwarding do not move a deadline. */
 export function withAbsoluteDeadlines(request: ClientRequest, clocks: { wallMs(): number }): ClientRequest {
   const { operation } = request;
-  if (writesWithExpiry(operation).length === 0) return request;
+  if (!hasDeadlines(operation)) return request;
   const nowMs = Math.max(0, Math.floor(clocks.wallMs()));
   const resolve = <T extends Write>(write: T): T =>
     write.expiry?.kind === 'in' && rangeProblem(write) === null

@@ -32,15 +32,15 @@ export class ExpiryBarrier {
   /** False if no call has to wait, which callers on hot paths check first. */
   get isNeeded(): boolean {
     const { state, turn } = this.#partition;
-    if (state.header.expiry === undefined || turn.storageFull) return false;
+    if (state.header.expiry === undefined) return false;
     const nowMs = turn.clocks.wallMs();
     return state.values.expiry.nextDeadlineMs(nowMs) <= nowMs || state.values.expiry.hasUnpublished;
   }
 
-  /** The time for a call that has passed. A node with a full disk can commit nothing, so its clock decides. */
+  /** The time for a call that has passed. If full disks prevent a commit, the node's clock decides. */
   get timeMs(): number {
     const { state, turn } = this.#partition;
-    return Math.max(state.values.expiry.timeMs, turn.storageFull ? turn.clocks.wallMs() : 0);
+    return Math.max(state.values.expiry.timeMs, this.#isFull ? turn.clocks.wallMs() : 0);
   }
 
   /**
@@ -67,21 +67,34 @@ export class ExpiryBarrier {
       // The time can advance faster than the sweep, so the call waits only for the keys that are due now.
       const isReady = (): boolean => {
         const { expiry } = this.#partition.state.values;
-        return !expiry.hasUnpublished || (!expiry.isReturning && expiry.nextDeadlineMs(untilMs) > untilMs);
+        // A correction of the clock can have lowered the time meanwhile.
+        const dueMs = Math.min(untilMs, Math.max(expiry.timeMs, this.#partition.turn.clocks.wallMs()));
+        return !expiry.isReturning && expiry.nextDeadlineMs(dueMs) > dueMs;
       };
       this.#forSweep.push({ ...wait, isReady });
     };
     this.whenDecided(intervals, { ...wait, run });
   }
 
-  /** Call it after the state has changed. */
-  onApplied(): void {
+  /** Call it after the state has changed, and periodically to drop cancelled calls. */
+  review(): void {
     if (this.#forSweep.length === 0) return;
     for (const wait of this.#forSweep.splice(0)) {
       if (!wait.isOpen()) continue;
       if (wait.isReady()) wait.run();
       else this.#forSweep.push(wait);
     }
+  }
+
+  get #isFull(): boolean {
+    const {
+      turn: { storageFull, peersFull },
+      config,
+    } = this.#partition;
+    return (
+      storageFull ||
+      (peersFull.size > 0 && 2 * config.voters.filter((node) => peersFull.has(node)).length >= config.voters.length)
+    );
   }
 
   #meets(intervals: readonly KeyInterval[], period: Period): boolean {

@@ -1,9 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import { dayMs } from '../../testing/aging.ts';
 import { expire, expiring, watched } from '../../testing/deadlines.ts';
-import { addElement, connectOnly, del, elements, evict, hasRecord, healed, started } from '../../testing/evictions.ts';
+import {
+  addElement,
+  connectOnly,
+  del,
+  elements,
+  evict,
+  hasRecord,
+  healed,
+  started,
+  update,
+} from '../../testing/evictions.ts';
 import { answerOf } from '../../testing/history.ts';
-import type { RegionsWorld } from '../../testing/regions-world.ts';
+import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
 const ledger = (world: RegionsWorld, region: string) =>
@@ -82,5 +92,34 @@ describe('deadlines in several regions', () => {
         'expiresAtMs',
       );
     }
+    expect(ledger(world, 'r2').toSorted()).toEqual(['k', 'session']);
   });
+
+  it('a new value that a delayed update hides goes to the ledger, and a removal spares a concurrent write', () => {
+    const world = started(2);
+    for (const write of [addElement('k', 'old'), set('session', 'a')]) world.ask('r1', expiring(500, write));
+    world.run(300);
+    connectOnly(world);
+    for (const write of [addElement('k', 'delayed'), set('session', 'b')]) world.ask('r2', write);
+    world.run(300);
+    for (const write of [addElement('k', 'new'), update('session', { type: 'counter', action: 'reset' })])
+      world.ask('r1', write);
+    healed(world);
+    expect([elements(world, 'r1'), ledger(world, 'r1'), valueOf(world.ask('r1', get('session')))]).toEqual([
+      null,
+      ['k'],
+      'b',
+    ]);
+  });
+});
+
+it('a new cluster holds a deadline, and the next write of its client, until its regions have agreed on their version', () => {
+  const world = new RegionsWorld({ nodes: [1, 1] });
+  connectOnly(world);
+  world.awaitLeaders();
+  expect(world.ask('r1', expiring(dayMs, set('k', 'a')), { timeoutMs: 100 })).toMatchObject({ code: 'UPGRADE_FIRST' });
+  const calls = [expiring(dayMs, set('k', 'a')), set('k', 'b')].map((write) => world.call('r1', write));
+  world.heal();
+  for (const call of calls) expect(world.settle(call)).toMatchObject({ outcome: 'applied' });
+  expect(valueOf(world.ask('r1', get('k')))).toBe('b');
 });

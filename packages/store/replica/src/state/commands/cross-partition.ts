@@ -231,7 +231,7 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
     recordAttemptEnded(machine, attemptId(txn));
     return abort(machine, txn, participantsOf(txn));
   }
-  if (!haveOneTime(machine, votes)) {
+  if (!haveOneTime(machine, { txn, votes })) {
     recordAttemptEnded(machine, attemptId(txn), expiredAttempt);
     return abort(machine, txn, participantsOf(txn));
   }

@@ -1,5 +1,5 @@
-import { writesContent, type Dot } from '@skerry/crdt';
-import type { Machine, ChangeDefinitions } from '../machine.ts';
+import { isUnawareOfExpiry, type Dot } from '@skerry/crdt';
+import { storedValueAt, type Machine, type ChangeDefinitions } from '../machine.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { mayDropRepeated, type FirstAttempt } from '../idempotency.ts';
 import { promotionLayout, type Promotion } from '../promotion/promotion.ts';
@@ -57,7 +57,7 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
       : reject(machine, write, 'IDEMPOTENCY_KEY_REUSED');
   const renamed = machine.duplicates.resolveAliases(op);
   // The accepting node did not know the expired value, so its update could not remove it.
-  if (writesContent(op.body) && op.body.type !== 'register' && write.base === null) deleteIfHidden(machine, key);
+  if (header.expiry !== undefined && isUnawareOfExpiry(op, storedValueAt(machine, key))) deleteIfHidden(machine, key);
   const receipt = values.promote(renamed === op ? write : { ...write, op: renamed });
   receipts.add({ dot, receipt, write: id }, key);
   sessions.recordPromotion(id.client, session, { sequence: id.sequence, superseded: receipt.state === 'superseded' });

@@ -1,16 +1,8 @@
 import { equalBytes } from '@skerry/base';
-import {
-  decodeRequest,
-  encodeRequest,
-  registerValue,
-  valueType,
-  neverMs,
-  type UpdateRequest,
-  type Value,
-} from '@skerry/crdt';
+import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest, type Value } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
 import { deleteKey, valueAt, registerAt, type Machine, type WriteDefinitions } from '../machine.ts';
-import { bytes, optional, text, deadline, uint48 } from '../record.ts';
+import { bytes, optional, text, deadline, uint48, list } from '../record.ts';
 import type { CommandResult, Rejection } from '../result.ts';
 import type { WriteResult } from '../values/values.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
@@ -48,6 +40,8 @@ export type WriteCommand =
     }
   /** Changes only the deadline. It needs cluster version 0.7, as does `expiresAtMs` in the other commands. */
   | { readonly kind: 'setDeadline'; readonly id: CommandId; readonly key: string; readonly expiresAtMs: number }
+  /** Deletes those of the keys whose value has expired, ahead of a range delete. It needs cluster version 0.7. */
+  | { readonly kind: 'deleteHidden'; readonly id: CommandId; readonly keys: readonly string[] }
   /** Ensures that the write `id` is never applied, unless it already was. */
   | { readonly kind: 'fence'; readonly id: CommandId };
 
@@ -130,6 +124,15 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
     },
   },
 
+  deleteHidden: {
+    code: 54,
+    fields: { id: commandId, keys: list(text) },
+    answer(machine, { keys }) {
+      for (const key of keys) if (valueType(valueAt(machine, key)) === null) deleteKey(machine, key);
+      return { kind: 'applied', stamp: null };
+    },
+  },
+
   fence: { code: 9, fields: { id: commandId }, answer: () => ({ kind: 'notApplied' }) },
 };
 
@@ -138,9 +141,6 @@ function setKey(
   { key, value, lease, expiresAtMs }: Omit<Extract<WriteCommand, { kind: 'set' }>, 'kind' | 'id'>,
 ): CommandResult {
   if (lease !== null && leases.find(lease) === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
-  const current = (expiresAtMs ?? neverMs) === neverMs ? null : values.read(key);
-  if (current !== null && values.keptSession(current, current.value) !== null)
-    return reject('a session holds the lock of the key, so it cannot have a deadline; release the lock first');
   return toCommandResult(values.write(key, { type: 'register', value, expiresAtMs }, lease));
 }
 

@@ -1,7 +1,7 @@
 import { deadlineOf, neverMs } from '@skerry/crdt';
 import { storedValueAt, type Machine } from '../machine.ts';
 import type { CommandResult } from '../result.ts';
-import { attemptId, partOf, type CrossPartitionTxn, type Validity, type Vote } from './cross-partition-txn.ts';
+import { attemptId, partOf, type CrossPartitionTxn, type Validity, type Preparation } from './cross-partition-txn.ts';
 
 /*
  * A transaction uses one time, but its partitions vote one after the other, and locks do not delay an expiry. If a value
@@ -20,9 +20,20 @@ export function validityOf(machine: Machine, txn: CrossPartitionTxn): Validity |
   };
 }
 
+/**
+ * From this restart on, the votes only have to agree with each other. The home's clock may be far ahead of theirs, or
+ * the value may be written again and again with a deadline that is shorter than an attempt (I15).
+ */
+export const promptRestartsMax = 3;
+
 /** True if all votes hold at the time of the decision. */
-export function haveOneTime({ values }: Machine, votes: readonly Vote[]): boolean {
-  const timeMs = Math.max(values.expiry.entryMs, ...votes.map(({ validity }) => validity?.fromMs ?? 0));
+export function haveOneTime(home: Machine, { txn, votes }: Preparation): boolean {
+  if (votes.every(({ validity }) => validity === undefined)) return true;
+  const isRepeated = hasExpired(home, { ...txn, plan: txn.plan - promptRestartsMax });
+  const timeMs = Math.max(
+    isRepeated ? 0 : home.values.expiry.entryMs,
+    ...votes.map(({ validity }) => validity?.fromMs ?? 0),
+  );
   return votes.every(({ validity }) => validity === undefined || timeMs < validity.untilMs);
 }
 
@@ -31,9 +42,13 @@ export const expiredAttempt: CommandResult = { kind: 'refused', value: null, sta
 
 /** The first attempt that no expiry has ended. A node that takes over the call arrives at the same one. */
 export function currentAttempt(home: Machine, txn: CrossPartitionTxn): CrossPartitionTxn {
-  for (let attempt = txn; ; attempt = { ...attempt, plan: attempt.plan + 1 }) {
-    const id = attemptId(attempt);
-    const session = home.sessions.find(id.client);
-    if (session === null || home.resultOf(session, id)?.kind !== expiredAttempt.kind) return attempt;
-  }
+  let attempt = txn;
+  while (hasExpired(home, attempt)) attempt = { ...attempt, plan: attempt.plan + 1 };
+  return attempt;
+}
+
+function hasExpired(home: Machine, attempt: CrossPartitionTxn): boolean {
+  const id = attemptId(attempt);
+  const session = home.sessions.find(id.client);
+  return session !== null && home.resultOf(session, id)?.kind === expiredAttempt.kind;
 }

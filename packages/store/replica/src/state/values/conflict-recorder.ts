@@ -89,7 +89,7 @@ export class ConflictRecorder {
     op: Operation,
     { key, value, region }: { key: string; value: Value; region: RegionId },
   ): void {
-    const { body, dot, stamp } = op;
+    const { body, dot } = op;
     const removal = writesContent(body)
       ? body.clears
       : body.type === 'delete' && body.isExpiry === true
@@ -97,8 +97,24 @@ export class ConflictRecorder {
         : undefined;
     const loser = removal === undefined ? null : visiblePart(value);
     if (removal === undefined || loser === null || !removesContent(removal, loser, dot)) return;
-    const loss = { reason: 'laterStamp', loser, stamp: valueVersion(value), winnerStamp: stamp } as const;
-    this.recordDiscarded([loss], { key, value: operationDelta(op), region, own: false });
+    this.recordLostToExpiry(key, value, { winner: operationDelta(op), region });
+  }
+
+  /** Records a value that was alive here until it merged with that of `region`, in which it had expired. */
+  recordLostToExpiry(key: string, value: Value, { winner, region }: { winner: Value; region: RegionId | null }): void {
+    const [loser, visible] = [visiblePart(value), visiblePart(winner)];
+    if (loser === null) return;
+    this.add({
+      key,
+      reason: 'overwrote',
+      loser: { parts: [loser] },
+      loserStamp: valueVersion(value),
+      loserRegion:
+        loser.type === 'register' ? (this.#parts.header.replicaRegions.get(loser.dot.replica) ?? null) : null,
+      winner: visible === null || visible.type === 'document' ? null : { parts: [visible] },
+      winnerStamp: valueVersion(winner),
+      winnerRegion: region,
+    });
   }
 
   /** Records a write that has no effect at all. */

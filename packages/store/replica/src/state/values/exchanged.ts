@@ -10,13 +10,16 @@ import {
   undoStaleWrites,
   valueStamp,
   withoutSeen,
+  expiredForm,
+  losesRenewedContent,
+  visiblePart,
   type Discarded,
   type JoinResult,
   type Value,
 } from '@skerry/crdt';
 import { isAtLeast } from '../cluster-version.ts';
 import type { StateHeader } from '../header.ts';
-import type { KeyRecord } from './key-record.ts';
+import { publishedValue, type KeyRecord } from './key-record.ts';
 import type { Machine } from '../machine.ts';
 import type { JoinedValues, MergedValues } from '../regions/region-changes.ts';
 import type { Positions } from '../regions/region-record.ts';
@@ -127,6 +130,9 @@ function storeMerged(
   { key, current, theirs, joined: { state, discarded } }: MergedKey,
   { region, positions }: { readonly region: RegionId; readonly positions: Positions },
 ): void {
+  const alive = current === null || discarded.length > 0 ? null : visiblePart(publishedValue(current));
+  if (current !== null && alive !== null && losesRenewedContent(alive, state, values.expiry.timeMs))
+    values.conflicts.recordLostToExpiry(key, current.value, { winner: state ?? expiredForm(current.value), region });
   if (state === null) {
     if (current === null) return;
     regions.recordMergeFrom(positions);

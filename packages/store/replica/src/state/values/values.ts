@@ -25,6 +25,8 @@ import {
   isExpired,
   valueAsOf,
   valueVersion,
+  expiredForm,
+  inheritsPassedDeadline,
   type Discarded,
   type Dot,
   type WriterRegion,
@@ -526,6 +528,8 @@ export class Values {
     if (key.charCodeAt(0) === 0) this.reservedWriteCount++;
     if (previous !== null) this.#recordDisplaced(previous.value, record.value);
     this.digests.replace(key, previous?.value ?? null, record.value);
+    if (previous !== null && inheritsPassedDeadline(previous.value, record.value))
+      this.conflicts.recordLostToExpiry(key, previous.value, { winner: expiredForm(record.value), region });
     this.#store(key, record, previous, region);
   }
 

@@ -1,0 +1,50 @@
+import type { ClientId } from '@skerry/base';
+import { isAtLeast } from '../state/cluster-version.ts';
+import type { Turn } from '../turn/turn.ts';
+import { hasDeadlines } from '../validation/deadlines.ts';
+import type { OpenRequest } from './open-request.ts';
+
+const checkEveryMs = 10;
+/** After this long, a region is probably missing, and the caller should learn of that. */
+const waitMsMax = 5_000;
+
+/**
+ * A new cluster serves clients a moment before its regions have agreed on their version. This class holds the writes that
+ * need that version, and the later writes of their clients, which must not overtake them.
+ */
+export class VersionWait {
+  readonly #turn: Turn;
+  readonly #resume: (open: OpenRequest) => void;
+  readonly #held: Map<ClientId | undefined, OpenRequest[]> = new Map();
+
+  constructor(turn: Turn, resume: (open: OpenRequest) => void) {
+    this.#turn = turn;
+    this.#resume = resume;
+  }
+
+  mustWait({ request: { id, operation } }: OpenRequest): boolean {
+    if (id === undefined) return false;
+    return (this.#held.size > 0 && this.#held.has(id.client)) || (this.#isStarting && hasDeadlines(operation));
+  }
+
+  hold(open: OpenRequest): void {
+    const client = open.request.id?.client;
+    if (this.#held.get(client)?.push(open) !== undefined) return;
+    const held = [open];
+    this.#held.set(client, held);
+    const turn = this.#turn;
+    const isOver = ({ sinceMs, request }: OpenRequest): boolean =>
+      turn.now.monoMs - sinceMs >= Math.min(waitMsMax, (request.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+    const check = (): void => {
+      if (this.#isStarting && !held.some(isOver)) return turn.at(turn.now.monoMs + checkEveryMs, check);
+      this.#held.delete(client);
+      for (const one of held) if (one.open) this.#resume(one);
+    };
+    check();
+  }
+
+  get #isStarting(): boolean {
+    const { versions } = this.#turn;
+    return !isAtLeast(versions.cluster, 7) && versions.mayReach(7);
+  }
+}
