@@ -65,7 +65,7 @@ function rangeProblem({ expiry }: Write): string | null {
   const msMax = expiry.kind === 'in' ? expiresInMsMax : expiresAtMsMax;
   if (Number.isInteger(expiry.ms) && expiry.ms >= 1 && expiry.ms <= msMax) return null;
   const name = expiry.kind === 'in' ? 'the time until a deadline' : 'a deadline';
-  return `${name} must be a whole number of milliseconds from 1 to ${msMax}, not ${expiry.ms}`;
+  return `${name} must be an integer from 1 to ${msMax} ms, not ${expiry.ms}`;
 }
 
 /** Turns valid durations into times, so that waiting and forwarding do not move a deadline. */

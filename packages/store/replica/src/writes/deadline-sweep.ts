@@ -10,8 +10,6 @@ const commandsPerRoundMax = 16;
 /** Expiries that follow each other closely share an entry. */
 const publishEveryMs = 50;
 const deleteEveryMs = 1_000;
-/** The clocks of successive leaders differ a little, which must not make values return. */
-const correctionMsMin = 1_000;
 /** All regions but the first by name wait this much longer, so that usually only one replicates each delete. */
 const deferralMsMax = 10_000;
 
@@ -57,13 +55,8 @@ export class DeadlineSweep {
   /** Call it before writes are proposed, which would otherwise find values expired by the wrong time, and remove them. */
   correctTimeIfAhead(): void {
     const { state, turn, isLeader } = this.#partition;
-    const { expiry } = state.header;
-    if (
-      isLeader &&
-      expiry !== undefined &&
-      !this.#isCorrecting &&
-      expiry.timeMs > turn.clocks.wallMs() + correctionMsMin
-    )
+    if (!isLeader || state.header.expiry === undefined || this.#isCorrecting) return;
+    if (state.values.expiry.needsCorrection(turn.clocks.wallMs()))
       this.#isCorrecting = this.#propose({ kind: 'correctTime' }, 1);
   }
 

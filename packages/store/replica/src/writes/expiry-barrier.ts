@@ -34,7 +34,8 @@ export class ExpiryBarrier {
     const { state, turn } = this.#partition;
     if (state.header.expiry === undefined) return false;
     const nowMs = turn.clocks.wallMs();
-    return state.values.expiry.nextDeadlineMs(nowMs) <= nowMs || state.values.expiry.hasUnpublished;
+    const { expiry } = state.values;
+    return expiry.nextDeadlineMs(nowMs) <= nowMs || expiry.hasUnpublished || expiry.needsCorrection(nowMs);
   }
 
   /** The time for a call that has passed. If full disks prevent a commit, the node's clock decides. */
@@ -49,7 +50,9 @@ export class ExpiryBarrier {
    */
   whenDecided(intervals: readonly KeyInterval[], wait: Wait): void {
     const period = { afterMs: this.timeMs, untilMs: this.#partition.turn.clocks.wallMs() };
-    if (!this.isNeeded || !this.#meets(intervals, period)) return wait.run();
+    if (!this.isNeeded || this.#isFull) return wait.run();
+    const mayReturn = intervals.length > 0 && this.#partition.state.values.expiry.needsCorrection(period.untilMs);
+    if (!mayReturn && !this.#meets(intervals, period)) return wait.run();
     // A scan skips hidden values, so it would miss those whose return is not published yet.
     const isReady = (): boolean => !this.#partition.state.values.expiry.isReturning;
     this.#forEntry.push({

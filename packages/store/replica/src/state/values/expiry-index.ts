@@ -14,6 +14,8 @@ export interface IndexedKey {
 }
 
 const timeDigits = 12;
+/** The clocks of successive leaders differ a little, which must not make values return. */
+const correctionMsMin = 1_000;
 
 /**
  * A partition's committed time, and two queues of its keys with a deadline. A key waits in the first until its expiry is
@@ -49,6 +51,11 @@ export class ExpiryIndex {
   /** True if an expiry or a return has taken effect, and watches and the history do not show it yet. */
   get hasUnpublished(): boolean {
     return this.isReturning || this.nextDeadlineMs(this.timeMs) <= this.timeMs;
+  }
+
+  /** True if the committed time comes from a clock that was ahead, assuming that `nowMs` is right. */
+  needsCorrection(nowMs: number): boolean {
+    return this.timeMs > nowMs + correctionMsMin;
   }
 
   begin(wallMs: number): void {
