@@ -42,10 +42,12 @@ export async function applyStored(
   const options = withExpiresAt(call, expiresAtMs);
   if (stored.type === 'register') {
     const { value, flags } = stored;
+    // Only a transaction can write flags, and it always needs a quorum.
+    const { consistent: _, ...txnOptions } = call;
     const result =
       flags === undefined
         ? db.set(key, value, options)
-        : db.txn({ then: [withExpiresAt({ set: key, value, flags }, expiresAtMs)] }, call);
+        : db.txn({ then: [withExpiresAt({ set: key, value, flags }, expiresAtMs)] }, txnOptions);
     return checkOrigin(await result).valid ? 'written' : 'timeout';
   }
   const type = await cliType(stored.type);
