@@ -133,7 +133,7 @@ const replicaErrors = {
   STOPPING: { text: 'The node is starting or stopping.', httpStatus: 503, definite: false, retry: 'otherNode' },
 } as const;
 
-export type ReplicaErrorCode = keyof typeof replicaErrors;
+export type ReplicaErrorCode = keyof typeof replicaErrors | 'NOT_FOUND';
 
 const otherErrors = {
   // Errors with which a connection is rejected or closed. Requests on it may already have been executed, so the errors

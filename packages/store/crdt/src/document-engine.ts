@@ -1,8 +1,9 @@
 import type * as Automerge from '@automerge/automerge';
-import { ByteReader, DecodeError, isWellFormed, toHex } from '@skerry/base';
+import { DecodeError, isWellFormed } from '@skerry/base';
 import { documentDepthMax, loneSurrogateMessage, refuse, type DocumentPath } from './document-content.ts';
 import { guardDraft } from './document-draft.ts';
 import { actorFromHash, placeholderActor } from './document-containers.ts';
+import { checksumOf, framesOf, savedDocumentType } from './document-frames.ts';
 import { fillDocument } from './document-initial.ts';
 
 /**
@@ -200,25 +201,6 @@ function catchStackOverflow(edit: () => void): void {
   }
 }
 
-const savedDocumentType = 0;
-
-/**
- * Splits `bytes` into Automerge chunks: magic (4 bytes), checksum (4), type (1), length (LEB128), contents. Throws if
- * the last chunk is truncated, as after a crash, because Automerge would silently ignore it.
- */
-function framesOf(bytes: Uint8Array): { type: number; bytes: Uint8Array }[] {
-  const frames: { type: number; bytes: Uint8Array }[] = [];
-  const r = new ByteReader(bytes);
-  do {
-    const start = r.offset;
-    r.raw(8);
-    const type = r.u8();
-    r.bytes();
-    frames.push({ type, bytes: bytes.subarray(start, r.offset) });
-  } while (r.remaining > 0);
-  return frames;
-}
-
 /** The hashes of the document's changes, in order. With `by`, only that actor's changes. */
 function hashesOf(automerge: typeof Automerge, doc: Automerge.Doc<Draft>, by?: string): string[] {
   const changes = automerge.getChangesMetaSince(doc, []).filter(({ actor }) => by === undefined || actor === by);
@@ -233,7 +215,7 @@ function hashesOf(automerge: typeof Automerge, doc: Automerge.Doc<Draft>, by?: s
 function checkChecksums(bytes: Uint8Array, hashes: readonly string[]): void {
   const known = new Set(hashes.map((hash) => hash.slice(0, 8)));
   for (const frame of framesOf(bytes)) {
-    if (frame.type !== savedDocumentType && !known.has(toHex(frame.bytes.subarray(4, 8))))
+    if (frame.type !== savedDocumentType && !known.has(checksumOf(frame)))
       throw new DecodeError('an Automerge change has an invalid checksum');
   }
 }

@@ -83,6 +83,7 @@ export {
   needsQuorum,
   prepareOperation,
   reactionTo,
+  editsEndedDocument,
   WrongTypeError,
   type UpdateRequest,
   type WriteIdentity,

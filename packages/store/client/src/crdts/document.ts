@@ -154,7 +154,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   /**
    * Reads the document, applies `edit` to a draft, and writes the change, which merges with concurrent changes. A new
    * document starts empty, or as `initial`. The response holds the edited document. If `edit` changes nothing, only
-   * a given deadline is written.
+   * a given deadline is written. Rejects with `NOT_FOUND` if the document expires or is deleted between the read and the write.
    *
    * `edit` must be synchronous, and the draft is valid only while it runs. Assigning a string replaces it entirely. To
    * merge with concurrent edits of the same string, use `text`.

@@ -33,7 +33,7 @@ import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/values/view.ts';
 import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
-import { refusalOfDeadline } from '../state/commands/writes.ts';
+import { refusalOfDeadline, refusalOfEdit } from '../state/commands/writes.ts';
 import type { CommandResult } from '../state/result.ts';
 
 /** The components of a partition that a quorum-less write passes through. */
@@ -117,8 +117,8 @@ export class QuorumlessWrites {
       const detail = `${held}; restore the quorum, or raise limits.pendingCountMax (${limits.pendingCountMax}) and limits.pendingBytesMax (${limits.pendingBytesMax})`;
       return answer(errorAnswer('PENDING_FULL', detail));
     }
-    const refusal = operation.kind === 'expire' ? refusalOfExpire(partition, operation.key) : null;
-    if (refusal !== null) return answer(writeAnswer('expire', '', refusal));
+    const refusal = refusalOf(partition, operation);
+    if (refusal !== null) return answer(writeAnswer(operation.kind, '', refusal));
     const held = this.#hold(partition, operation, id);
     if (held === null) return answer({ kind: 'key', valid: true, timeout: false, value: null, version: null });
     if ('kind' in held) return answer(held);
@@ -262,8 +262,13 @@ export class QuorumlessWrites {
   }
 }
 
-function refusalOfExpire({ views, state }: QuorumlessPartition, key: string): CommandResult | null {
-  return refusalOfDeadline(state, key, views.shown(views.latestView(key)));
+/** Refuses a write that needs a value which this node does not show. */
+function refusalOf({ views, state }: QuorumlessPartition, operation: QuorumlessOperation): CommandResult | null {
+  const { key } = operation;
+  if (operation.kind === 'expire') return refusalOfDeadline(state, key, views.shown(views.latestView(key)));
+  if (operation.kind !== 'update' || operation.change.type !== 'document' || operation.change.action !== 'change')
+    return null;
+  return refusalOfEdit(state, operation.change.bytes, { value: views.latestView(key), timeMs: views.timeMs });
 }
 
 /** True if promotion would reject the write. The client must learn that now, and retry in a new session. */

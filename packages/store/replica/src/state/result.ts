@@ -82,6 +82,7 @@ const rejectionCodes = [
   'LIMIT_EXCEEDED',
   'TXN_TOO_LARGE',
   'HISTORY_DISABLED',
+  'NOT_FOUND',
 ] as const;
 
 /**

@@ -89,6 +89,43 @@ describe('in one region', () => {
     expect((await cart.get()).value).toEqual({ items: ['bag', 'jam'] });
   });
 
+  describe.for([true, false])('an edit (consistent: %s)', (consistent) => {
+    test.for(['expires', 'is deleted', 'is recreated'])(
+      'fails without a trace if its document %s after the read',
+      async (end) => {
+        const key = `ended/${consistent}/${end}`;
+        const list = db.document(key, { initial: { items: ['first'] } });
+        await list.change(({ items }) => items.push('old'), hour);
+        const other = await cluster.connect();
+        // The edit disconnects its client, which delays the write until the document has ended.
+        let onEdit: (reconnect: () => void) => void;
+        const edited = new Promise<() => void>((resolve) => (onEdit = resolve));
+        const late = list.change(
+          ({ items }) => {
+            items.push('late'.repeat(100));
+            onEdit(cluster.disconnect(db));
+          },
+          { consistent },
+        );
+        const reconnect = await edited;
+        if (end === 'is deleted') await other.delete(key);
+        else cluster.moveClock(hourMs);
+        if (end === 'is recreated')
+          await cluster.finish(other.document(key, { initial: { items: ['first'] } }).change(() => {}));
+        const before = await cluster.finish(other.list(key, { keysOnly: true }));
+        reconnect();
+        await expect(cluster.finish(late)).rejects.toMatchObject({ code: 'NOT_FOUND', definite: true });
+        expect(await db.list(key, { keysOnly: true })).toEqual(before);
+
+        await list.change(({ items }) => items.push('a'), { consistent });
+        await list.change(({ items }) => items.push('b'), { consistent });
+        await cluster.finish(list.compact());
+        await list.change(({ items }) => items.push('c'), { consistent });
+        expect((await list.get(local)).value).toEqual({ items: ['first', 'a', 'b', 'c'] });
+      },
+    );
+  });
+
   test('watchers and the history see an expiry within a second after the clock has moved', async () => {
     const { expiresAtMs } = await db.set('watched', 'v', hour);
     const batches = collect(db.watch('watched', { cursor: '' }));
