@@ -274,6 +274,7 @@ export const sometimesNames = [
   'deadline refused before the finalization',
   'regions expired values at different times',
   'flood of sessions expired',
+  'values expired without a quorum',
   'sole region a year ahead',
   'one of three regions a year ahead',
 ] as const;

@@ -53,6 +53,23 @@ export class Episodes {
     await sleep(system, correctionMs);
   }
 
+  /** The nodes of a region lose each other. A repeated local listing must still follow the deadlines, and so must read repair afterwards (I34). */
+  async noQuorum(): Promise<void> {
+    const [system, calls] = [this.#system, this.#calls];
+    const world = system.worlds[0] as World;
+    const keys = await this.#create('alone', world, 1_000);
+    const target = calls.pickNode(world);
+    await calls.list(keys, target);
+    for (const from of world.members) for (const to of world.members) if (from !== to) world.network.cut(from, to);
+    for (let round = 0; round < 8; round++) {
+      await calls.list(keys, { ...target, consistent: false });
+      await sleep(system, 350);
+    }
+    world.network.healAll();
+    for (const key of [...keys, ...keys]) await calls.read(key, { world, consistent: false });
+    system.sometimes.saw('values expired without a quorum');
+  }
+
   /** One partition gets 1,000 short sessions a second. Each must be marked as expired within a second of its deadline (I26). */
   async flood(): Promise<void> {
     const system = this.#system;
@@ -96,7 +113,7 @@ export class Episodes {
     kept.push(...(await this.#create('ahead', wrong, longMs)));
     for (const world of others.slice(0, 1)) kept.push(...(await this.#create('meanwhile', world, longMs)));
     await this.#converge();
-    await sleep(system, others.length === 0 ? 500 : 2 * retentionMsOf(system) + 3_000);
+    await sleep(system, others.length === 0 ? 1_500 : 2 * retentionMsOf(system) + 3_000);
     for (const world of others) await this.#expectShown(kept, world, true);
     for (const { clock } of wrong.machines.values()) clock.correct();
     if (randomChance(this.#random, 0.5)) this.#restart(wrong);

@@ -76,11 +76,12 @@ function draw(plan: Plan, drawing: Drawing): Plan {
   return { ...plan, deadlines: section };
 }
 
-function drawEpisodes({ others, timing, limits }: Plan, { random }: Drawing): Episode[] {
+function drawEpisodes({ others, timing, limits, nodeCount, replication }: Plan, { random }: Drawing): Episode[] {
   const possible: Episode[] = [];
   // With a short region log, any write can cause anti-entropy.
   if (others.length > 0 && limits.regionLogBytesMax === 2 ** 28) possible.push('slowRegion');
   if (limits.batchCommandsMax === 1_024 && (limits.uncommittedBytesMax ?? Infinity) > 2 ** 20) possible.push('flood');
   if (others.length > 0 || timing.tombstoneKeepMs === shortRetentionMsMax) possible.push('yearAhead');
+  if (nodeCount > 1 && replication === undefined) possible.push('noQuorum');
   return [...someOf(random, possible, 0.3), 'idle'];
 }

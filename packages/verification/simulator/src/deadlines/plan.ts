@@ -13,7 +13,7 @@ export interface DeadlinesPlan {
 }
 
 /** `episodes.ts` describes each. */
-export type Episode = 'slowRegion' | 'flood' | 'yearAhead' | 'idle';
+export type Episode = 'slowRegion' | 'flood' | 'noQuorum' | 'yearAhead' | 'idle';
 
 export const prefix = 'expiring/';
 /** A duration that outlasts every run, but not a clock that jumps by an hour. */

@@ -9,7 +9,7 @@ import type { System } from '../system.ts';
 import { prefix, shortRetentionMsMax } from './plan.ts';
 
 const lookEveryMs = 250;
-const drainMsMax = 90_000;
+const drainMsMax = 60_000;
 /** A deadline within this time counts as a short one, even if a fast clock has set it. */
 const soonMs = 60_000;
 
@@ -34,9 +34,9 @@ function leftover(system: System): string | null {
   const nowMs = startWallMs + system.queue.nowMs;
   for (const { name, partition } of replicasIn(system.worlds.filter(({ isGone }) => !isGone))) {
     const { state } = partition;
-    const keysUnder = (start: string): string[] => {
-      const from = state.keys.from + start;
-      return Array.from(state.store.scan({ from, to: `${from}\uffff` }), ({ key }) => key.slice(key.indexOf(prefix)));
+    const keysUnder = (start: string, end = `${start}\uffff`): string[] => {
+      const range = { from: state.keys.from + start, to: state.keys.from + end };
+      return Array.from(state.store.scan(range), ({ key }) => key.slice(key.indexOf(prefix)));
     };
     let expiringCount = 0;
     for (const key of keysUnder(`k/${prefix}`)) {
@@ -51,7 +51,13 @@ function leftover(system: System): string | null {
       if (isHidden ? isCollected || deadlineMs > nowMs : deadlineMs < nowMs + soonMs)
         return `${name} still ${isHidden ? 'hides' : 'shows'} ${key}, whose deadline is ${deadlineMs}`;
     }
-    const indexed = [...keysUnder('E/'), ...keysUnder('X/')];
+    // A split leaves the index records of the keys that it has moved, until those records are due.
+    const [overdue] = [
+      ...keysUnder('E/', `E/${Math.floor(nowMs).toString(16).padStart(12, '0')}`),
+      ...(isCollected ? keysUnder('X/') : []),
+    ];
+    if (overdue !== undefined) return `${name} still has an index record for ${overdue}`;
+    const indexed = [...keysUnder('E/'), ...keysUnder('X/')].filter(state.owns);
     if (indexed.length !== expiringCount)
       return `${name} has ${expiringCount} values with a deadline, but index records for ${indexed.join(', ')}`;
   }
