@@ -1,6 +1,7 @@
 import { ageBugs } from './bugs-age.ts';
 import { backupBugs } from './bugs-backups.ts';
 import { clientBugs } from './bugs-client.ts';
+import { deadlineBugs } from './bugs-deadlines.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
 import { identityBugs } from './bugs-identity.ts';
@@ -45,4 +46,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...loadBugs,
   ...slowLinkBugs,
   ...ruleBugs,
+  ...deadlineBugs,
 ];
