@@ -118,7 +118,17 @@ describe('a value with a deadline', () => {
     expect(valueOf(world.settle(world.call(follower, get('k')), 100))).toBe('a');
   });
 
-  it('returns after a wrong clock is corrected, and a read or write just then finds it', () => {
+  it('is found by the first read after a clock was set back', () => {
+    const { world, ask } = single();
+    ask(expiring(20_000, set('k', 'a')));
+    world.setClock('n1', 30_000);
+    expect(valueOf(ask(get('k')))).toBeNull();
+    world.run(100);
+    world.setClock('n1', 0);
+    expect(valueOf(ask(get('k')))).toBe('a');
+  });
+
+  it('returns after a wrong clock is corrected, and a write just then finds it', () => {
     const { world, ask } = single();
     ask(expiring(dayMs, add(5)));
     ask(expiring(dayMs, set('other', 'a')));
@@ -131,9 +141,7 @@ describe('a value with a deadline', () => {
     expect(keysIn(ask(listAll))).toEqual([]);
     world.run(100);
     restart(0);
-    const reading = world.call('n1', get('other'));
     expect(ask(add(1))).toMatchObject({ view: { total: '6' } });
-    expect(valueOf(world.settle(reading))).toBe('a');
     ask(expiring(200, set('new', 'a')));
     expect(keysIn(ask(listAll))).toEqual(['k', 'new', 'other']);
     world.run(200);
