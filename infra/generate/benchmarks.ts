@@ -4,6 +4,7 @@ import { pagingFigures, pagingReport, type PagingData } from '../../test/bench/e
 import type { Ramp } from '../../test/bench/experiments/ramp.ts';
 import type { Guarded } from '../../test/bench/experiments/secure.ts';
 import type { Start } from '../../test/bench/experiments/start.ts';
+import { expiryReport, isExpiryExperiment, type ExpiryData } from '../../test/bench/expiry/report.ts';
 import {
   bound,
   shown,
@@ -313,6 +314,7 @@ function loadFigures(files: Files): Saved<reports.FiguresData> {
 
 function reportOf(name: string, saved: Saved, files: Files): Results {
   if (name.startsWith('loads-')) return reports.loadsReport(name, saved as Saved<reports.LoadsData>, saved.systems);
+  if (isExpiryExperiment(name)) return expiryReport(name, saved as Saved<ExpiryData>);
   if (name.startsWith('flame-')) {
     const { measurement } = saved as Saved<{ measurement: Measurement }>;
     return reports.flameReport(name.slice('flame-'.length), measurement, flameGraphsOf(name, files));

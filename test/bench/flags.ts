@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 import type { LinkKind } from '../support/harness/cluster.ts';
+import { isExpiryExperiment } from './expiry/report.ts';
 import { scenarioNames, scenarios, type ScenarioName } from './fleet/scenarios.ts';
 import type { Distribution } from './lib/keys.ts';
 import { quickParts, type QuickPart } from './quick/part.ts';
@@ -46,6 +47,15 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
   --experiment history  measure the overhead of history by alternating between two regions, --rounds times
   --experiment schemas  measure the overhead of 1,000 schemas for writes of other keys, in one region, --rounds times
   --experiment rules    the same for 100 protections and freezes
+  --experiment expiry-writes
+                        alternate writes with and without a deadline with those of the previous release, for --workload
+                        (set), in --rounds (21) of --seconds (1); accepts --against
+  --experiment expiry-steady
+                        write --rate (1000) short sessions a second for --seconds (300), and check that stored bytes and
+                        memory level off
+  --experiment expiry-burst
+                        let --keys (100000) expire together, and check elections, a probe, reads and events for
+                        --seconds (40); accepts --profile
   --experiment scaling  measure the throughput of 3, 6 and 12 nodes in the simulator
   --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks, which
                         accepts only runs of committed code
@@ -93,6 +103,9 @@ const experiments = [
   'history',
   'schemas',
   'rules',
+  'expiry-writes',
+  'expiry-steady',
+  'expiry-burst',
   'scaling',
 ] as const;
 
@@ -108,7 +121,16 @@ const defaultTimes = {
   start: { ...usual, seconds: 20 },
   // The rest outlasts a burst of work about 30 s after a node's start, which would inflate the figure of a small cluster.
   regions: { ...usual, rounds: 1, seconds: 10, warmUpSeconds: 40 },
+  'expiry-writes': { ...usual, rounds: 21, seconds: 1, warmUpSeconds: 0.15, primeSeconds: 9 },
+  'expiry-steady': { ...usual, seconds: 300 },
+  'expiry-burst': { ...usual, seconds: 40 },
 };
+const defaultWorkloads: Readonly<Record<string, string>> = {
+  allocation: 'set',
+  against: 'set,weak-set,local-get',
+  'expiry-writes': 'set',
+};
+const defaultKeys: Readonly<Record<string, string>> = { paging: '20000', 'expiry-burst': '100000' };
 
 /** Where a number is null, each scenario of the fleet uses its own default. */
 export interface FleetFlags {
@@ -223,7 +245,7 @@ export function readFlags(args: readonly string[]): Flags {
     throw new Error('--scenario goes with --experiment fleet');
   const mode = modeOf(values, experiment);
   const times = defaultTimes[mode];
-  const workload = mode === 'allocation' ? 'set' : mode === 'against' ? 'set,weak-set,local-get' : 'set,get';
+  const workload = defaultWorkloads[mode] ?? 'set,get';
   const given = [values.rounds, values.seconds, values['warm-up'], values.prime, values['ramp-seconds']];
   return {
     against: values.against ?? null,
@@ -251,7 +273,7 @@ export function readFlags(args: readonly string[]): Flags {
     workloads: listOf(values.workload ?? workload).map((name) => oneOf('--workload', name, workloadNames)),
     inFlight: listOf(values['in-flight']).map((text) => countOf('--in-flight', text)),
     valueBytes: listOf(values.value).map((text) => countOf('--value', text)),
-    keys: listOf(values.keys ?? (experiment === 'paging' ? '20000' : '10000')).map((text) => countOf('--keys', text)),
+    keys: listOf(values.keys ?? defaultKeys[experiment ?? ''] ?? '10000').map((text) => countOf('--keys', text)),
     distributions: listOf(values.distribution).map((name) =>
       oneOf('--distribution', name, ['uniform', 'zipf'] as const),
     ),
@@ -299,7 +321,7 @@ function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['ex
   if (full) return long ? 'other' : 'full';
   if (experiment === 'allocation' || experiment === 'ramp' || experiment === 'start' || experiment === 'regions')
     return experiment;
-  if (experiment !== null) return 'other';
+  if (experiment !== null) return isExpiryExperiment(experiment) ? experiment : 'other';
   if (quick) return 'quick';
   return against === undefined ? 'other' : 'against';
 }
@@ -307,7 +329,8 @@ function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['ex
 /** null: all. */
 function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['experiment']): string[] | null {
   if (experiment === 'fleet' || experiment === 'paging') return null;
-  if (experiment === 'regions' || (against !== undefined && !quick && !full)) return ['skerry', 'baseline'];
+  if (experiment === 'regions' || experiment === 'expiry-writes' || (against !== undefined && !quick && !full))
+    return ['skerry', 'baseline'];
   if (experiment === 'ramp') return ['skerry', 'etcd'];
   return experiment === null ? null : ['skerry'];
 }

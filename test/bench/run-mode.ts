@@ -1,3 +1,7 @@
+import { measureExpiryBurst } from './expiry/burst.ts';
+import { expiryReport, isExpiryExperiment } from './expiry/report.ts';
+import { measureSteadyExpiry } from './expiry/steady.ts';
+import { measureExpiryWrites } from './expiry/writes.ts';
 import type { Flags } from './flags.ts';
 import { isFleetDefault } from './fleet/scenarios.ts';
 import { full } from './full.ts';
@@ -19,6 +23,12 @@ import {
   type ModeContext,
 } from './modes.ts';
 import { isCompared } from './quick/comparing.ts';
+
+const expiryExperiments = {
+  'expiry-writes': measureExpiryWrites,
+  'expiry-steady': measureSteadyExpiry,
+  'expiry-burst': measureExpiryBurst,
+};
 
 const pagingSystems = ['skerry-etcd', 'baseline-etcd', 'etcd'];
 
@@ -45,6 +55,8 @@ export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerat
   else if (flags.experiment === 'history' || flags.experiment === 'schemas' || flags.experiment === 'rules')
     yield await overhead(flags.experiment, flags, context);
   else if (flags.experiment === 'scaling') yield scaling(context);
+  else if (isExpiryExperiment(flags.experiment))
+    yield expiryReport(flags.experiment, await expiryExperiments[flags.experiment](flags, context));
   else if (flags.quick) yield* quick(flags, context);
   else yield await matrix(flags, context, { name: `loads-${flags.nodes}-nodes` });
 }

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RegionNode } from '../../support/harness/node.ts';
 import { Region } from '../../support/harness/region.ts';
+import { repositoryRoot } from '../lib/programs.ts';
 import type { RaftState, SystemUnderTest } from './cluster.ts';
 import { packagePath } from '../../support/package-path.mjs';
 
@@ -42,6 +43,8 @@ export function skerrySystem(
       const settings = { ...more, unsafeFaultInjection: false, ...(partitions === null ? {} : { partitions }) };
       const frontEnds = goGenerator === undefined ? [] : (['etcd'] as const);
       const region = await Region.start({ nodes, folder, nodeArgs, bin: binOf(nodeArgs), settings, frontEnds });
+      // Deadlines need the newest cluster version.
+      if (directory === repositoryRoot) await region.finalized();
       return {
         target:
           goGenerator === undefined

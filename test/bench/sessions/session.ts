@@ -35,6 +35,8 @@ export interface Target {
   readonly library?: string;
   /** Connections of one generator; calls are dealt out in turn. */
   readonly connections: number;
+  /** Gives Skerry's consistent and quorum-less sets a deadline. Default: none. */
+  readonly expiresInMs?: number;
   /** The CA to trust and the access token to present to Skerry. Default: none. */
   readonly credentials?: { readonly tls: { readonly ca: string }; readonly accessToken: string };
 }

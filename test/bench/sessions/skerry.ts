@@ -11,16 +11,18 @@ export function clientLibrary({ library }: Pick<Target, 'library'>): Promise<typ
 }
 
 export async function skerrySession(target: Target): Promise<Session> {
-  const { endpoints, credentials } = target;
+  const { endpoints, credentials, expiresInMs } = target;
   const { connect } = await clientLibrary(target);
   const db = await connect({ endpoints, ...credentials });
+  const expiry = expiresInMs === undefined ? {} : { expiresInMs };
+  const quorumless = { ...expiry, consistent: false };
   return {
-    set: async (key, value) => applied(await db.set(key, value)),
+    set: async (key, value) => applied(await db.set(key, value, expiry)),
     get: async (key) => ({ value: answered(await db.get(key)).value }),
     trySet: async (key, value) => {
       if (!(await db.set(key, value, { blocking: false })).valid) throw notInTime;
     },
-    weakSet: async (key, value) => applied(await db.set(key, value, { consistent: false })),
+    weakSet: async (key, value) => applied(await db.set(key, value, quorumless)),
     localGet: async (key) => answered(await db.get(key, { consistent: false })),
     swap: async (key, value, read) => {
       const answer = await db.swap(key, value, read.value);
