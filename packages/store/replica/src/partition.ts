@@ -331,6 +331,7 @@ export class Partition implements OfflineCore {
       this.isBehind ||
       this.writes.hasWork ||
       this.proposals.hasWork ||
+      this.deadlineSweep.hasBacklog ||
       this.split.hasWork
     )
       return true;

@@ -212,14 +212,14 @@ class ListPart implements ListPage {
     const { state } = this.#partition;
     const range = userRange(state.keys, this.#operation.prefix, this.#after);
     const pending = this.pendingKeys();
-    this.hasPending ||= pending.length > 0;
+    this.hasPending ||= pending.length > 0 || state.values.expiry.hasUnpublished;
     let at = 0;
     let count = 0;
     let bytes = 0;
     const { withExpired = false, keysOnly } = this.#operation;
     for (const { key: storageKey, value, decode, record } of withExpired
       ? state.allRecords(range)
-      : state.visibleRecords(range)) {
+      : state.liveRecords(range)) {
       const key = storageKey.slice(state.keys.userFrom.length);
       while (at < pending.length && !this.#isFull && compareText(pending[at] as string, key) < 0)
         this.#addView(pending[at++] as string);

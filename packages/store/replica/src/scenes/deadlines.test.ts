@@ -221,6 +221,20 @@ describe('while the events of many expiries lag', () => {
     expect(world.replica('n1').metrics()['expiry_lag_seconds']).toBeGreaterThan(0);
   });
 
+  it('an otherwise idle leader publishes a batch in every tick', () => {
+    const { world, events } = lagging();
+    world.run(200);
+    expect(watched(events)).toEqual(['expired']);
+  });
+
+  it('only the first listing reads the expired records', () => {
+    const { world, ask } = lagging();
+    ask(listAll);
+    const scans = vi.spyOn(stateOf(world), 'keyRecords');
+    expect(keysIn(ask({ ...listAll, limit: 5 } as Operation))).toEqual(['z']);
+    expect([scans.mock.calls.length, stateOf(world).values.expiry.hasUnpublished]).toEqual([1, true]);
+  });
+
   it('a range delete removes them in small commands, which its limit does not count', () => {
     const { world, ask } = lagging();
     const charges = vi.spyOn(Budget.prototype, 'chargeDelete');
@@ -231,7 +245,8 @@ describe('while the events of many expiries lag', () => {
   });
 
   it('a read of the current revision waits for the expiries in its range', () => {
-    expect(answerOf(lagging().ask(select(allKeys)), 'range').summary?.count).toBe(1);
+    const { world } = lagging();
+    expect(answerOf(world.settle(world.call('n1', select(allKeys)), 150), 'range').summary?.count).toBe(1);
   });
 });
 

@@ -141,6 +141,12 @@ export class StateMachine implements Machine {
     return this.values.records.deletedRanges.scan(range, (part) => this.keyRecords(part));
   }
 
+  /** Like {@link visibleRecords}, and may also omit the values that have expired by the committed time. */
+  liveRecords(range: StorageRange): Iterable<ScannedRecord> {
+    if (this.header.expiry === undefined) return this.visibleRecords(range);
+    return this.values.records.expiredRanges.scan(range, (part) => this.keyRecords(part));
+  }
+
   /** Like {@link visibleRecords}, but omits nothing. */
   *allRecords(range: StorageRange): Iterable<ScannedRecord> {
     for (const { key, value } of this.keyRecords(range)) {

@@ -26,6 +26,7 @@ interface Index {
 const addedMax = 4_096;
 /** New keys are inserted individually if the sorted list is this many times longer. Otherwise the list is rebuilt. */
 const insertRatio = 64;
+const movedMax = 256;
 
 /**
  * A map of storage keys that supports range scans. It sorts lazily, and separately for each kind of record (a key
@@ -122,7 +123,11 @@ export class OrderedMap<V> {
     }
     if (index.added.length === 0) return index.ordered;
     const { ordered, added } = index;
-    if (added.length * insertRatio < ordered.length && index.insertedCount * 4 < ordered.length) {
+    // Queues grow at their end, where an insertion moves few keys.
+    const isCheap =
+      added.length * insertRatio < ordered.length ||
+      ordered.length - lowerBound(ordered, sort(added)[0] as string) <= movedMax;
+    if (isCheap && index.insertedCount * 4 < ordered.length) {
       for (const key of added) insert(ordered, key);
       index.insertedCount += added.length;
       index.added = [];

@@ -40,6 +40,12 @@ export class DeadlineSweep {
     return state.values.expiry.nextDeadlineMs(nowMs) - nowMs;
   }
 
+  /** A resting node ticks only for its heartbeats, which is too rare to work off a backlog. */
+  get hasBacklog(): boolean {
+    const { isLeader, state } = this.#partition;
+    return isLeader && (this.#deletion !== null || state.values.expiry.hasUnpublished);
+  }
+
   onElected(): void {
     this.#inFlightCount = 0;
     this.#isCorrecting = false;

@@ -49,30 +49,29 @@ export class LocalWrites {
   /** Makes one call in `world`, which is the client's home. */
   async step(db: Client, world: World, random: SeededRandom): Promise<void> {
     this.observeRegions();
-    const options = { ...call, region: world.region };
     const sharedKey = `${this.#prefix}shared${randomInt(random, 1, sharedKeyCount)}`;
     const life = { world, first: world.firstLife };
     switch (randomPick(random, ['create', 'remove', 'add', 'set', 'set', 'delete', 'delete'] as const)) {
       case 'set':
-        return void (await db.set(sharedKey, `v${this.#nextValue++}`, options));
+        return void (await db.set(sharedKey, `v${this.#nextValue++}`, call));
       case 'delete':
-        return void (await db.delete(sharedKey, options));
+        return void (await db.delete(sharedKey, call));
       case 'add':
         this.#sentIncrementCount++;
-        if ((await db.counter(`${this.#prefix}total`).add(1, options)).valid) this.#increments.push(life);
+        if ((await db.counter(`${this.#prefix}total`).add(1, call)).valid) this.#increments.push(life);
         return;
       case 'create': {
         const item: Item = { key: `${this.#prefix}item${this.#items.length}`, setIn: null, deleteState: 'none' };
         this.#items.push(item);
-        if ((await db.set(item.key, 'v', options)).valid) item.setIn = life;
+        if ((await db.set(item.key, 'v', call)).valid) item.setIn = life;
         return;
       }
       case 'remove': {
         const item = this.#items.at(-randomInt(random, 1, 4));
-        if (item?.deleteState !== 'none' || (await db.get(item.key, options)).value === null) return;
+        if (item?.deleteState !== 'none' || (await db.get(item.key, call)).value === null) return;
         if (item.deleteState !== 'none') return;
         item.deleteState = 'sent';
-        if ((await db.delete(item.key, options)).valid) item.deleteState = life;
+        if ((await db.delete(item.key, call)).valid) item.deleteState = life;
       }
     }
   }

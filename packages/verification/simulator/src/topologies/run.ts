@@ -134,7 +134,7 @@ export class TopologiesRun implements Workload {
     await sleep(this.#system, outageMs.min / 2);
     const writtenMs = queue.nowMs;
     await this.#inRegions(live, async ({ db }, region) => {
-      const call = { region, failover: false, catchUpMs: 0 };
+      const call = { failover: false, catchUpMs: 0 };
       await db.set(`local/last/${region}`, 'v', call);
       await db.delete(`local/last/${region}`, call);
     });

@@ -24,7 +24,14 @@ export const deadlineCommands: ChangeDefinitions<DeadlineCommand> = {
     fields: { limits: limitsLayout },
     apply: (machine, { limits }) => publishExpiries(machine, limits),
   },
-  correctTime: { code: 52, fields: {}, apply: ({ values }) => values.expiry.correctTime() },
+  correctTime: {
+    code: 52,
+    fields: {},
+    apply({ values }) {
+      values.expiry.correctTime();
+      values.records.expiredRanges.clear();
+    },
+  },
   deleteExpired: {
     code: 53,
     fields: {

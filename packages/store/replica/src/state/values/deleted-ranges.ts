@@ -34,12 +34,22 @@ export class DeletedRanges {
   /** In key order, and disjoint. */
   readonly #ranges: Range[] = [];
   #useCount = 0;
+  readonly #isAbsent: (record: KeyRecord) => boolean;
+
+  /** `isAbsent` selects the records that count as tombstones. If its result changes without a write, call {@link clear}. */
+  constructor(isAbsent: (record: KeyRecord) => boolean = (record) => isTombstone(publishedValue(record))) {
+    this.#isAbsent = isAbsent;
+  }
+
+  clear(): void {
+    this.#ranges.length = 0;
+  }
 
   /** Must be called for every record that is stored. */
-  onWrite(key: string, value: Value): void {
+  onWrite(key: string, record: KeyRecord): void {
     const at = this.#firstEndingAfter(key);
     const range = this.#ranges[at];
-    if (range === undefined || compareText(key, range.from) < 0 || isTombstone(value)) return;
+    if (range === undefined || compareText(key, range.from) < 0 || this.#isAbsent(record)) return;
     const sides = [
       { ...range, to: key },
       { ...range, from: `${key}\0` },
@@ -68,7 +78,7 @@ export class DeletedRanges {
           const seen = { isDeleted: false };
           const record = (isBorrowed = false): KeyRecord => {
             const decoded = isBorrowed ? viewKeyRecord(value) : decodeKeyRecord(value);
-            seen.isDeleted = isTombstone(publishedValue(decoded));
+            seen.isDeleted = this.#isAbsent(decoded);
             return decoded;
           };
           yield { key, value, record, decode: (isBorrowed) => publishedValue(record(isBorrowed)) };

@@ -57,7 +57,7 @@ function made(): { memory: Memory; records: KeyRecords; save: () => void } {
     memory.flushOne();
     store.onDurable(batch.id);
   };
-  return { memory, records: new KeyRecords(keys, store, () => true), save };
+  return { memory, records: new KeyRecords(keys, store, { owns: () => true, header: {} }), save };
 }
 
 /** Returns a storage that holds `record` under the key `a`. */
@@ -71,7 +71,7 @@ function treeWith(record: KeyRecord): Memory {
 describe('the records of keys', () => {
   it('are read from storage once for several reads in a row', () => {
     const memory = treeWith(recordOf('1'));
-    const records = new KeyRecords(keys, new StagedStore(memory), () => true);
+    const records = new KeyRecords(keys, new StagedStore(memory), { owns: () => true, header: {} });
     expect([textOf(records.read('a')), textOf(records.read('a'))]).toEqual(['1', '1']);
     expect(memory.gets).toBe(1);
   });
@@ -147,14 +147,14 @@ describe('the records of keys', () => {
       })),
     );
     memory.flushOne();
-    const records = new KeyRecords(keys, new StagedStore(memory), () => true);
+    const records = new KeyRecords(keys, new StagedStore(memory), { owns: () => true, header: {} });
     for (let round = 0; round < 3; round++) for (let i = 0; i < 90; i++) records.read(`k${i}`);
     expect(memory.gets).toBeGreaterThan(200);
   });
 
   it('do not change when storage reuses its memory', () => {
     const memory = treeWith(recordOf('1'));
-    const records = new KeyRecords(keys, new StagedStore(memory), () => true);
+    const records = new KeyRecords(keys, new StagedStore(memory), { owns: () => true, header: {} });
     records.read('a');
     memory.get(keys.user('a'))?.fill(0);
     expect(textOf(records.read('a'))).toBe('1');

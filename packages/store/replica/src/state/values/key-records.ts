@@ -1,19 +1,20 @@
+import { isExpired, isTombstone } from '@skerry/crdt';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { DecodedRecords } from './decoded-records.ts';
 import { DeletedRanges } from './deleted-ranges.ts';
-import {
-  bytesToDecode,
-  encodeKeyRecord,
-  viewKeyRecord,
-  writeKeyRecord,
-  publishedValue,
-  type KeyRecord,
-} from './key-record.ts';
+import { bytesToDecode, encodeKeyRecord, viewKeyRecord, writeKeyRecord, type KeyRecord } from './key-record.ts';
+import type { MachineParts } from '../machine-parts.ts';
+
+interface Scope extends Pick<MachineParts, 'owns'> {
+  readonly header: Pick<MachineParts['header'], 'expiry'>;
+}
 
 /** The records of the keys of one partition. The store caches registers, and values of the other types are cached here, decoded. */
 export class KeyRecords {
   readonly deletedRanges: DeletedRanges = new DeletedRanges();
+  /** Also covers the expiries that are not published yet, so that listings read them only once when many keys expire together. */
+  readonly expiredRanges: DeletedRanges;
   /** Called for every record that is written or deleted. */
   onChange: ((key: string) => void) | null = null;
   readonly #keys: StateKeys;
@@ -26,7 +27,10 @@ export class KeyRecords {
   /** True if `#lastKey` is known to have no record. */
   #isAbsent = false;
 
-  constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
+  constructor(keys: StateKeys, store: StagedStore, { owns, header }: Scope) {
+    this.expiredRanges = new DeletedRanges(
+      ({ value }) => isTombstone(value) || isExpired(value, header.expiry?.timeMs ?? 0),
+    );
     this.#owns = owns;
     this.#keys = keys;
     this.#store = store;
@@ -60,7 +64,8 @@ export class KeyRecords {
     const storageKey = this.#storageKeyOf(key);
     this.#isAbsent = false;
     this.onChange?.(key);
-    this.deletedRanges.onWrite(storageKey, publishedValue(record));
+    this.deletedRanges.onWrite(storageKey, record);
+    this.expiredRanges.onWrite(storageKey, record);
     if (!isLoneRegister(record)) return this.#putTyped(key, record);
     this.#decoded.delete(key);
     this.#store.deferRegister(storageKey, writeKeyRecord(record).borrow());

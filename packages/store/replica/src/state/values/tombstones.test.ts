@@ -14,7 +14,7 @@ const stable: Positions = new Map([[reached, 5]]);
 
 class Deleted {
   readonly #store = new StagedStore(new MemoryStorage());
-  readonly records: KeyRecords = new KeyRecords(keys, this.#store, () => true);
+  readonly records: KeyRecords = new KeyRecords(keys, this.#store, { owns: () => true, header: {} });
   tombstones: Tombstones = new Tombstones(keys, this.#store, this.records);
   #number = 0;
 

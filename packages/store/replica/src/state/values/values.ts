@@ -134,7 +134,7 @@ export class Values {
     this.log = new RegionLog(parts.keys, parts.store);
     this.own = new OwnLog(this.log, parts);
     this.digests = new Digests(parts.keys, parts.store);
-    this.records = new KeyRecords(parts.keys, parts.store, parts.owns);
+    this.records = new KeyRecords(parts.keys, parts.store, parts);
     this.legacyTombstones = new LegacyTombstones(parts);
     this.tombstones = new Tombstones(parts.keys, parts.store, this.records);
   }
