@@ -8,7 +8,7 @@ import { upgrade, upgradeLastRegion, upgradeUnderLoad } from './rolling-upgrade.
 
 // Skipped where the release cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.6 (skipped without the git history)', () => {
-  test('is upgraded and finalized under load, one node goes back and forward, and no call fails', () =>
+  test('is upgraded and finalized under load, one node goes back and forward, no call fails, and deadlines work only afterwards', () =>
     upgradeUnderLoad('0.6'));
 
   test('cannot take over the data directories of a finalized cluster or join it, and the logs say why', async () => {
@@ -34,6 +34,6 @@ describe.skipIf(whyNoBuilds(previousRelease) !== null)('a cluster of 0.6 (skippe
     region.requireNoCrash();
   });
 
-  test('at cluster version 0.3 relays for new regions over direct links, and is rejected after they finalize until it is upgraded', () =>
+  test('at cluster version 0.3 relays for new regions over direct links, is rejected after they finalize until it is upgraded, and its client and agent then follow an expiry', () =>
     upgradeLastRegion('direct', '0.3'));
 });

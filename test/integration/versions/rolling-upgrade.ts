@@ -9,6 +9,7 @@ import type { RegionNode } from '../../support/harness/node.ts';
 import type { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { Callers } from './callers.ts';
+import { expectDeadlinesPreserved, expectDeadlinesRefused, expectExpiryFollowed } from './expiry-beside-release.ts';
 import { readJson, runCli, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 
@@ -42,7 +43,9 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   await expect(upgrade(region, 'finalize')).rejects.toThrow(
     new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.6`),
   );
+  await expectDeadlinesRefused(region);
   await restart(skerryBin, returning);
+  await expectDeadlinesRefused(region);
   expect(await versionsIn(region)).toEqual([clusterVersion, clusterVersion, clusterVersion]);
 
   expect(await upgrade(region, 'finalize')).toBe('The cluster version is 0.7: the upgrade is finalized.\n');
@@ -51,6 +54,7 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
 
   await callers.finish();
   expect(await missing(region, readJson<Kept>(fixture, 'kept.json'))).toEqual([]);
+  await expectDeadlinesPreserved(region);
   region.requireNoCrash();
 }
 
@@ -99,5 +103,6 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   await expect
     .poll(async () => (await inOld.history('new')).entries, eventually)
     .toMatchObject([{ message: 'finalized' }]);
+  await expectExpiryFollowed(cluster);
   for (const region of cluster.regions) region.requireNoCrash();
 }
