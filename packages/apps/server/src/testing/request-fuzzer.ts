@@ -15,9 +15,12 @@ import {
   isRead,
   isWrite,
   valueTypes,
+  expiresAtMsMax,
+  expiresInMsMax,
   type Condition,
   type ProgramStep,
   type RequestMessage,
+  type Expiry,
 } from '@skerry/protocol';
 
 type Operation = RequestMessage['operation'];
@@ -76,6 +79,13 @@ export class RequestFuzzer {
     const limit = (): number => this.#rarely(() => this.#positive(), 10);
     const lease = (): string => this.#pick('l', '.', 'l'.repeat(64));
     const leased = (): { lease?: string } => this.#rarely<{ lease?: string }>(() => ({ lease: lease() }), {});
+    const expiry = () =>
+      this.#pick<Expiry>(
+        { kind: 'never' },
+        { kind: 'in', ms: this.#pick(1, 50, expiresInMsMax) },
+        { kind: 'at', ms: this.#pick(1, expiresAtMsMax) },
+      );
+    const expiring = (): object => this.#pick({}, { expiry: expiry() });
     const access = () => ({ key: key(), consistent: this.#flag() });
     const past = () => ({ ...access(), prefix: this.#flag(), limit: limit() });
     const explained = (): object => this.#rarely<object>(() => ({ message: this.#text() }), {});
@@ -187,9 +197,10 @@ export class RequestFuzzer {
       historyStatus: () => ({}),
       finalizeUpgrade: () => ({}),
       setHistory: () => ({ enabled: this.#rarely(() => false, true) }),
-      set: () => ({ ...access(), ...copies('w'), ...leased(), ...explained(), value: this.#bytes() }),
+      set: () => ({ ...access(), ...copies('w'), ...leased(), ...explained(), ...expiring(), value: this.#bytes() }),
       delete: () => ({ ...access(), ...copies('w') }),
-      update: () => ({ ...access(), ...copies('w'), change: this.#change() as never }),
+      expire: () => ({ ...access(), ...copies('w'), expiry: expiry() }),
+      update: () => ({ ...access(), ...expiring(), ...copies('w'), change: this.#change() as never }),
       swap: () => ({ key: key(), newValue: value(), oldValue: value(), ...leased() }),
       txn: () => ({ compares: this.#few(compare), then: this.#few(step), otherwise: this.#few(step) }),
       leaseGrant: () => ({
