@@ -1,5 +1,6 @@
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { compiledModules, compiledSources } from './test/support/vitest/compiled-sources.ts';
+import { LongFilesFirst } from './test/support/vitest/long-files-first.ts';
 import { ReportWriter } from './test/support/vitest/report-writer.ts';
 
 /*
@@ -72,13 +73,13 @@ function project(
 const all = (suffix: string): string[] => [`{packages,test,infra}/**/*${suffix}.test.ts`];
 const serially = (groupOrder: number): Options => ({ maxWorkers: 1, sequence: { groupOrder } });
 
-const virtual: Options = {
-  setupFiles: './test/support/vitest/no-io.ts',
-  // Files share a process, because loading and optimizing the modules for each would double the time.
+/** Files share a process, because loading and optimizing the modules for each would double the time. */
+const sharedProcess: Options = {
   isolate: false,
   // Each test discards its nodes. V8 would then forget the shapes of their classes, and compile their code again for the next test.
   execArgv: [...workerFlags, '--retain-maps-for-n-gc=1000000', '--no-flush-bytecode', '--heap-growing-percent=200'],
 };
+const virtual: Options = { ...sharedProcess, setupFiles: './test/support/vitest/no-io.ts' };
 const system: Options = {
   setupFiles: ['./test/support/vitest/system.ts', ...(isBuilt ? ['./test/support/vitest/bundled-workers.ts'] : [])],
 };
@@ -87,7 +88,7 @@ const sharing = [
   'packages/apps/{node,server}/src/**/*.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
   'packages/apps/cli/src/{{backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
-  'test/integration/{agent,chart,cli,deploy,errors,http,link-nats,monitoring,region,scenarios,schemas,secure,storage,versions}/!(login).system.test.ts',
+  'test/integration/{agent,chart,cli,deploy,errors,expiry,http,link-nats,monitoring,region,scenarios,schemas,secure,storage,versions}/!(login).system.test.ts',
   'packages/store/{link-direct,storage-lmdb}/src/**/*.system.test.ts',
   'packages/delivery/agent/src/*.system.test.ts',
 ];
@@ -104,12 +105,14 @@ const reportFile = process.env['SKERRY_TEST_REPORT'];
 export default defineConfig({
   test: {
     ...(reportFile !== undefined && { reporters: ['default', new ReportWriter(reportFile)] }),
+    sequence: { sequencer: LongFilesFirst },
     projects: [
       project('virtual', { ...virtual, include: all(''), exclude: [otherKinds] }),
-      project('check', { include: all('.check') }),
+      // The checks only read the repository, so they share their processes and the loaded CLI.
+      project('check', { include: all('.check'), isolate: false }),
       project('system', { ...system, include: all('.system'), exclude: [...sharing, ...mocking] }),
       project('system:mocks', { ...system, include: mocking }, false),
-      project('system:shared', { ...system, include: sharing, isolate: false }),
+      project('system:shared', { ...system, ...sharedProcess, include: sharing }),
       project('release', { ...system, include: all('.release'), testTimeout: 600_000 }),
       project('soak', {
         include: [...all('.soak'), ...all('.timed.system')],

@@ -12,8 +12,8 @@ import { countsOf, runCounted } from './steps.mjs';
  * @property {string} first If it fails, nothing else runs.
  * @property {() => Promise<void>} install Runs beside `first`. Only `foreground` needs it.
  * @property {string} foreground Starts real clusters, whose timeouts need the CPU as soon as they ask for it.
- * @property {readonly string[]} background These have no real timeouts. They run in order at a low priority, on the CPU
- * time that `foreground` leaves idle.
+ * @property {readonly string[]} background These have no real timeouts. They run at a low priority, on the CPU time that
+ * `foreground` leaves idle. They run together, because a command with one thread cannot use two idle cores.
  */
 
 /**
@@ -42,9 +42,7 @@ export async function runCi({ first, install, foreground, background }) {
   const runForeground = async () => {
     if ((await installing).failed === 0) await runCommand(foreground);
   };
-  const runBackground = async () => {
-    for (const command of background) await runCommand(command, true);
-  };
+  const runBackground = () => Promise.all(background.map((command) => runCommand(command, true)));
   await runCommand(first);
   if (total.failed === 0) await Promise.all([runForeground(), runBackground()]);
   // An installation that is abandoned could leave the system's package database half updated.

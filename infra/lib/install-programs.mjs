@@ -45,7 +45,8 @@ function buildGoProgram(program) {
   // Omitting debug information, and optimizations of the program's own code, shortens the build.
   const flags = ['-gcflags=all=-dwarf=false', '-gcflags=github.com/nats-io/...=-N -l -dwarf=false', '-ldflags=-s -w'];
   const go = ['nice', '-n', '5', 'go', 'install', ...flags];
-  return mustRun('env', [`GOBIN=${localPrefixes.Go}`, 'CGO_ENABLED=0', ...go, program.package]);
+  // The compiler frees little, so frequent garbage collections only cost time.
+  return mustRun('env', [`GOBIN=${localPrefixes.Go}`, 'CGO_ENABLED=0', 'GOGC=400', ...go, program.package]);
 }
 
 /** Installs the newest Node.js, and resolves to the directory of its programs. The lower bound rules out an outdated mirror. */

@@ -26,6 +26,9 @@ export const chromiumArgs: readonly string[] = [
   '--disable-sync',
   '--disable-quic',
   '--no-first-run',
+  // Without a GPU, Chromium would emulate one on the CPU.
+  '--disable-gpu',
+  '--disable-software-rasterizer',
 ];
 
 export function launch(): Promise<Browser> {
