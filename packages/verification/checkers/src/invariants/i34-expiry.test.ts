@@ -166,6 +166,13 @@ describe('the checker of expiry', () => {
     expect(accepts('register', [...logout, call(0, 300, expire(never))])).toBe(false);
   });
 
+  it('lets a node lack a value until a consistent read there has returned it', () => {
+    const refused: DeadlineCall = { ...local(call(0, 200, expire(never))), outcome: 'refused' };
+    const readUntil = (toMs: number): DeadlineCall => ({ ...read(0, 150, value(2_000, 1)), node: 'n1', toMs });
+    expect(accepts('register', [readUntil(300), refused])).toBe(true);
+    expect(accepts('register', [readUntil(160), refused])).toBe(false);
+  });
+
   it('accepts the loss of a renewed value only if its region was evicted', () => {
     const calls = [call(1, 300, expire(never)), final(null)];
     expect(accepts('set', calls)).toBe(false);

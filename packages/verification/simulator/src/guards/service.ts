@@ -56,7 +56,9 @@ export class Service {
 
 /** True if the nodes' wall clocks show the true time, by which a rollout ages and a purge is ordered against other regions' writes. */
 export function hasTrueClocks({ system }: Fleet): boolean {
-  return ![...system.plan.faults].some((kind) => kind.startsWith('clock'));
+  const { faults, deadlines } = system.plan;
+  if (deadlines !== undefined && (deadlines.skewMsMax > 0 || deadlines.jumpCount > 0)) return false;
+  return ![...faults].some((kind) => kind.startsWith('clock'));
 }
 
 /** A margin for the rounding of timestamps, and for the delay between a client and its node. */

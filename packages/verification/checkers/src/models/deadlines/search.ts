@@ -83,6 +83,6 @@ function nameOf(state: ModelState): string {
       const place = writes.filter((other) => other.rank < rank).length;
       return [region, item, Number(clears), givenMs, place, bits(saw), found?.deadlineMs];
     }),
-    ...state.regions.map(({ known, timeMs, reader }) => [bits(known), timeMs, bits(reader?.known)]),
+    ...state.regions.map(({ known, timeMs, reader }) => [bits(known), timeMs, reader?.call.toMs, bits(reader?.known)]),
   ].join(' ');
 }

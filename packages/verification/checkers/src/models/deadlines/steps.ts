@@ -6,8 +6,8 @@ export interface RegionState {
   readonly known: readonly ModelWrite[];
   /** A lower bound of the committed time, from the values that consistent calls have found hidden. */
   readonly timeMs: number;
-  /** The node of the latest consistent read that names one, and the writes that this node had then. */
-  readonly reader: { readonly node: string; readonly known: readonly ModelWrite[] } | null;
+  /** The latest consistent read that names its node, and the writes that this node had by the end of it. */
+  readonly reader: { readonly call: DeadlineCall; readonly known: readonly ModelWrite[] } | null;
 }
 
 export interface ModelState {
@@ -44,7 +44,7 @@ export class Steps {
     for (const view of this.#views(state, call)) {
       const { known, found, isHidden } = view;
       const timeMs = keepsTime && isHidden ? Math.max(before.timeMs, found?.deadlineMs ?? 0) : before.timeMs;
-      const reader = call.consistent && call.node !== undefined ? { node: call.node, known } : before.reader;
+      const reader = call.consistent && call.node !== undefined ? { call, known } : before.reader;
       for (const added of this.#effects(state, call, view))
         yield {
           writes: [...state.writes, ...added],
@@ -90,7 +90,8 @@ export class Steps {
     const { timeMs, reader } = regionIn(state, call.region);
     const { consistent, clock, node, isFinal = false } = call;
     const surelyPastMs = Math.max(clock.earliestMs - lateMsMax, consistent ? timeMs : -Infinity);
-    const surelySeen = reader !== null && reader.node === node ? reader.known : [];
+    const surelySeen =
+      reader !== null && reader.call.node === node && reader.call.toMs <= call.fromMs ? reader.known : [];
     for (const known of isFinal ? [state.writes] : this.#deliveries(state, call))
       for (const saw of consistent ? [known] : setsBetween(surelySeen, known).toReversed())
         for (const found of merge(this.#history.type, saw)) {
@@ -99,7 +100,7 @@ export class Steps {
         }
   }
 
-  /** Yields the writes, none or one, that the call may make in this view. Yields nothing if its response rules the view out. */
+  /** Yields the writes that the call may make in this view. Yields nothing if its response rules the view out. */
   *#effects(state: ModelState, call: DeadlineCall, view: View): Generator<ModelWrite[]> {
     const { action, outcome, region, fromMs, toMs } = call;
     const { known, saw, found, isHidden } = view;
@@ -121,9 +122,21 @@ export class Steps {
       for (const givenMs of this.#givenDeadlines(call))
         for (const rank of isRanked ? ranksAbove(highestRank(known), state.writes) : [0]) {
           const write = { region, fromMs, toMs, saw, found, clears, item, givenMs, rank };
-          if (merge(this.#history.type, [...saw, write]).some((after) => this.#matches(after, call))) yield [write];
+          if (!merge(this.#history.type, [...saw, write]).some((after) => this.#matches(after, call))) continue;
+          yield [write];
+          yield* this.#lateClearings(write, call, known);
         }
     }
+  }
+
+  /** An update whose node did not know that the key is hidden may still start from nothing, at its promotion. */
+  *#lateClearings(write: ModelWrite, call: DeadlineCall, known: readonly ModelWrite[]): Generator<ModelWrite[]> {
+    const { type } = this.#history;
+    const knewDeadline = !write.clears && Number.isFinite(write.found?.deadlineMs);
+    if (type === 'register' || write.item === null || write.saw.length === known.length || knewDeadline) return;
+    for (const found of merge(type, known))
+      if (found !== null && found.deadlineMs <= call.clock.latestMs)
+        yield [{ ...write, saw: known, found, clears: true, item: null, givenMs: null }, write];
   }
 
   /** A duration gives a deadline within a range. Only its bounds, and the deadlines in responses, can be told apart. */
