@@ -1,4 +1,4 @@
-import { plan, type PlantedBug } from './lib/bug.ts';
+import { plan, test, type PlantedBug } from './lib/bug.ts';
 
 const crdt = 'packages/store/crdt/src';
 const replica = 'packages/store/replica/src';
@@ -182,5 +182,14 @@ export const deadlineBugs: readonly PlantedBug[] = [
       },
     ],
     caughtBy: plan('deadlines-41'),
+  },
+  {
+    name: 'deadline-by-a-full-follower',
+    what: 'A follower with a full disk decides a consistent read by its own clock.',
+    edits: [{ file: `${replica}/reads/key-reads.ts`, find: 'response.timeMs ?? 0', replace: 'partition.views.timeMs' }],
+    caughtBy: test(
+      `${replica}/scenes/deadlines.test.ts`,
+      'is read by the committed time on a follower whose disk is full',
+    ),
   },
 ];

@@ -92,6 +92,8 @@ export type PeerMessage =
       readonly partition: PartitionId;
       readonly ask: number;
       readonly applied: number;
+      /** The committed time, if the value has a deadline. */
+      readonly timeMs?: number;
       readonly value: Value | null;
     }
   /** A chunk of a snapshot, with records in key order. Chunks are numbered from 0. */

@@ -4,7 +4,7 @@ import type { Responder } from '../turn/responder.ts';
 import type { Partition } from '../partition.ts';
 import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
-import { valueAsOf, type Value } from '@skerry/crdt';
+import { deadlineOf, valueAsOf, type Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { Turn } from '../turn/turn.ts';
 import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
@@ -56,6 +56,7 @@ export class KeyReads {
             partition: partition.id,
             ask,
             applied: partition.state.applied,
+            ...(deadlineOf(value) !== undefined && { timeMs: partition.expiryBarrier.timeMs }),
             value,
           });
         if (partition.isLeader) readLinearizably(partition, key, { isOpen: () => partition.isLeader, respond });
@@ -99,7 +100,7 @@ export class KeyReads {
         applied: response.applied,
         positions: new Map(),
       });
-      responder.answer(readAnswer(partition.views.shown(response.value), typeOf(operation)));
+      responder.answer(readAnswer(valueAsOf(response.value, response.timeMs ?? 0), typeOf(operation)));
     };
     const ask = this.#peerRequests.add({ onResponse });
     this.#peerRequests.repeat(ask, responder.isOpen, () => {

@@ -97,7 +97,7 @@ describe('a value with a deadline', () => {
     expect([keysIn(ask(listAll)), records(world)]).toEqual([[], [1, 0, 0]]);
   });
 
-  it('is absent while full disks prevent a commit, and a read of the current revision waits', () => {
+  it('delays its consistent reads while full disks prevent a commit, because an earlier renewal may be waiting too', () => {
     const { world, ask } = withRevisions();
     ask(expiring(500, set('k', 'a')));
     const leader = world.awaitLeader();
@@ -106,7 +106,9 @@ describe('a value with a deadline', () => {
       world.hangDisk(name, true);
     }
     world.run(600);
-    expect(valueOf(world.settle(world.call(leader, get('k')), 100))).toBeNull();
+    expect(world.settle(world.call(leader, get('k'), { timeoutMs: 100 }))).toMatchObject({ timeout: true });
+    expect(valueOf(world.settle(world.call(leader, { kind: 'get', key: 'k', consistent: false }), 100))).toBeNull();
+    expect(valueOf(world.settle(world.call(leader, get('other')), 100))).toBeNull();
     expect(world.settle(world.call(leader, select(allKeys), { timeoutMs: 100 }))).toMatchObject({ timeout: true });
   });
 
@@ -116,6 +118,17 @@ describe('a value with a deadline', () => {
     ask(expiring(20_000, set('k', 'a')));
     world.setClock(follower, 30_000);
     expect(valueOf(world.settle(world.call(follower, get('k')), 100))).toBe('a');
+  });
+
+  it('is read by the committed time on a follower whose disk is full', () => {
+    const { world, ask } = withRevisions({ nodeCount: 2 });
+    const follower = world.names.find((name) => name !== world.leader())!;
+    ask(expiring(20_000, set('k', 'a')));
+    ask(expiring(100, set('gone', 'a')));
+    world.run(300);
+    world.setClock(follower, 30_000);
+    world.setStorageFull(follower, true);
+    expect(['k', 'gone'].map((key) => valueOf(world.settle(world.call(follower, get(key)), 100)))).toEqual(['a', null]);
   });
 
   it('is found by the first read after a clock was set back', () => {

@@ -38,10 +38,9 @@ export class ExpiryBarrier {
     return expiry.nextDeadlineMs(nowMs) <= nowMs || expiry.hasUnpublished || expiry.needsCorrection(nowMs);
   }
 
-  /** The time for a call that has passed. If full disks prevent a commit, the node's clock decides. */
+  /** The time for a call that has passed. No clock may replace it, because a renewal from before the deadline can still commit. */
   get timeMs(): number {
-    const { state, turn } = this.#partition;
-    return Math.max(state.values.expiry.timeMs, this.#isFull ? turn.clocks.wallMs() : 0);
+    return this.#partition.state.values.expiry.timeMs;
   }
 
   /**
@@ -50,7 +49,7 @@ export class ExpiryBarrier {
    */
   whenDecided(intervals: readonly KeyInterval[], wait: Wait): void {
     const period = { afterMs: this.timeMs, untilMs: this.#partition.turn.clocks.wallMs() };
-    if (!this.isNeeded || this.#isFull) return wait.run();
+    if (!this.isNeeded) return wait.run();
     const mayReturn = intervals.length > 0 && this.#partition.state.values.expiry.needsCorrection(period.untilMs);
     if (!mayReturn && !this.#meets(intervals, period)) return wait.run();
     // A scan skips hidden values, so it would miss those whose return is not published yet.
@@ -87,17 +86,6 @@ export class ExpiryBarrier {
       if (wait.isReady()) wait.run();
       else this.#forSweep.push(wait);
     }
-  }
-
-  get #isFull(): boolean {
-    const {
-      turn: { storageFull, peersFull },
-      config,
-    } = this.#partition;
-    return (
-      storageFull ||
-      (peersFull.size > 0 && 2 * config.voters.filter((node) => peersFull.has(node)).length >= config.voters.length)
-    );
   }
 
   #meets(intervals: readonly KeyInterval[], period: Period): boolean {
