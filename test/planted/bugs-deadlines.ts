@@ -150,7 +150,13 @@ export const deadlineBugs: readonly PlantedBug[] = [
   {
     name: 'deadline-time-stays-ahead',
     what: 'The committed time is not lowered after a clock was corrected.',
-    edits: [{ file: sweep, find: 'const correctionMsMin = 1_000;', replace: 'const correctionMsMin = Infinity;' }],
+    edits: [
+      {
+        file: `${replica}/state/values/expiry-index.ts`,
+        find: 'const correctionMsMin = 1_000;',
+        replace: 'const correctionMsMin = Infinity;',
+      },
+    ],
     caughtBy: plan('deadlines-31'),
   },
   {
