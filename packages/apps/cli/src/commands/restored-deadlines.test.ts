@@ -66,7 +66,7 @@ describe('a rollback', () => {
     const { db, cluster } = cli;
     for (const key of ['p/expired', 'p/replaced']) await db.set(key, 'then', { expiresAtMs: soon });
     await db.set('p/shortened', 'then', { expiresAtMs: later });
-    const { revision = 0 } = (await db.history('p/shortened')).entries[0] ?? {};
+    const { revision } = (await db.history('p/shortened')).entries[0]!;
     await db.set('p/replaced', 'now');
     await db.expireAt('p/shortened', soon);
     await db.set('p/created', 'now', { expiresAtMs: soon });

@@ -80,7 +80,7 @@ export class RequestFuzzer {
     const lease = (): string => this.#pick('l', '.', 'l'.repeat(64));
     const leased = (): { lease?: string } => this.#rarely<{ lease?: string }>(() => ({ lease: lease() }), {});
     const expiry = () =>
-      this.#pick<Expiry>(
+      this.#pick<Expiry[]>(
         { kind: 'never' },
         { kind: 'in', ms: this.#pick(1, 50, expiresInMsMax) },
         { kind: 'at', ms: this.#pick(1, expiresAtMsMax) },

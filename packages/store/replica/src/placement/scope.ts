@@ -21,9 +21,10 @@ export function isKeyRead(operation: AnyOperation): operation is Extract<AnyOper
 }
 
 /** A quorum-less write. */
-export function isQuorumlessWrite(
-  operation: AnyOperation,
-): operation is Extract<AnyOperation, { kind: 'set' | 'delete' | 'update' | 'expire' }> & {
+export function isQuorumlessWrite(operation: AnyOperation): operation is Extract<
+  AnyOperation,
+  { kind: 'set' | 'delete' | 'update' | 'expire' }
+> & {
   readonly consistent: false;
 } {
   return (

@@ -39,6 +39,19 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   set: [
     { kind: 'set', id, key: 'k', value: text('v'), lease: null },
     { kind: 'set', id, key: 'k', value: text(''), lease: 'l' },
+    { kind: 'set', id, key: 'k', value: text('v'), expiresAtMs: 9, lease: null },
+  ],
+  setDeadline: [{ kind: 'setDeadline', id, key: 'k', expiresAtMs: 9 }],
+  deleteHidden: [{ kind: 'deleteHidden', id, keys: ['k'] }],
+  publishExpiries: [{ kind: 'publishExpiries', limits: { countMax: 2, bytesMax: 3 } }],
+  correctTime: [{ kind: 'correctTime' }],
+  deleteExpired: [
+    {
+      kind: 'deleteExpired',
+      logs: [replicaId(7)],
+      bounds: { hiddenUntilMs: 8, passedMs: 9 },
+      limits: { countMax: 2, bytesMax: 3 },
+    },
   ],
   delete: [{ kind: 'delete', id, key: 'k' }],
   swap: [
