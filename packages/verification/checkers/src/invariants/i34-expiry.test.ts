@@ -173,6 +173,19 @@ describe('the checker of expiry', () => {
     expect(accepts('register', [readUntil(160), refused])).toBe(false);
   });
 
+  it('does not let content become permanent when a delete in a third region misses it', () => {
+    const calls = [
+      call(1, 200, write(2, 3_000)),
+      call(1, 250, write(3)),
+      read(2, 300, value(3_000, 2, 3)),
+      call(2, 400, remove),
+      read(2, 500, null),
+    ];
+    const three = { clocks: [rightClock, rightClock, rightClock], isolations: [] };
+    expect(accepts('set', [...calls, final(null)], three)).toBe(true);
+    expect(accepts('set', [...calls, final(value(never, 1))], three)).toBe(false);
+  });
+
   it('accepts the loss of a renewed value only if its region was evicted', () => {
     const calls = [call(1, 300, expire(never)), final(null)];
     expect(accepts('set', calls)).toBe(false);

@@ -89,7 +89,19 @@ function mergedDeadlines(content: readonly ModelWrite[], writes: readonly ModelW
     const isChanged = givers.some(
       (giver) => !write.saw.includes(giver) && !isCleared(giver) && baseOf(giver).some((one) => base.includes(one)),
     );
-    (isChanged || write.found.deadlineMs === Infinity ? possible : certain).push(write.found.deadlineMs);
+    // If that content has merely not arrived yet, the update need not count against a given deadline either.
+    (isChanged || !base.some(isCleared) || write.found.deadlineMs === Infinity ? possible : certain).push(
+      write.found.deadlineMs,
+    );
+  }
+  // A delete can remove a later deadline, and miss older content that had not reached its region. That content must not
+  // become permanent. It is open whether it has its own deadline or a removed one.
+  const removed = givers.filter(isCleared);
+  for (const write of content) {
+    const replacements = givers.filter(({ saw }) => saw.includes(write));
+    if (replacements.length === 0 || !replacements.every(isCleared)) continue;
+    const ownMs = write.givenMs ?? (write.clears ? undefined : write.found?.deadlineMs) ?? Infinity;
+    possible.push(ownMs, ...removed.flatMap(({ givenMs }) => givenMs ?? []));
   }
   const candidates = [...certain, ...possible].map((deadlineMs) => Math.max(deadlineMs, ...certain));
   return candidates.length === 0 ? [Infinity] : [...new Set(candidates)];
