@@ -15,6 +15,14 @@ export const expiresInMsMax: number = 36_525 * 86_400_000;
 export const expiresAtMsMax: number = 253_402_300_799_999;
 
 /**
+ * True if a duration is almost certainly `Date.now() + x`. The client has no wall clock, so this matches any time from 2025 to
+ * 2039. A deliberate duration of that length, 55 to 70 years, is a multiple of an hour.
+ */
+export function looksLikeTimestamp(durationMs: number): boolean {
+  return durationMs >= 1_735_689_600_000 && durationMs < 2_208_988_800_000 && durationMs % 3_600_000 !== 0;
+}
+
+/**
  * Changes only the deadline of the value that this region has. If the key is missing or has expired, the response has
  * the outcome `refused`, and nothing changes.
  */

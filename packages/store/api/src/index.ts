@@ -50,4 +50,11 @@ export { parseTicket, ticketText, type Ticket } from './ticket.ts';
 export { isCursorOfOtherRegion } from './cursor.ts';
 export { tooStale } from './staleness.ts';
 export type { RegionUpgrade, UpgradeStatus } from './upgrade.ts';
-export { expiresAtMsMax, expiresInMsMax, restoredDeadline, type ExpireOperation, type Expiry } from './expiry.ts';
+export {
+  expiresAtMsMax,
+  expiresInMsMax,
+  looksLikeTimestamp,
+  restoredDeadline,
+  type ExpireOperation,
+  type Expiry,
+} from './expiry.ts';

@@ -1,11 +1,13 @@
 import { expiryFeature, nodeFeatures } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
+import { expiryIn } from './expiry.ts';
 import { applied, FakeCluster, keyAnswer, track } from './testing/fake-cluster.ts';
 
 const hour = { expiresInMs: 3_600_000 };
 
 it.for<[object, string]>([
-  [{ expiresInMs: 0 }, 'must be above 0'],
+  [{ expiresInMs: 0 }, 'call delete() to remove the key now'],
+  [{ expiresInMs: 1_798_901_674_000 }, 'use expiresAtMs or expireAt()'],
   [{ expiresInMs: -1 }, 'must be above 0'],
   [{ expiresInMs: Number.NaN }, 'got NaN'],
   [{ expiresInMs: Infinity }, 'pass null for no deadline'],
@@ -20,6 +22,18 @@ it.for<[object, string]>([
   await expect(db.set('k', 'v', options)).rejects.toThrow(message);
   await expect(db.swap('k', 'v', null, options)).rejects.toThrow(message);
   await expect(db.txn({ else: [{ set: 'k', value: 'v', ...options }] })).rejects.toThrow(message);
+});
+
+it.for([50, 57, 60, 100])('%i years are a valid duration', (years) => {
+  for (const ms of [365, 365.25].map((days) => years * days * 86_400_000))
+    expect(expiryIn(ms)).toEqual({ kind: 'in', ms });
+});
+
+it('an unknown transaction step is rejected with the valid steps', async () => {
+  const db = await new FakeCluster().connect();
+  await expect(db.txn({ then: [{ expire: 't', expiresInMs: 5 } as never] })).rejects.toThrow(
+    '{ get: key }, { set: key, value } or { delete: key }, got { expire, expiresInMs }',
+  );
 });
 
 it('expire needs a time, and a bounded counter takes none', async () => {

@@ -1,5 +1,5 @@
 /* Checks the deadlines that callers give, and converts them for a request. */
-import { expiresAtMsMax, expiresInMsMax, type Expiry } from '@skerry/protocol';
+import { expiresAtMsMax, expiresInMsMax, looksLikeTimestamp, type Expiry } from '@skerry/protocol';
 import { wrongKind } from './arguments.ts';
 import { SkerryError } from './errors.ts';
 import type { ExpiryOptions } from './types.ts';
@@ -27,8 +27,11 @@ export function registerExpiryOf(options: ExpiryOptions & { readonly lease?: str
 export function expiryIn(ms: number | null): Expiry {
   if (ms === null) return never;
   if (typeof ms !== 'number') throw wrongKind('expiresInMs', 'a number of milliseconds, or null for never', ms);
+  if (looksLikeTimestamp(ms))
+    throw badRequest(`expiresInMs is a duration, but ${ms} looks like a timestamp; use expiresAtMs or expireAt()`);
   if (ms > 0 && ms <= expiresInMsMax) return { kind: 'in', ms: Math.ceil(ms) };
-  throw badRequest(`expiresInMs must be above 0 and at most 100 years, got ${ms}; pass null for no deadline`);
+  const removal = ms <= 0 ? 'call delete() to remove the key now, or ' : '';
+  throw badRequest(`expiresInMs must be above 0 and at most 100 years, got ${ms}; ${removal}pass null for no deadline`);
 }
 
 /** Converts an absolute time, which may have passed. */

@@ -16,12 +16,12 @@ async function warningsOf(run: (db: Client) => unknown, options: object = {}): P
   return warnings;
 }
 
-it.for(['ttlMs', 'ttl', 'EX', 'expiresIn', 'expirationTtl', 'expiersInMs'])(
+it.for(['ttlMs', 'ttl', 'EX', 'expiresIn', 'expiresInSeconds', 'expirationTtl', 'expiersInMs'])(
   '%s causes one warning that names expiresInMs',
   async (name) => {
     const options = js({ [name]: 'secret' });
     expect(await warningsOf((db) => [db.set('a', 'v', options), db.set('b', 'v', options)])).toEqual([
-      `set() ignores the unknown option "${name}". Did you mean "expiresInMs"?`,
+      `set() ignores the unknown option "${name}". Did you mean "expiresInMs"? It is in milliseconds.`,
     ]);
   },
 );

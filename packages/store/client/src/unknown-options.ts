@@ -61,15 +61,20 @@ function isHarmless(name: string, value: unknown, known: OptionNames): boolean {
 function adviceFor(name: string, known: OptionNames): string {
   const meanings = synonyms.filter(([pattern]) => pattern.test(spellingOf(name))).map(([, meant]) => meant);
   const synonym = meanings.find((meant) => known.has(meant));
-  if (synonym !== undefined) return `Did you mean "${synonym}"?`;
+  if (synonym !== undefined) return suggestion(synonym);
   const [meant = name] = meanings;
   if (meant === 'expiresInMs' || meant === 'expiresAtMs')
-    return `To let a value expire, pass "${meant}" to the call or the transaction step that writes it.`;
+    return `To let a value expire, pass "${meant}", in milliseconds, to the call or the transaction step that writes it.`;
   if (getNames.has(name) || setNames.has(name))
     return `Pass it to each call that supports it, such as ${getNames.has(name) ? 'get()' : 'set()'}.`;
   const similar = nearest(name, known);
-  if (similar !== null) return `Did you mean "${similar}"?`;
+  if (similar !== null) return suggestion(similar);
   return known.size === 0 ? 'It has no options.' : `It accepts ${[...known].join(', ')}.`;
+}
+
+/** Other stores count a TTL in seconds, so a caller that only renames the option would lose its keys early. */
+function suggestion(name: string): string {
+  return `Did you mean "${name}"?${name === 'expiresInMs' ? ' It is in milliseconds.' : ''}`;
 }
 
 function warnProcess(message: string): void {

@@ -33,6 +33,8 @@ function suggestCommand(command: Command, args: readonly string[], error: string
   }
   if (error.includes("unknown option '--json'"))
     return args.map((word) => (word === '--json' ? '-o json' : quoted(word))).join(' ');
+  if (/unknown option '--ttl['=]/.test(error) && command.options.some(({ long }) => long === '--expires-in'))
+    return args.map((word) => quoted(word.replace(/^--ttl(?==|$)/, '--expires-in'))).join(' ');
   const last = command.registeredArguments.length - 1;
   const isText = ['value', 'element'].includes(command.registeredArguments[last]?.name() ?? '');
   if (!isText || !error.includes('too many arguments')) return null;

@@ -63,7 +63,17 @@ test('kv del removes expired values, and counts them in its confirmation', async
   expect((await cli.db.list('s/', { withExpired: true })).entries).toEqual([]);
 });
 
+test('kv set warns only of a deadline that has passed', async () => {
+  const cli = await startCli({ wallMs: Date.UTC(2030, 0) });
+  expect(await cli.line('kv set a v --expires-at 2029-01-01T00:00Z')).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('has already expired'),
+  });
+  expect((await cli.line(`kv set a v --expires-at ${later}`)).err).toBe('');
+});
+
 test.each([
+  ['kv set a v --ttl 1h', 'kv set a v --expires-in 1h'],
   ['kv set a v --expires-in 3600', 'with a unit'],
   ['kv set a v --expires-at 4102444800', 'not seconds'],
   [`kv set a v --expires-in 1h --expires-at ${later}`, 'cannot be used with'],

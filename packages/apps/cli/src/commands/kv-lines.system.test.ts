@@ -194,7 +194,7 @@ describe('import and export of a directory', () => {
     expect(await cli.keys()).toEqual(['a.conf']);
     expect([run.code, run.printed(), run.errors()]).toEqual([
       4,
-      'imported 1 key, 1 byte; skipped 2\n',
+      'imported 1 key, 1 byte; skipped 2; left out 4\n',
       'skipped 2: not UTF-8 (use --bytes to include it)\n' +
         'left out 2: version control data (use --with-history to include it)\nleft out 2: --exclude\nuse -v to list them\n',
     ]);

@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
+import { readClusterClock } from '../cluster/cluster-clock.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { parseTime } from '../history/point.ts';
 import {
@@ -29,6 +30,7 @@ import {
   withDeadline,
   withWaitRegions,
   type CliContext,
+  type Session,
 } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
 import { expiryOptions, withExpiry, type ExpiryFlags } from '../session/expiry-flags.ts';
@@ -142,9 +144,18 @@ Examples:
       const result = session.checkOrigin(
         await session.db.set(key, await bytesOf(value, session), writeOptions(flags, session)),
       );
-      return printWrite(session, result);
+      const code = printWrite(session, result);
+      if (code === exitCode.valid && flags.expiresAt !== undefined) await warnIfExpired(session, flags.expiresAt);
+      return code;
     }),
   );
+}
+
+/** Never rejects, because the write has succeeded regardless. */
+async function warnIfExpired({ db, terminal }: Session, expiresAtMs: number): Promise<void> {
+  const clock = await readClusterClock(db, { blocking: false, signal: terminal.interrupted }).catch(() => null);
+  if (clock?.hasPassed(expiresAtMs) === true)
+    terminal.err('Warning: the key has already expired, because --expires-at is in the past\n');
 }
 
 function swapCommand(context: CliContext): Command {

@@ -25,6 +25,7 @@ describe('an import', () => {
     await cli.db.setOf('cart').add('a');
     expect(await cli.line(`kv import -${flag}`, { input })).toMatchObject({
       code: 0,
+      out: expect.stringContaining('; skipped 0; left out 1\n'),
       err: 'left out 1: the deadline has passed\n',
     });
     await cli.cluster.advance(1_000);

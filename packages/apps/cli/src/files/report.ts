@@ -86,9 +86,10 @@ export class TransferReport {
       terminal.err(verbose ? listed('skipped', skipped) : counted('skipped', skipped));
       terminal.err(verbose ? listed('left out', this.#leftOut) : counted('left out', this.#leftOut));
       if (!verbose && skipped.length > 0) terminal.err('use -v to list them\n');
+      const leftOut = this.#leftOut.length === 0 ? '' : `; left out ${this.#leftOut.length}`;
       const removal = removed === null ? '' : `; removed ${countOf(removed, 'file')}`;
       terminal.out(
-        `${this.#done} ${countOf(keys, 'key')}, ${countOf(bytes, 'byte')}; skipped ${skipped.length}${removal}\n`,
+        `${this.#done} ${countOf(keys, 'key')}, ${countOf(bytes, 'byte')}; skipped ${skipped.length}${leftOut}${removal}\n`,
       );
     }
     return skipped.every(({ harmless }) => harmless === true) ? exitCode.valid : exitCode.incomplete;

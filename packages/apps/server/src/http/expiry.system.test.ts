@@ -138,6 +138,9 @@ test.each<[string, CallOptions, string]>([
   ['POST /v1/bounded/no?expiresIn=1h', { body: { add: 1 } }, 'bounded counter'],
   ['POST /v1/txn?expiresIn=1h', { body: { then: [{ set: 'no', value: 'v' }] } }, 'unknown query parameter'],
   ['POST /v1/txn', { body: { then: [{ set: 'no', value: 'v', expiresInMs: 1, expiresAtMs: 1 }] } }, 'combined'],
+  ['POST /v1/txn', { body: { then: [{ set: 'no', value: 'v', expiresInMs: 1_798_901_674_000 }] } }, 'use expiresAtMs'],
+  ['POST /v1/counter/no', { body: { add: 1, expiresInMs: 5 } }, '?expiresIn='],
+  ['POST /v1/set/no', { body: { add: 'v', expiresInMs: 5 } }, '?expiresIn='],
   ['POST /v1/access/tokens?expiresIn=1h', { body: { name: 'no', roles: [] } }, 'only keys'],
 ])('%s is refused', async (request, options, detail) => {
   expect(await region.call(request, options)).toMatchObject({

@@ -1,20 +1,38 @@
 import { isWellFormed, readText, TextError, utf8Encode, utf8Length } from '@skerry/base';
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
+import { expiryNames } from './expiry.ts';
 import { HttpError } from './problem.ts';
 
 /** Parses a JSON body and validates it against `schema`. Throws {@link HttpError}. */
 export function readJson<T>(contentType: string | undefined, body: unknown, schema: z.ZodType<T>): T {
+  return checkJson(parseJsonBody(contentType, body), schema);
+}
+
+/** Like {@link readJson}, for a write that takes its deadline from the query. */
+export function readWriteJson<T>(contentType: string | undefined, body: unknown, schema: z.ZodType<T>): T {
+  const json = parseJsonBody(contentType, body);
+  const name = ['expiresInMs', 'expiresAtMs', ...expiryNames].find((one) => Object.hasOwn(json ?? {}, one));
+  if (name === undefined) return checkJson(json, schema);
+  throw new HttpError(
+    'UNKNOWN_FIELD',
+    `unknown field in the body: ${name}; give a deadline in the query, as ?expiresIn=1h or ?expiresAt=TIME`,
+  );
+}
+
+function parseJsonBody(contentType: string | undefined, body: unknown): unknown {
   const { mediaType, charset } = readContentType(contentType);
   if (mediaType !== 'application/json')
     throw new HttpError('UNSUPPORTED_MEDIA_TYPE', 'the body must be application/json');
   const text = bodyText(body, charset);
-  let json: unknown;
   try {
-    json = JSON.parse(text);
+    return JSON.parse(text);
   } catch {
     throw new HttpError('BAD_REQUEST', `the body is not valid JSON${commaHint(text)}`);
   }
+}
+
+function checkJson<T>(json: unknown, schema: z.ZodType<T>): T {
   const result = schema.safeParse(json);
   if (result.success) return result.data;
   const [issue] = result.error.issues;

@@ -8,7 +8,7 @@ import { expectAnswer, keyAnswerOfTxn, keyBody, listJson, requireInTime } from '
 import { negotiateRepresentation } from './content-negotiation.ts';
 import { expiryNames, expiryOf } from './expiry.ts';
 import { readAtRevision } from './history-routes.ts';
-import { bytesOf, isUtf8, readContentType, readJson, requireNoBody } from './json.ts';
+import { bytesOf, isUtf8, readContentType, readWriteJson, requireNoBody } from './json.ts';
 import { writeWithLease } from './lease-routes.ts';
 import { pathRest, readTimeoutOf, timeoutMsOf, type Parameters } from './parameters.ts';
 import {
@@ -185,7 +185,7 @@ async function swapKey(dispatcher: HttpDispatcher, reply: FastifyReply, key: str
     'skipSchema',
     'bypass',
   ]);
-  const body = readJson(request.headers['content-type'], request.body, httpSwapBodySchema);
+  const body = readWriteJson(request.headers['content-type'], request.body, httpSwapBodySchema);
   const newValue = body.newValue === null ? null : bytesOf('newValue', body.newValue, body.encoding);
   const oldValue = body.oldValue === null ? null : bytesOf('oldValue', body.oldValue, body.encoding);
   const expiry = expiryOf(parameters);

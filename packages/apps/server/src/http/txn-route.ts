@@ -1,4 +1,10 @@
-import { httpTxnBodySchema, type Expiry, type HttpCondition, type HttpTxnOperation } from '@skerry/protocol';
+import {
+  httpTxnBodySchema,
+  looksLikeTimestamp,
+  type Expiry,
+  type HttpCondition,
+  type HttpTxnOperation,
+} from '@skerry/protocol';
 import type { Compare, TxnOperation } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keysNamedBy } from '@skerry/node';
@@ -54,6 +60,11 @@ function expiryOfStep({ expiresInMs, expiresAtMs }: Extract<HttpTxnOperation, { 
 } {
   if (expiresInMs !== undefined && expiresAtMs !== undefined)
     throw new HttpError('BAD_REQUEST', 'expiresInMs: cannot be combined with expiresAtMs');
+  if (expiresInMs != null && looksLikeTimestamp(expiresInMs))
+    throw new HttpError(
+      'BAD_REQUEST',
+      `expiresInMs: ${expiresInMs} looks like a timestamp, not a duration; use expiresAtMs`,
+    );
   if (expiresInMs != null) return { expiry: { kind: 'in', ms: expiresInMs } };
   return expiresAtMs == null ? {} : { expiry: { kind: 'at', ms: expiresAtMs } };
 }

@@ -11,7 +11,7 @@ import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody } from './bodies.ts';
 import { expiryNames, expiryOf } from './expiry.ts';
-import { bytesOf, readJson } from './json.ts';
+import { bytesOf, readWriteJson } from './json.ts';
 import { pathRest, timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
 import { sendIfNotModified, sendWritten } from './replies.ts';
@@ -61,7 +61,7 @@ async function changeValue(
   const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass', ...expiryNames]);
   rejectPreconditions(request);
   const { consistent = true, w } = parameters;
-  const change = changeOf(type, readJson(request.headers['content-type'], request.body, httpBodySchema(type)));
+  const change = changeOf(type, readWriteJson(request.headers['content-type'], request.body, httpBodySchema(type)));
   const operation = {
     kind: 'update',
     key,

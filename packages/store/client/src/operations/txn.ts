@@ -117,14 +117,22 @@ const fieldNames = {
   delete: new Set(['delete']),
 };
 
-/** Warns about the fields of a transaction that {@link runTxn} ignores. */
+/** Warns about the fields of a transaction that {@link runTxn} ignores. Throws a `TypeError` for an unknown kind of step. */
 export function checkTxnNames(txn: Txn, check: CheckOptions): void {
   check('A transaction', txn, fieldNames.txn);
   for (const compare of txn.if ?? [])
     check('A condition of a transaction', compare, 'value' in compare ? fieldNames.value : fieldNames.version);
   for (const branch of [txn.then, txn.else])
-    for (const step of branch ?? [])
-      check('A step of a transaction', step, fieldNames['get' in step ? 'get' : 'delete' in step ? 'delete' : 'set']);
+    for (const step of branch ?? []) check('A step of a transaction', step, fieldNames[verbOf(step)]);
+}
+
+function verbOf(step: TxnAction): 'get' | 'set' | 'delete' {
+  if ('get' in step) return 'get';
+  if ('delete' in step) return 'delete';
+  if ('set' in step) return 'set';
+  throw new TypeError(
+    `a transaction step must be { get: key }, { set: key, value } or { delete: key }, got { ${Object.keys(step).join(', ')} }`,
+  );
 }
 
 /** Implements `Client.txn`. */
