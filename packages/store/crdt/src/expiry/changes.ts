@@ -3,7 +3,7 @@ import type { Dot } from '../dot.ts';
 import { stampZero, type Stamp } from '../stamp.ts';
 import { crdtOf, type DeletedPart, type Part, type ValueType } from '../types/registry.ts';
 import { partOf, writeStamp, type Value } from '../value.ts';
-import { mergeProgress, unsetMs, type DeadlineChange } from './deadlines.ts';
+import { mergeProgress, unsetMs, hasSeen, type DeadlineChange } from './deadlines.ts';
 import { deadlinesInForce, isInForce, ownDeadlines, winningMs, compareFirst, isRecreatedSince } from './rules.ts';
 
 /* Prepares what operations say about deadlines. */
@@ -28,13 +28,24 @@ export function deadlineOfUpdate(part: Part | null, givenMs: number | undefined,
   if (part === null || countOf(part) === 0) return undefined;
   const inForce = deadlinesInForce(part);
   // Replace the deadlines of deleted content, because recognizing one takes a scan of the part on every read.
-  return changeOf(part, dot, { atMs: winningMs(inForce), isGiven: inForce.length < countOf(part) });
+  const isGiven = inForce.length < countOf(part) && hasAllContent(part);
+  return isGiven || inForce.length > 0 ? changeOf(part, dot, { atMs: winningMs(inForce), isGiven }) : undefined;
 }
 
 /** The change with which a delete removes the deadlines that it saw. Those of a register end with its write. */
 export function deadlineOfDelete(part: Part | null, dot: Dot): DeadlineChange | undefined {
-  if (part === null || part.type === 'register' || countOf(part) === 0) return undefined;
+  if (part === null || part.type === 'register' || countOf(part) === 0 || !hasAllContent(part)) return undefined;
   return changeOf(part, dot, { atMs: unsetMs, isGiven: true });
+}
+
+/**
+ * False if a deadline may cover a write of a third region that has not arrived. That write will survive a delete, and
+ * would become permanent without the deadline.
+ */
+function hasAllContent(part: Part): boolean {
+  const { deadlines = [] } = part;
+  const arrived = { seen: mergeProgress([...latestDots(part), ...deadlines.map(({ dot }) => dot)]) };
+  return deadlines.every(({ seen }) => seen.every((dot) => hasSeen(arrived, dot)));
 }
 
 function countOf({ deadlines }: Part): number {

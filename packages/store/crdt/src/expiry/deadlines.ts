@@ -71,7 +71,7 @@ function replaces(later: Deadline, earlier: Deadline): boolean {
   );
 }
 
-export function hasSeen({ seen }: DeadlineChange, dot: Dot): boolean {
+export function hasSeen({ seen }: Pick<DeadlineChange, 'seen'>, dot: Dot): boolean {
   return seen.some(({ replica, sequence }) => replica === dot.replica && sequence >= dot.sequence);
 }
 

@@ -195,6 +195,14 @@ describe.each<PlannedRequest>([
   ])('%s', (_, ...[first, second, expected]) => expect(deadlinesAfter(first, second)).toEqual([expected, expected]));
 });
 
+it('content keeps its deadline if a delete saw only a later write of another region', () => {
+  const cluster = settled(until(5_000, add(1)));
+  const later = cluster.write(0, add(2))!;
+  cluster.member(2).state = applyOperation(null, later).state;
+  const merged = applyOperation(cluster.member(0).state, cluster.write(2, remove, { skewMs: 9 })!).state;
+  expect([counterTotal(merged), deadlineOf(merged)]).toEqual([1n, 5_000]);
+});
+
 describe('a write to an expired value', () => {
   it.each([add(5), set('a')])('starts from nothing after a $type, despite a concurrent renewal', (first) => {
     const cluster = settled(until(1_500, first));

@@ -19,7 +19,9 @@ export function publishExpiries(machine: Machine, limits: SweepLimits): void {
   const { values } = machine;
   const { expiry } = values;
   const publish = (key: string): void => values.publishExpiry(key);
-  sweep(machine, expiry.waitingKeys(0, expiry.timeMs, limits.countMax), { ...limits, visit: publish });
+  expiry.recordTaken(
+    sweep(machine, expiry.waitingKeys(0, expiry.timeMs, limits.countMax), { ...limits, visit: publish }),
+  );
   if (expiry.isReturning)
     expiry.recordReviewed(sweep(machine, expiry.keysToReview(limits.countMax), { ...limits, visit: publish }));
 }
@@ -41,7 +43,9 @@ export function deletableKeys({ values: { expiry } }: Machine, bounds: DeletionB
 
 export function deleteExpired(machine: Machine, bounds: DeletionBounds, limits: SweepLimits): void {
   const visit = (key: string): void => deleteIfHidden(machine, key);
-  sweep(machine, deletableKeys(machine, bounds, limits.countMax), { ...limits, visit });
+  machine.values.expiry.recordTaken(
+    sweep(machine, deletableKeys(machine, bounds, limits.countMax), { ...limits, visit }),
+  );
 }
 
 export function deleteIfHidden({ values }: Machine, key: string): void {

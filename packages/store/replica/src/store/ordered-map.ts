@@ -18,15 +18,14 @@ interface Index {
   ordered: string[];
   /** The keys added since the last range scan, unsorted. */
   added: string[];
-  /** The number of keys inserted individually into `ordered` since it was last rebuilt. */
-  insertedCount: number;
+  /** The map's count of deletions when `ordered` last had no deleted key. */
+  deletedCount: number;
 }
 
-/** An index is dropped when this many keys, plus a quarter of its size, are added without a range scan. */
-const addedMax = 4_096;
-/** New keys are inserted individually if the sorted list is this many times longer. Otherwise the list is rebuilt. */
-const insertRatio = 64;
-const movedMax = 256;
+/** An index is dropped when this many keys, plus a quarter of its size, are added without a range scan. One save adds fewer. */
+const addedMax = 20_000;
+/** A splice moves keys several times faster than a loop does. */
+const splicesMax = 4;
 
 /**
  * A map of storage keys that supports range scans. It sorts lazily, and separately for each kind of record (a key
@@ -39,6 +38,7 @@ export class OrderedMap<V> {
   #kinds: Set<string> | null = null;
   /** Successive keys are usually of the same kind, and reusing the string avoids hashing it again. */
   #lastKind = '';
+  #deletedCount = 0;
 
   constructor(values: KeyTable<V> = new Map()) {
     this.#values = values;
@@ -68,6 +68,7 @@ export class OrderedMap<V> {
   }
 
   delete(key: string): void {
+    this.#deletedCount++;
     this.#values.delete(key);
   }
 
@@ -118,23 +119,16 @@ export class OrderedMap<V> {
       const ordered: string[] = [];
       for (const key of this.#values.keys(kind)) if (key.startsWith(kind) && kindOf(key) === kind) ordered.push(key);
       sort(ordered);
-      this.#indices.set(kind, { ordered, added: [], insertedCount: 0 });
+      this.#indices.set(kind, { ordered, added: [], deletedCount: this.#deletedCount });
       return ordered;
     }
     if (index.added.length === 0) return index.ordered;
-    const { ordered, added } = index;
-    // Queues grow at their end, where an insertion moves few keys.
-    const isCheap =
-      added.length * insertRatio < ordered.length ||
-      ordered.length - lowerBound(ordered, sort(added)[0] as string) <= movedMax;
-    if (isCheap && index.insertedCount * 4 < ordered.length) {
-      for (const key of added) insert(ordered, key);
-      index.insertedCount += added.length;
-      index.added = [];
-      return ordered;
+    // A pass over all keys takes milliseconds, so it runs only when a quarter of them may be gone.
+    if ((this.#deletedCount - index.deletedCount) * 4 > index.ordered.length) {
+      index.ordered = index.ordered.filter((key) => this.#values.has(key));
+      index.deletedCount = this.#deletedCount;
     }
-    index.insertedCount = 0;
-    index.ordered = mergeSorted(index.ordered, sort(index.added), this.#values);
+    insertAll(index.ordered, sort(index.added));
     index.added = [];
     return index.ordered;
   }
@@ -153,22 +147,24 @@ function sort(keys: string[]): string[] {
   return keys.some((key) => /[\ud800-\udfff]/.test(key)) ? keys.sort(compareText) : keys.sort();
 }
 
-function insert(ordered: string[], key: string): void {
-  const at = lowerBound(ordered, key);
-  if (ordered[at] !== key) ordered.splice(at, 0, key);
-}
-
-/** Merges two sorted lists, without duplicates and without keys that `values` no longer has. */
-function mergeSorted(ordered: readonly string[], added: readonly string[], values: KeyTable<unknown>): string[] {
-  const all: string[] = [];
-  let [i, j] = [0, 0];
-  while (i < ordered.length || j < added.length) {
-    const fromOrdered =
-      j >= added.length || (i < ordered.length && compareText(ordered[i] as string, added[j] as string) <= 0);
-    const key = (fromOrdered ? ordered[i++] : added[j++]) as string;
-    if (values.has(key) && all.at(-1) !== key) all.push(key);
+/** Inserts the sorted keys that `ordered` lacks. Each old key moves at most once, and is not compared. */
+function insertAll(ordered: string[], added: readonly string[]): void {
+  const insertions: { readonly key: string; readonly at: number }[] = [];
+  for (const key of added) {
+    const at = lowerBound(ordered, key);
+    if (ordered[at] !== key && insertions.at(-1)?.key !== key) insertions.push({ key, at });
   }
-  return all;
+  if (insertions.length <= splicesMax) {
+    for (const { key, at } of insertions.reverse()) ordered.splice(at, 0, key);
+    return;
+  }
+  let from = ordered.length;
+  for (const { key } of insertions) ordered.push(key);
+  let to = ordered.length;
+  for (const { key, at } of insertions.reverse()) {
+    while (from > at) ordered[--to] = ordered[--from] as string;
+    ordered[--to] = key;
+  }
 }
 
 /** Index of the first key that is not below `key`. */

@@ -109,6 +109,11 @@ export class StagedStore implements StorageReader {
     return records;
   }
 
+  /** Records that a queue has no record up to `last` any more, so that the next scan does not read their deletions. */
+  advanceQueue(from: string, last: string): void {
+    this.#queueHeads.set(from, `${last}\0`);
+  }
+
   put(key: string, value: Uint8Array): void {
     this.#write(key, value);
   }

@@ -22,6 +22,11 @@ export class RemovalMarkers {
   readonly #markerRange: { readonly from: string; readonly to: string };
   /** The records that the current Raft entry has dropped, with the revisions of their deletions (0: none). */
   readonly #dropped = new Map<string, number>();
+  /**
+   * No record has a key after `before` and up to `last`. When many adjacent keys are dropped in order, each search would
+   * otherwise pass the deletions of all earlier ones. This affects no result.
+   */
+  #gap: { readonly before: string | null; readonly last: string } | null = null;
 
   constructor(parts: MachineParts, blocks: KeyBlocks) {
     this.#blocks = blocks;
@@ -33,6 +38,13 @@ export class RemovalMarkers {
     this.#dropped.set(key, Math.max(revision, this.#dropped.get(key) ?? 0));
   }
 
+  /** Call it for every record that is written. */
+  onWrite(key: string): void {
+    const gap = this.#gap;
+    if (gap !== null && compareText(key, gap.last) <= 0 && compareText(key, gap.before ?? '') > 0)
+      this.#gap = { ...gap, before: key };
+  }
+
   /** Writes the markers at the end of a Raft entry. Adjacent keys share the search for their neighbors, and their markers. */
   flush(): void {
     if (this.#dropped.size === 0) return;
@@ -42,6 +54,7 @@ export class RemovalMarkers {
     for (const [key, revision] of [...this.#dropped].sort(([a], [b]) => compareText(a, b))) {
       if (neighbors === null || (neighbors[1] !== null && compareText(key, neighbors[1]) > 0))
         neighbors = this.#neighborsOf(key);
+      if (key !== neighbors[1]) this.#gap = { before: neighbors[0], last: key };
       const length = Math.max(commonPrefixLength(key, neighbors[0] ?? ''), commonPrefixLength(key, neighbors[1] ?? ''));
       const prefix = key.slice(0, length);
       revisions.set(prefix, Math.max(revision, revisions.get(prefix) ?? 0));
@@ -107,7 +120,12 @@ export class RemovalMarkers {
       return null;
     };
     const name = keys.user(key);
-    return [first({ from: keys.userFrom, to: name, reverse: true }), first({ from: name, to: keys.userTo })];
+    const lastIn = (from: string, to: string): string | null => first({ from, to, reverse: true });
+    const after = first({ from: name, to: keys.userTo });
+    const gap = this.#gap;
+    if (gap === null || compareText(key, gap.last) <= 0) return [lastIn(keys.userFrom, name), after];
+    const before = lastIn(`${keys.user(gap.last)}\0`, name);
+    return [before ?? (gap.before === null ? null : lastIn(keys.userFrom, `${keys.user(gap.before)}\0`)), after];
   }
 
   #markerAt(prefix: string): number {

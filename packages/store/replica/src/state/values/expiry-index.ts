@@ -31,6 +31,8 @@ export class ExpiryIndex {
   readonly #hidden: { readonly from: string; readonly to: string };
   /** No waiting key has an earlier deadline. This bound is not stored, and affects no result. */
   #earliestMs: number;
+  /** True while a key with that deadline is known to wait. */
+  #isEarliestExact = false;
 
   constructor(parts: MachineParts) {
     this.#parts = parts;
@@ -67,7 +69,8 @@ export class ExpiryIndex {
 
   /** The earliest deadline of a waiting key if it is at most `timeMs`. Otherwise a time between the two. */
   nextDeadlineMs(timeMs: number): number {
-    if (this.#earliestMs <= timeMs) {
+    if (this.#earliestMs <= timeMs && !this.#isEarliestExact) {
+      this.#isEarliestExact = true;
       const [first] = this.#parts.store.scanQueue({ ...this.#waiting, limit: 1 });
       this.#earliestMs = first === undefined ? Number.POSITIVE_INFINITY : this.#parse(first).deadlineMs;
     }
@@ -94,6 +97,13 @@ export class ExpiryIndex {
     if (header.expiry === undefined || untilMs < 0) return [];
     const { from } = this.#hidden;
     return store.scanQueue({ from, to: nameOf(from, untilMs + 1), limit }).map((record) => this.#parse(record));
+  }
+
+  /** Call it when the first keys of a queue, up to `last`, have left it. */
+  recordTaken(last: IndexedKey | undefined): void {
+    if (last === undefined) return;
+    this.#parts.store.advanceQueue(last.name.slice(0, this.#waiting.from.length), last.name);
+    this.#isEarliestExact = false;
   }
 
   /** Lowers the committed time to that of the current entry, and starts the search for values that return. */
@@ -126,6 +136,7 @@ export class ExpiryIndex {
       deadlineMs === undefined || deadlineMs > this.timeMs ? undefined : this.#hiddenSinceMs(previous, value as Value);
     if (previousMs === deadlineMs && previousHiddenMs === hiddenAtMs) return hiddenAtMs;
     if (previousMs !== undefined) store.deferDelete(this.#nameOf(key, previousMs, previousHiddenMs));
+    if (previousMs === this.#earliestMs) this.#isEarliestExact = false;
     if (deadlineMs === undefined) return undefined;
     store.defer(
       this.#nameOf(key, deadlineMs, hiddenAtMs),

@@ -549,6 +549,7 @@ export class Values {
         : this.history.recordExpiry(key, value, previous, region);
     const stored = { value, lease, given, revisions, lockIndex, attributes, hiddenAtMs };
     this.records.put(key, stored);
+    if (previous === null) this.history.removals.onWrite(key);
     // Watchers have seen an expiry as the key's deletion, so only a value makes another event.
     if (previous?.hiddenAtMs === undefined || !isTombstone(publishedValue(stored)))
       this.#changes.push(changeTo(key, stored, previous));
