@@ -55,7 +55,7 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         memory level off
   --experiment expiry-burst
                         let --keys (100000) expire together, and check elections, a probe, reads and events for
-                        --seconds (40); accepts --profile
+                        --seconds (120); accepts --profile
   --experiment scaling  measure the throughput of 3, 6 and 12 nodes in the simulator
   --save DIR            also write JSON, a page and plots to DIR; published results are in docs/benchmarks, which
                         accepts only runs of committed code
@@ -123,7 +123,7 @@ const defaultTimes = {
   regions: { ...usual, rounds: 1, seconds: 10, warmUpSeconds: 40 },
   'expiry-writes': { ...usual, rounds: 21, seconds: 1, warmUpSeconds: 0.15, primeSeconds: 9 },
   'expiry-steady': { ...usual, seconds: 300 },
-  'expiry-burst': { ...usual, seconds: 40 },
+  'expiry-burst': { ...usual, seconds: 120 },
 };
 const defaultWorkloads: Readonly<Record<string, string>> = {
   allocation: 'set',

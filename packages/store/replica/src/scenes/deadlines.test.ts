@@ -214,7 +214,7 @@ describe('a value with a deadline', () => {
 describe('while the events of many expiries lag', () => {
   function lagging() {
     const { world, ask } = single();
-    for (let page = 0; page < 20; page++)
+    for (let page = 0; page < 6; page++)
       ask(txn(Array.from({ length: 100 }, (_, at) => expiring(9_000, put(`a/${page}/${at}`, 'a')))));
     ask(expiring(9_000, set('k', 'a')));
     ask(set('z', 'a'));

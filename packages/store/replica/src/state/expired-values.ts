@@ -64,7 +64,8 @@ function sweep(
   for (const indexed of keys) {
     // A split leaves the index records of the keys that it moved, because all replicas must drop them at the same entry.
     if (owns(indexed.key)) {
-      bytes += values.records.storedBytes(indexed.key);
+      // The read caches the record, so that its size and the visit need no further access to the storage.
+      bytes += values.read(indexed.key) === null ? 0 : values.records.storedBytes(indexed.key);
       visit(indexed.key);
     } else store.deferDelete(indexed.name);
     if (bytes >= bytesMax) return indexed;

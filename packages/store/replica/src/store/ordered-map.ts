@@ -150,19 +150,21 @@ function sort(keys: string[]): string[] {
 /** Inserts the sorted keys that `ordered` lacks. Each old key moves at most once, and is not compared. */
 function insertAll(ordered: string[], added: readonly string[]): void {
   const insertions: { readonly key: string; readonly at: number }[] = [];
+  let at = 0;
   for (const key of added) {
-    const at = lowerBound(ordered, key);
+    // The keys of a queue arrive in runs, which share one search.
+    if (at < ordered.length && compareText(ordered[at] as string, key) < 0) at = lowerBound(ordered, key);
     if (ordered[at] !== key && insertions.at(-1)?.key !== key) insertions.push({ key, at });
   }
   if (insertions.length <= splicesMax) {
-    for (const { key, at } of insertions.reverse()) ordered.splice(at, 0, key);
+    for (const { key, at: place } of insertions.reverse()) ordered.splice(place, 0, key);
     return;
   }
   let from = ordered.length;
   for (const { key } of insertions) ordered.push(key);
   let to = ordered.length;
-  for (const { key, at } of insertions.reverse()) {
-    while (from > at) ordered[--to] = ordered[--from] as string;
+  for (const { key, at: place } of insertions.reverse()) {
+    while (from > place) ordered[--to] = ordered[--from] as string;
     ordered[--to] = key;
   }
 }

@@ -5,11 +5,12 @@ import type { Command } from '../state/command.ts';
 import { deadlineCommands } from '../state/commands/deadlines.ts';
 import { deletableKeys, type DeletionBounds, type SweepLimits } from '../state/expired-values.ts';
 
-const limits: SweepLimits = { countMax: 256, bytesMax: 128 * 1_024 };
-const commandsPerRoundMax = 16;
+const limits: SweepLimits = { countMax: 64, bytesMax: 128 * 1_024 };
+const commandsPerRoundMax = 64;
 /** Expiries that follow each other closely share an entry. */
 const publishEveryMs = 50;
 const deleteEveryMs = 1_000;
+const restMsMax = 100;
 /** All regions but the first by name wait this much longer, so that usually only one replicates each delete. */
 const deferralMsMax = 10_000;
 
@@ -26,6 +27,9 @@ export class DeadlineSweep {
   #deletion: Extract<Command, { kind: 'deleteExpired' }> | null = null;
   /** The index's `addedCount` at the last round. */
   #addedCount = 0;
+  #roundStartMs = 0;
+  /** A pause as long as the last round follows it, which leaves half of the time to clients. */
+  #restUntilMs = 0;
 
   constructor(partition: PartitionCore, reportedTime: (region: RegionId) => ReportedTime | null) {
     this.#partition = partition;
@@ -55,6 +59,8 @@ export class DeadlineSweep {
   onApplied([command]: readonly Command[]): void {
     if (command === undefined || this.#inFlightCount === 0 || !(command.kind in deadlineCommands)) return;
     this.#inFlightCount--;
+    const { monoMs } = this.#partition.turn.now;
+    this.#restUntilMs = monoMs + Math.min(restMsMax, monoMs - this.#roundStartMs);
     if (command.kind === 'correctTime') this.#isCorrecting = false;
   }
 
@@ -77,14 +83,16 @@ export class DeadlineSweep {
       commandsPerRoundMax,
       1 + Math.floor((2 * Math.max(0, expiry.addedCount - this.#addedCount)) / limits.countMax),
     );
+    if (count === 1 && turn.now.monoMs < this.#restUntilMs) return;
     this.#addedCount = expiry.addedCount;
     const { dueInMs } = this;
     const isDue = (dueInMs <= 0 || expiry.hasUnpublished) && turn.now.monoMs - this.#publishedMs >= publishEveryMs;
     if (isDue || dueInMs < -publishEveryMs || expiry.isReturning) {
       this.#publishedMs = turn.now.monoMs;
-      this.#propose({ kind: 'publishExpiries', limits }, count);
+      this.#propose({ kind: 'publishExpiries', limits }, expiry.hasUnpublished ? count : 1);
     }
-    this.#deleteIfDue(count);
+    // Watchers wait for the events, so a backlog of those goes first, unless new keys keep coming.
+    if (count > 1 || dueInMs > -deleteEveryMs) this.#deleteIfDue(count);
   }
 
   #deleteIfDue(count: number): void {
@@ -119,6 +127,7 @@ export class DeadlineSweep {
 
   /** Each command gets an entry of its own, because a node can end its turn only between entries. */
   #propose(command: Command, count: number): boolean {
+    this.#roundStartMs = this.#partition.turn.now.monoMs;
     for (let left = count; left > 0; left--) {
       if (!this.#partition.proposals.proposeTogether([command])) return false;
       this.#inFlightCount++;
