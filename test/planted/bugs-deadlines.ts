@@ -117,7 +117,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: sweep,
-        find: "{ kind: 'publishExpiries', limits }, count)",
+        find: "{ kind: 'publishExpiries', limits }, expiry.hasUnpublished ? count : 1)",
         replace: "{ kind: 'publishExpiries', limits: { ...limits, countMax: 8 } }, 1)",
       },
     ],

@@ -13,6 +13,8 @@ import { sessionCreatedMs } from './sessions.ts';
  * Receipts have a higher limit, because they are deleted a page at a time and quorum-less writes have the highest rate.
  */
 const expireReceiptsMax = 131_072;
+/** Collection is behind if a tombstone outlives its retention by this much. */
+const overdueMs = 10_000;
 
 /**
  * The most records of one kind that one command expires, which takes a few milliseconds. The leader proposes another
@@ -52,7 +54,14 @@ export function expire(state: Machine, retention: Retention, regionMs: number): 
     header.conflicts.first++;
     if (!isOld) state.outcome.conflictsDropped++;
   }
-  state.regions.collectTombstones(retention.tombstoneKeepMs, countMax);
+  state.regions.collectTombstones(retention.tombstoneKeepMs, tombstoneCountMax(state, retention));
+}
+
+/** Expired keys leave long streams of tombstones. Smaller steps keep the latency low, as long as they keep up. */
+function tombstoneCountMax({ header, regions }: Machine, { tombstoneKeepMs }: Retention): number {
+  const keepsUp =
+    header.expiry !== undefined && regions.firstCollectable(header.clusterMs - tombstoneKeepMs - overdueMs) === null;
+  return keepsUp ? 128 : expireCountMax(header);
 }
 
 /**
