@@ -79,7 +79,7 @@ export const deadlineBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${crdt}/expiry/changes.ts`,
-        find: '{ atMs: winningMs(inForce), isGiven: inForce.length < countOf(part) }',
+        find: '{ atMs: winningMs(inForce), isGiven }',
         replace: '{ atMs: Math.min(unsetMs, winningMs(inForce)), isGiven: true }',
       },
     ],
