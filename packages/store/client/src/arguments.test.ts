@@ -94,7 +94,7 @@ const wrong: readonly (readonly [string, (db: Untyped) => unknown])[] = [
     'value: expected a string or a Uint8Array, got a number (1): use String(value), or a counter',
     (db) => db['txn']?.({ then: [{ set: 'k', value: 1 }] }),
   ],
-  ['key: expected a string, got undefined', (db) => db['txn']?.({ then: [{}] })],
+  ['key: expected a string, got undefined', (db) => db['txn']?.({ then: [{ get: undefined }] })],
 ];
 
 describe('an invalid argument', () => {

@@ -29,6 +29,8 @@ const valueFlags: ReadonlySet<string> = new Set([
   '-m',
   '--message',
   '--bypass',
+  '--expires-in',
+  '--expires-at',
 ]);
 
 /** Counts the words that are neither a flag nor a flag's value. A single dash and a negative number are operands. */

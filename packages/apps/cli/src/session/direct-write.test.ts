@@ -11,6 +11,7 @@ const directWrites: Readonly<Record<string, string>> = {
   'kv set': 'k v',
   'kv swap': 'k v --absent',
   'kv del': 'k',
+  'kv expire': 'k 1h',
   'kv import': '- --plain',
   'conflicts restore': '0:0',
   'counter add': 'k',
@@ -51,6 +52,7 @@ async function startDegraded(): Promise<TestCli> {
 
 /** The commands that need a value to change, with the command that creates it. */
 const preparations: Readonly<Record<string, string>> = {
+  'kv expire k 1h': 'kv set k v',
   'kv del k': 'kv set k v',
   'kv del k/ --prefix --yes': 'kv set k/a v',
   'bounded take k 1': 'bounded add k 1',
