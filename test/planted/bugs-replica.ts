@@ -329,6 +329,6 @@ export const replicaBugs: readonly PlantedBug[] = [
         replace: 'positions.slice(0, 0),',
       },
     ],
-    caughtBy: plan('instances-101029'),
+    caughtBy: plan('instances-1010'),
   },
 ];
