@@ -19,7 +19,8 @@ export function isLargeResult(answer: Answer): boolean {
   if (answer.kind === 'key') return (answer.value?.length ?? 0) + contentBytes(answer.view) > largeResultBytes;
   if (answer.kind === 'program') return programResultBytes(answer) > largeResultBytes;
   if (answer.kind !== 'txn') return false;
-  return answer.results.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0) > largeResultBytes;
+  const sizes = answer.results.map(({ key, value, view }) => key.length + (value?.length ?? 0) + contentBytes(view));
+  return sizes.reduce((sum, size) => sum + size, 0) > largeResultBytes;
 }
 
 /** The request that discards a session's results below the unused sequence number of `next`. A 0.2 node rejects it. */

@@ -105,7 +105,14 @@ export type Answer =
         readonly value: Uint8Array | null;
         readonly version: string | null;
         readonly expiresAtMs?: number;
+        /**
+         * The value that a `read` found or an `update` left, in which case `value` is null. Absent if the key does not exist, and after
+         * the update of a type that can be large, such as a set.
+         */
+        readonly view?: ValueView;
       }[];
+      /** The bounded counters whose share in this region did not cover the takes of `then`. Present only if the conditions held. */
+      readonly short?: readonly string[];
       readonly ticket?: string;
       readonly behind?: true;
       readonly replicatedTo?: readonly RegionId[];

@@ -11,6 +11,7 @@ export {
 export * from './error-details.ts';
 export type * from './operations.ts';
 export type * from './answers.ts';
+export * from './txn-steps.ts';
 export type * from './sessions.ts';
 export * from './system-keys.ts';
 export * from './whole-watch.ts';

@@ -149,7 +149,14 @@ export type TxnOperation =
       readonly flags?: string;
       readonly expiry?: Expiry;
     }
-  | { readonly kind: 'delete'; readonly key: string };
+  | { readonly kind: 'delete'; readonly key: string }
+  /** Reads a value of any type. The transaction fails with WRONG_TYPE if the key exists with a different type. */
+  | { readonly kind: 'read'; readonly key: string; readonly type: ValueType }
+  /**
+   * Changes a value of any type except the register and the document. Without `expiry`, the value keeps its deadline. Only `then` can
+   * take from a bounded counter, and no step can gather shares.
+   */
+  | { readonly kind: 'update'; readonly key: string; readonly change: ValueChange; readonly expiry?: Expiry };
 
 /**
  * Permanently identifies a write. Retries carry the same client and sequence number. Sequence numbers count from 1 per

@@ -36,6 +36,9 @@ export const rulesFeature = 'rules';
 /** A client can read the deadlines in responses. A node accepts `expire`, `expiry` on a write, and `withExpired` on a listing. */
 export const expiryFeature = 'expiry';
 
+/** The node accepts the steps `read` and `update` in a transaction. Responses have `view` and `short` only in reply to them. */
+export const typedStepsFeature = 'typedSteps';
+
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
@@ -75,6 +78,7 @@ export const nodeFeatures: FeaturesMessage = {
     afterRevisionsFeature,
     rulesFeature,
     expiryFeature,
+    typedStepsFeature,
   ],
 };
 

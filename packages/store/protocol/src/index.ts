@@ -46,6 +46,7 @@ export {
   renewalTimeIn,
   rulesFeature,
   schemasFeature,
+  typedStepsFeature,
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,

@@ -87,12 +87,6 @@ const expiry = added(expiryLayout);
 const expiresAtMs = added(uint);
 const expired = added(yes);
 
-export const txnOperationLayout: UnionField<TxnOperation> = union<TxnOperation>('transaction operation', {
-  get: [0, { key: keyText }],
-  set: [1, { key: keyText, value: binary, lease: optional(lease), flags: added(text), expiry }],
-  delete: [2, { key: keyText }],
-});
-
 const valueType: Field<ValueType> = oneOf(...(Object.keys(valueTypes) as ValueType[]));
 
 const decimal: Field<string> = checkedText('decimal', (value) => decimalPattern.test(value));
@@ -131,6 +125,14 @@ export const valueViewLayout: UnionField<ValueView> = typeUnion<ValueView>(
   >[1],
 );
 const view = optional(valueViewLayout);
+
+export const txnOperationLayout: UnionField<TxnOperation> = union<TxnOperation>('transaction operation', {
+  get: [0, { key: keyText }],
+  set: [1, { key: keyText, value: binary, lease: optional(lease), flags: added(text), expiry }],
+  delete: [2, { key: keyText }],
+  read: [3, { key: keyText, type: valueType }],
+  update: [4, { key: keyText, change: valueChangeLayout, expiry }],
+});
 
 const memberSpec: RecordField<MemberSpec> = record<MemberSpec>('new member', {
   node: nodeName,
@@ -293,6 +295,7 @@ const txnResult = record<Extract<Answer, { kind: 'txn' }>['results'][number]>('r
   value: bytesOrNil,
   version: textOrNil,
   expiresAtMs,
+  view: added(valueViewLayout),
 });
 const conflictEntry: RecordField<ConflictEntry> = record<ConflictEntry>('conflict', {
   id: text,
@@ -380,7 +383,16 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   list: [1, { entries: list(listEntry), next: textOrNil, timeout: bool, behind, stalenessMs }],
   txn: [
     2,
-    { timeout: bool, outcome, succeeded: bool, results: list(txnResult), ticket: optional(text), behind, replicatedTo },
+    {
+      timeout: bool,
+      outcome,
+      succeeded: bool,
+      results: list(txnResult),
+      ticket: optional(text),
+      behind,
+      replicatedTo,
+      short: added(list(text)),
+    },
   ],
   lease: [3, { timeout: bool, outcome, ttlMs: uint, ticket: optional(text), revision: added(uint) }],
   receipt: [

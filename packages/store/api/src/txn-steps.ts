@@ -1,0 +1,21 @@
+import type { TxnOperation } from './operations.ts';
+
+/** A step of a transaction that changes nothing. */
+export type ReadStep = Extract<TxnOperation, { readonly kind: 'get' | 'read' }>;
+
+/** A step that names the type of its value. It needs cluster version 0.7. */
+export type TypedStep = Extract<TxnOperation, { readonly kind: 'read' | 'update' }>;
+
+export function isReadStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, ReadStep> {
+  return step.kind === 'get' || step.kind === 'read';
+}
+
+export function isTypedStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, TypedStep> {
+  return step.kind === 'read' || step.kind === 'update';
+}
+
+export function hasTypedSteps(
+  txn: Readonly<Record<'then' | 'otherwise', readonly { readonly kind: string }[]>>,
+): boolean {
+  return txn.then.some(isTypedStep) || txn.otherwise.some(isTypedStep);
+}
