@@ -1,11 +1,11 @@
 import { compareText } from '@skerry/base';
 import { parseRecordKey } from '@skerry/delivery-records';
-import { bypassProblem, filterList, withoutRuleFields } from '@skerry/protocol';
+import { bypassProblem, filterList, hasTypedSteps, isTypedStep, withoutRuleFields } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
 import { namesRecord } from '../delivery/checks/record-access/delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
 import { keysOf, keysWrittenBy } from '../callers/named-keys.ts';
-import { filterOutcome, usesReservedId } from './outcomes.ts';
+import { filterOutcome, filterTxn, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
 import { reportRefusal } from '../delivery/checks/record-access/reports.ts';
 import {
@@ -118,7 +118,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
         ['write', operation.key],
       ]);
     case 'txn':
-      return requireKeys(request, rights, keysOf(operation));
+      return decideTxn(request, operation, rights);
     case 'program': {
       const why = programRefusal(operation, rights);
       return why === null ? pass(request, rights === allRights ? null : filterOutcome) : { kind: 'refuse', why };
@@ -194,6 +194,16 @@ function requireKeys(
 ): Decision {
   const missing = required.find(([action, key]) => !rights.may(action, key));
   return missing === undefined ? pass(request) : refuse(...missing);
+}
+
+function decideTxn(request: ClientRequest, txn: Extract<Operation, { kind: 'txn' }>, rights: Rights): Decision {
+  const decision = requireKeys(request, rights, keysOf(txn));
+  if (decision.kind !== 'pass' || !hasTypedSteps(txn)) return decision;
+  // A value of another type in a delivery record would evade the checks of records, and stop their readers.
+  const onRecord = [...txn.then, ...txn.otherwise].find((step) => isTypedStep(step) && isSystemKey(step.key));
+  if (onRecord === undefined) return pass(request, filterTxn);
+  const why = `the system key ${JSON.stringify(onRecord.key)} is a register, so its steps must be get, set or delete`;
+  return { kind: 'refuse', why };
 }
 
 function decideInterval(request: ClientRequest, operation: IntervalOperation, rights: Rights): Decision {

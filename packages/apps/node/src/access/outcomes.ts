@@ -13,6 +13,17 @@ export function usesReservedId({ operation, id }: ClientRequest): boolean {
   return write !== null && orderNumberOf(write) !== 0;
 }
 
+/** Omits the values of the keys that the caller may not read, such as the total that an update has left. */
+export function filterTxn(answer: NodeAnswer, rights: Rights): NodeAnswer {
+  if (answer.kind !== 'txn') return answer;
+  const results = answer.results.map((result) => {
+    if (rightsOver(result.key, rights).may('read', result.key)) return result;
+    const { view: _, ...rest } = result;
+    return { ...rest, value: null };
+  });
+  return { ...answer, results };
+}
+
 /**
  * Filters the response to `resolve` or `receipt`. Tickets and receipts are transferable, so holding one grants no right
  * to the key. Version 0.2 did not store the key, so for its writes only a caller that may read every key receives
@@ -34,11 +45,9 @@ export function filterOutcome(unfiltered: NodeAnswer, rights: Rights): NodeAnswe
       return { ...outcome, value: null, version: mayWrite ? answer.version : null };
     }
     case 'txn': {
-      const results = answer.results.flatMap((result) => {
-        if (may('read', result.key)) return [result];
-        return may('write', result.key) ? [{ ...result, value: null }] : [];
-      });
-      return { ...answer, results };
+      const isUsable = (key: string): boolean => may('read', key) || may('write', key);
+      const results = answer.results.filter(({ key }) => isUsable(key));
+      return filterTxn({ ...answer, results, ...(answer.short && { short: answer.short.filter(isUsable) }) }, rights);
     }
     case 'program':
       return visiblePartOf(answer, rights);

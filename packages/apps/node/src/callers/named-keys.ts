@@ -1,4 +1,4 @@
-import { programAccesses } from '@skerry/protocol';
+import { isReadStep, programAccesses } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import type { KeyAction } from './rights.ts';
 
@@ -24,9 +24,9 @@ export function keysWrittenBy(operation: Operation): readonly string[] {
 
 /** The keys of a transaction, each with the right that it needs. */
 export function keysOf({ compares, then, otherwise }: TxnOperation): (readonly [KeyAction, string])[] {
-  const operations = [...then, ...otherwise].map(({ kind, key }): readonly [KeyAction, string] => [
-    kind === 'get' ? 'read' : 'write',
-    key,
+  const operations = [...then, ...otherwise].map((step): readonly [KeyAction, string] => [
+    isReadStep(step) ? 'read' : 'write',
+    step.key,
   ]);
   return [...compares.map(({ key }): readonly [KeyAction, string] => ['read', key]), ...operations];
 }

@@ -7,7 +7,7 @@ import {
   type CandidateChange,
   type Protection,
 } from '@skerry/delivery-records';
-import type { Compare, TxnOperation } from '@skerry/protocol';
+import { isReadStep, type Compare, type TxnOperation } from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import { bytesOfChange } from '../schemas/candidate-values.ts';
 import type { RecordReader, Stored } from './record-reader.ts';
@@ -87,7 +87,7 @@ function conditionsProblem({ compares, otherwise }: Txn, { prefix, id, protected
     [keys.abort(id), keys.promotion(id)].every((key) => compares.some((one) => excludesKey(one, key)));
   if (!isOpen) return 'it is not conditional on the rollout being open';
   const guarded = new Set([...protectedKeys, keys.promotion(id)]);
-  return otherwise.some(({ kind, key }) => kind !== 'get' && guarded.has(key))
+  return otherwise.some((step) => !isReadStep(step) && guarded.has(step.key))
     ? 'it also writes if the rollout is not open'
     : null;
 }
@@ -104,7 +104,7 @@ function comparedChanges(
   const candidateKeys = new Set(changes.map(({ key }) => key));
   const foreign = protectedKeys.find((key) => !candidateKeys.has(key));
   if (foreign !== undefined) return `the candidate does not change ${quoted(foreign)}`;
-  const [writesByKey, comparesByKey] = [byKey(then.filter(({ kind }) => kind !== 'get')), byKey(compares)];
+  const [writesByKey, comparesByKey] = [byKey(then.filter((step) => !isReadStep(step))), byKey(compares)];
   const compared = [];
   for (const change of changes) {
     const { key } = change;
@@ -139,7 +139,7 @@ function byKey<T extends { readonly key: string }>(items: readonly T[]): Readonl
 }
 
 function writesChange(step: TxnOperation, change: CandidateChange & { readonly flags?: unknown }): boolean {
-  if (step.kind !== 'set') return change.value === null;
+  if (step.kind !== 'set') return step.kind === 'delete' && change.value === null;
   // The end of a lease, or a deadline, would remove the key without a rollout.
   if (step.lease !== undefined || step.expiry !== undefined) return false;
   return (step.flags ?? '0') === (change.flags ?? '0') && hasValue(change, step.value);

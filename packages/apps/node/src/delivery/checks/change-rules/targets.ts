@@ -1,5 +1,12 @@
 import { deliveryPrefix, parseRecordKey, rolloutKeys } from '@skerry/delivery-records';
-import { isSystemKey, prefixInterval, programAccesses, type KeyInterval, type TxnOperation } from '@skerry/protocol';
+import {
+  isReadStep,
+  isSystemKey,
+  prefixInterval,
+  programAccesses,
+  type KeyInterval,
+  type TxnOperation,
+} from '@skerry/protocol';
 import type { ClientRequest } from '@skerry/replica';
 import { noRights } from '../../../callers/rights.ts';
 import type { Caller } from '../../../callers/table.ts';
@@ -93,7 +100,7 @@ function targetsOfBranch(steps: readonly TxnOperation[]): readonly Target[] {
 /** `deleted` has the system keys that the step's branch deletes. A start that is written again has a new version, so its time begins again. */
 function targetsOfStep(step: TxnOperation, deleted: ReadonlySet<string>): readonly Target[] {
   const { key } = step;
-  if (step.kind === 'get') return none;
+  if (isReadStep(step)) return none;
   if (!isSystemKey(key)) return [{ kind: 'keys', interval: { key } }];
   const record = key.startsWith(deliveryPrefix) ? parseRecordKey(key) : null;
   if (record?.kind !== 'rollout' && record?.kind !== 'report') return none;

@@ -27,7 +27,7 @@ export interface RecordPlace {
 }
 
 export function isChange({ kind, key }: { readonly kind: string; readonly key: string }): boolean {
-  return key.charCodeAt(0) === 0 && kind !== 'get' && key.startsWith(schemaRecordsPrefix);
+  return key.charCodeAt(0) === 0 && (kind === 'set' || kind === 'delete') && key.startsWith(schemaRecordsPrefix);
 }
 
 /** True if any branch of the operation changes a schema record. */

@@ -166,9 +166,7 @@ function valuesOfBranch(steps: readonly TxnOperation[], changes: readonly Parsed
     record && new PrefixSchemas(prefix, record),
   ];
   const replacements: Replacements = new Map(changes.filter(({ role }) => role === 'current').map(entryOf));
-  const written = steps.flatMap((step) =>
-    step.kind === 'set' ? { key: step.key, value: step.value, replacements } : [],
-  );
+  const written = steps.flatMap(valuesOfStep).map(({ key, value }) => ({ key, value, replacements }));
   const candidates = written.flatMap((write) => {
     const prefix = prefixOfStart(write.key);
     if (prefix === null) return [];
@@ -184,18 +182,22 @@ function detailOf(found: readonly Found[]): string {
   return [...texts, ...(found.length > listedMax ? [`and ${found.length - listedMax} more`] : [])].join('; ');
 }
 
+function valuesOfStep(step: TxnOperation): readonly KeyedValue[] {
+  if (step.kind === 'update') return [{ key: step.key, value: 'otherType' }];
+  return step.kind === 'set' ? [step] : [];
+}
+
 /** The values that any branch of an operation can write. */
 function valuesOf(operation: Operation): readonly KeyedValue[] {
   if ('skipSchema' in operation) return [];
   switch (operation.kind) {
     case 'set':
-      return [operation];
+    case 'update':
+      return valuesOfStep(operation);
     case 'swap':
       return operation.newValue === null ? [] : [{ key: operation.key, value: operation.newValue }];
-    case 'update':
-      return [{ key: operation.key, value: 'otherType' }];
     case 'txn':
-      return [...operation.then, ...operation.otherwise].filter((one) => one.kind === 'set');
+      return [...operation.then, ...operation.otherwise].flatMap(valuesOfStep);
     case 'program':
       return allSteps(operation.steps).flatMap((step) =>
         (step.kind === 'put' || step.kind === 'lock') && step.value !== null ? [step] : [],
