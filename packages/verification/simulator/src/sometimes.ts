@@ -271,12 +271,18 @@ export const sometimesNames = [
   'hidden value deleted by prefix',
   'session renewed after its logout',
   'cart returned after a partition',
-  'deadline refused before the finalization',
+  'write refused before the finalization',
   'regions expired values at different times',
   'flood of sessions expired',
   'values expired without a quorum',
   'sole region a year ahead',
   'one of three regions a year ahead',
+  'item sold',
+  'share short in a transaction',
+  'transaction with typed steps retried',
+  'orders audited',
+  'remaining stock sold',
+  'books balanced',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

@@ -65,7 +65,7 @@ export class System {
         : new Links({ shared, shape: plan.link, random: streamOf(plan.seed, 'links'), regions: this.worlds });
     this.carrier = this.links;
     this.listeners = new ClientListeners(shared, this.machines);
-    if ((plan.accounts ?? 0) > 0)
+    if ((plan.accounts ?? 0) > 0 || plan.options.includes('sales'))
       this.links?.observers.push((frame, { from }) => {
         if (decodeLinkFrame(frame).kind === 'valuesAsk') shared.inParts.add(from);
       });

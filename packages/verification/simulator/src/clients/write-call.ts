@@ -42,7 +42,7 @@ const refusals: Readonly<Record<string, SometimesName>> = {
   OVERLOADED: 'overloaded',
   STORAGE_FULL: 'storage full',
   PENDING_FULL: 'pending full',
-  UPGRADE_FIRST: 'deadline refused before the finalization',
+  UPGRADE_FIRST: 'write refused before the finalization',
 };
 
 /**

@@ -8,7 +8,7 @@ import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { ClockBounds } from './clock-bounds.ts';
 import { prefix } from './plan.ts';
-import { Requests, type Target } from './requests.ts';
+import { Requests, type Target } from '../clients/requests.ts';
 import { bytesOfItem, changeOf, deadlineRange, shownIn } from './values.ts';
 
 export interface Key {

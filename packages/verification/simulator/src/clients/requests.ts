@@ -1,15 +1,17 @@
 import { hashText, randomPick, type NodeId, type SeededRandom } from '@skerry/base';
 import type { Answer, ClientRequest, WriteOperation } from '@skerry/replica';
 import { startWallMs } from '@skerry/testing/internal';
-import { newClientId } from '../clients/client.ts';
-import { ask } from '../clients/retrying-read.ts';
-import { WriteCall, type CallEnd } from '../clients/write-call.ts';
+import { newClientId } from './client.ts';
+import { ask } from './retrying-read.ts';
+import { WriteCall, type CallEnd } from './write-call.ts';
 import type { World } from '../world.ts';
 
 /** Where a request goes. Without `node`, and for each retry, it goes to a random member. */
 export interface Target {
   readonly world: World;
   readonly node?: NodeId;
+  /** With a timeout, the outcome of a write can remain unknown. */
+  readonly timeoutMs?: number | null;
 }
 
 export interface Reply {
@@ -51,10 +53,10 @@ export class Requests {
 
   /** Each write has a session of its own. `key` is the operation's first key. */
   write(target: Target, key: string, operation: WriteOperation): Promise<CallEnd> {
-    const { world } = target;
+    const { world, timeoutMs = null } = target;
     const random = this.#random;
     const id = { client: newClientId({ sessionStartMs: () => startWallMs }, random), sequence: 1 };
-    const call = { world, random, operation, id, answeredBelow: () => 1, timeoutMs: null, mayNeedUpgrade: true };
+    const call = { world, random, operation, id, answeredBelow: () => 1, timeoutMs, mayNeedUpgrade: true };
     const partition = hashText(key) % world.plan.partitionCount;
     return this.#send(
       target,
