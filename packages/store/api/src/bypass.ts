@@ -17,9 +17,7 @@ export function bypassProblem(reason: string): string | null {
 
 /** Adds a bypass to an operation that changes keys, and returns any other one unchanged. */
 export function bypassing<O extends Operation | ControlOperation>(operation: O, bypass: string): O {
-  const { kind } = operation;
-  const changesKeys =
-    kind === 'set' || kind === 'delete' || kind === 'swap' || kind === 'txn' || kind === 'update' || kind === 'expire';
+  const changesKeys = ['set', 'delete', 'swap', 'txn', 'update', 'expire', 'restore'].includes(operation.kind);
   return changesKeys ? { ...operation, bypass } : operation;
 }
 
@@ -32,7 +30,9 @@ export function withoutRuleFields(operation: Operation | ControlOperation): Oper
   if (!('bypass' in operation)) return operation;
   const { bypass, ...plain } = operation;
   // Only registers have a history.
-  return plain.kind === 'update' ? plain : { ...plain, message: bypassMessage(bypass, plain.message) };
+  return plain.kind === 'update' || plain.kind === 'restore'
+    ? plain
+    : { ...plain, message: bypassMessage(bypass, plain.message) };
 }
 
 /** For example `bypass "incident 4711": raise the timeout`. A message that was within the limit is cut so that it stays within it. */

@@ -25,6 +25,7 @@ export * from './program.ts';
 export * from './range.ts';
 export * from './shared-lists.ts';
 export * from './lock-regions.ts';
+export * from './restore.ts';
 export * from './rollback.ts';
 export * from './validation.ts';
 export { skippingSchemas } from './skip-schemas.ts';

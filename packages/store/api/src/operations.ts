@@ -5,6 +5,7 @@ import type { HistoryOperation, RangeOperation } from './history.ts';
 import type { ProgramOperation } from './program.ts';
 import type { LeaseGrantOperation, LeasesOperation } from './leases.ts';
 import type { LockRegionOperation } from './lock-regions.ts';
+import type { RestoreOperation } from './restore.ts';
 import type { After, Causality } from './sessions.ts';
 import type { ValidateOperation } from './validation.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
@@ -121,6 +122,7 @@ export type WriteOperation =
   | { readonly kind: 'purge'; readonly key: string }
   | CompactOperation
   | ExpireOperation
+  | RestoreOperation
   | LeaseGrantOperation
   | { readonly kind: 'leaseKeepAlive'; readonly lease: string; readonly key: string }
   | { readonly kind: 'leaseRevoke'; readonly lease: string; readonly key: string };

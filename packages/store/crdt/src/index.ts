@@ -75,6 +75,7 @@ export {
   type Operation,
   type OperationBody,
 } from './operation.ts';
+export { liftedLimits, prepareSequence } from './prepare-sequence.ts';
 export { DotAliases } from './dot-aliases.ts';
 export {
   decodeRequest,

@@ -21,6 +21,7 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'program':
       return operation.consistent ? firstPartitionQueue + (partition ?? 0) : localQueue;
     case 'swap':
+    case 'restore':
     case 'txn':
     case 'purge':
     case 'compact':

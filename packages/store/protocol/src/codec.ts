@@ -91,6 +91,7 @@ export function isWrite(operation: Operation | ControlOperation): boolean {
     case 'delete':
     case 'update':
     case 'expire':
+    case 'restore':
     case 'swap':
     case 'txn':
     case 'purge':

@@ -49,6 +49,7 @@ import type {
   RegionStatus,
   Share,
   TxnOperation,
+  Upload,
   ValueChange,
   ValueType,
   ValueView,
@@ -143,6 +144,8 @@ const memberSpec: RecordField<MemberSpec> = record<MemberSpec>('new member', {
   replica: nullable(replica),
 });
 
+const upload = record<Upload>('upload', { id: uint, part: uint });
+
 const message = added(text);
 const skipSchema = added(yes);
 const bypass = added(text);
@@ -228,6 +231,19 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     forceVoters: [31, { region: regionName, voting: bool }],
     replicated: [32, {}],
     expire: [34, { key: keyText, expiry: expiryLayout, consistent: bool, w: optional(positive), message, bypass }],
+    restore: [
+      37,
+      {
+        key: keyText,
+        changes: list(valueChangeLayout),
+        mode: oneOf('stage', 'create', 'update', 'replace'),
+        upload: optional(upload),
+        expiry: optional(expiryLayout),
+        limited: optional(yes),
+        skipSchema,
+        bypass,
+      },
+    ],
     setVoting: [113, { region: regionName, voting: bool }],
     addNonVoter: [114, { region: regionName, urls: list(text) }],
     ...historyOperations,
@@ -498,6 +514,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   position,
   dot,
   memberSpec,
+  upload,
   limits,
   member,
   regionClients,
