@@ -16,7 +16,9 @@ import type {
   Operation,
   RegionStatus,
   Validation,
+  ValueChange,
 } from '@skerry/protocol';
+import { Restores, type RestoreOptions } from './operations/restore.ts';
 import { answerOf, promised } from './answers.ts';
 import type { KnownRegion } from './connection-types.ts';
 import { DocumentEditors, DocumentOf, type DocumentOptions } from './crdts/document.ts';
@@ -124,6 +126,7 @@ export class Client extends TypedValues {
   readonly #calls: CallRunner;
   readonly #check: CheckOptions;
   readonly #leases: Leases;
+  readonly #restores: Restores;
   readonly #editors: DocumentEditors;
   readonly #regionClients = new Map<RegionId, Client>();
   protected override readonly typed: TypedCalls;
@@ -135,6 +138,7 @@ export class Client extends TypedValues {
     this.#defaults = defaults;
     this.#check = defaults.checkOptions;
     this.#calls = new CallRunner(regions, defaults);
+    this.#restores = new Restores(this.#calls);
     this.#leases = new Leases(host, this.#calls);
     this.#editors = new DocumentEditors(host.random);
     this.typed = {
@@ -272,6 +276,15 @@ export class Client extends TypedValues {
       options,
       itself,
     );
+  }
+
+  /**
+   * Applies changes of one merging type to a key, all or none, as restores and imports do. With the right `operate`, the
+   * value may exceed the limits of a value and of a frame. It needs cluster version 0.7.
+   */
+  async restore(key: string, changes: readonly ValueChange[], options: RestoreOptions = {}): Promise<WriteResponse> {
+    this.#check('restore()', options, names.restoreNames);
+    return responseOf<never>(await this.#restores.restore(checkKey(key), changes, options), null);
   }
 
   /** Deletes a key of any type. With `consistent: false`, the delete is a quorum-less write, as in {@link set}. */

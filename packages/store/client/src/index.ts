@@ -52,6 +52,7 @@ export type {
 } from './types.ts';
 export type * from './operations/history-types.ts';
 export type { ChangeRuleResponse } from './operations/change-rules.ts';
+export type { RestoreOptions } from './operations/restore.ts';
 export type { ValueToValidate } from './operations/validate.ts';
 export type {
   ChangeRule,
@@ -68,6 +69,7 @@ export type {
   LockRegionRule,
   SkippedKey,
   Validation,
+  ValueChange,
   Violation,
 } from '@skerry/protocol';
 export type { AccessTokenSource } from './connection/access-token.ts';

@@ -35,6 +35,7 @@ export const getNames: OptionNames = new Set([...localRead, 'r', 'as', 'revision
 export const listNames: OptionNames = new Set([...localRead, 'as', 'limit', 'after', 'keysOnly', 'withExpired']);
 export const setNames: OptionNames = new Set([...localWrite, ...deadline, 'lease']);
 export const swapNames: OptionNames = new Set([...write, ...deadline, 'lease']);
+export const restoreNames: OptionNames = new Set([...write, ...deadline, 'mode']);
 export const deleteNames: OptionNames = new Set(localWrite);
 export const deletePrefixNames: OptionNames = new Set([...localWrite, 'all', 'onProgress']);
 export const writeNames: OptionNames = new Set(write);

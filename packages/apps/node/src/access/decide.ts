@@ -24,6 +24,7 @@ import {
 } from '../delivery/checks/record-access/rule-changes.ts';
 
 type Operation = ClientRequest['operation'];
+type RestoreOperation = Extract<Operation, { kind: 'restore' }>;
 type ListOperation = Extract<Operation, { kind: 'list' }>;
 
 export const needsOperate = 'this operation requires a role that allows "operate"';
@@ -101,6 +102,8 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
       if (!rights.may('write', operation.key)) return refuse('write', operation.key);
       // A caller that may write but not read must not learn the resulting value.
       return pass(request, rights.may('read', operation.key) ? null : withoutValue);
+    case 'restore':
+      return decideRestore(request, operation, rights);
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'renewLeases':
@@ -204,6 +207,16 @@ function decideTxn(request: ClientRequest, txn: Extract<Operation, { kind: 'txn'
   if (onRecord === undefined) return pass(request, filterTxn);
   const why = `the system key ${JSON.stringify(onRecord.key)} is a register, so its steps must be get, set or delete`;
   return { kind: 'refuse', why };
+}
+
+/** Only a caller that may operate can exceed the limits of a value and of a frame. */
+function decideRestore(request: ClientRequest, operation: RestoreOperation, rights: Rights): Decision {
+  if (!rights.may('write', operation.key)) return refuse('write', operation.key);
+  if (isSystemKey(operation.key)) return { kind: 'refuse', why: 'a system key cannot be restored as a merging type' };
+  if (rights.mayOperate) return pass(request);
+  if (operation.upload === undefined) return pass({ ...request, operation: { ...operation, limited: true } });
+  const why = `${JSON.stringify(operation.key)} exceeds a frame, so restoring it requires a role that allows "operate"`;
+  return { kind: 'refuse', why, action: 'operate' };
 }
 
 function decideInterval(request: ClientRequest, operation: IntervalOperation, rights: Rights): Decision {

@@ -1,4 +1,5 @@
 import {
+  changesBytes,
   contentBytes,
   frameBytesMaxDefault,
   partitionOf,
@@ -93,6 +94,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'delete':
     case 'update':
     case 'expire':
+    case 'restore':
     case 'purge':
     case 'compact':
     case 'leaseGrant':
@@ -172,6 +174,8 @@ function valueBytes(operation: Operation): number {
       return (operation.newValue?.length ?? 0) + (operation.oldValue?.length ?? 0);
     case 'update':
       return contentBytes(operation.change);
+    case 'restore':
+      return changesBytes(operation.changes);
     default:
       return 0;
   }

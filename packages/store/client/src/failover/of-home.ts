@@ -29,6 +29,9 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
       return typeof operation.lease === 'string' || (operation.consistent && !failover);
     case 'swap':
       return typeof operation.lease === 'string' || !failover;
+    // The staged parts of a restore stay in their region.
+    case 'restore':
+      return operation.upload !== undefined || !failover;
     case 'txn':
       return !failover || [...operation.then, ...operation.otherwise].some((each) => 'lease' in each);
     case 'get':

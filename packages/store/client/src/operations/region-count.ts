@@ -21,5 +21,7 @@ export function regionCountOf(
 }
 
 function isConsistentCall(operation: Operation | ControlOperation): boolean {
-  return 'consistent' in operation ? operation.consistent : ['swap', 'txn', 'purge'].includes(operation.kind);
+  return 'consistent' in operation
+    ? operation.consistent
+    : ['swap', 'txn', 'restore', 'purge'].includes(operation.kind);
 }

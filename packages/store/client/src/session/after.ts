@@ -35,7 +35,7 @@ function missingAtLeader(partitions: readonly number[], views: Views): After['pa
     .filter((missing) => missing.dots.length > 0 || !views.region.has(missing.partition, missing));
 }
 
-const dependsOnValue: ReadonlySet<string> = new Set(['swap', 'update', 'expire', 'txn', 'purge']);
+const dependsOnValue: ReadonlySet<string> = new Set(['swap', 'update', 'expire', 'restore', 'txn', 'purge']);
 const none: After['partitions'] = [];
 
 /**

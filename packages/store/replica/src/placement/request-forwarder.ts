@@ -387,6 +387,7 @@ function timeoutAnswer(
     case 'expire':
     case 'update':
     case 'swap':
+    case 'restore':
     case 'purge':
     case 'compact':
     case 'txn':

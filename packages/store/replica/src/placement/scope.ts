@@ -131,6 +131,7 @@ export function consistentKeysOf(operation: ClientRequest['operation']): readonl
     case 'update':
       return operation.consistent ? [operation.key] : [];
     case 'swap':
+    case 'restore':
     case 'purge':
     case 'txn':
       return keysOf(operation);

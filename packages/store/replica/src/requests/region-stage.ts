@@ -219,6 +219,7 @@ export class RegionStage {
       (operation.kind !== 'swap' &&
         operation.kind !== 'txn' &&
         operation.kind !== 'update' &&
+        operation.kind !== 'restore' &&
         operation.kind !== 'expire')
     )
       return timedOutRead;
@@ -238,7 +239,7 @@ function acceptsRegionsOption(operation: Operation): boolean {
   if ('consistent' in operation) return operation.consistent && operation.kind !== 'program';
   return operation.kind === 'receipt'
     ? operation.wait
-    : ['swap', 'txn', 'purge', 'replicated'].includes(operation.kind);
+    : ['swap', 'txn', 'restore', 'purge', 'replicated'].includes(operation.kind);
 }
 
 /** True for reads and conditional writes. */

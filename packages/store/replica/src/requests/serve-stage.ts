@@ -124,6 +124,7 @@ export class ServeStage {
       case 'delete':
       case 'expire':
       case 'swap':
+      case 'restore':
       case 'update':
       case 'txn':
       case 'purge':

@@ -15,6 +15,7 @@ import { promoteCommands, type PromoteCommand } from './commands/promote.ts';
 import { crossRegionCommands, type RegionCommand } from './commands/regions.ts';
 import { removeRemoteCommands, type RemoveRemoteCommand } from './commands/remove-remote.ts';
 import { crossPartitionCommands, type CrossPartitionCommand } from './commands/cross-partition.ts';
+import { restoreCommands, type RestoreCommand } from './commands/restore.ts';
 import { splitCommands, type SplitCommand } from './commands/split.ts';
 import { txnCommands, type TxnCommand } from './commands/txn.ts';
 import { writeCommands, type WriteCommand } from './commands/writes.ts';
@@ -30,6 +31,7 @@ export type { CommandId } from './command-id.ts';
 export type ClientCommand =
   | WriteCommand
   | RemoveRemoteCommand
+  | RestoreCommand
   | TxnCommand
   | ProgramCommand
   | LeaseCommand
@@ -60,6 +62,7 @@ export type Command = ClientCommand | InternalCommand;
 const types: WriteDefinitions<ClientCommand> & ChangeDefinitions<InternalCommand> = {
   ...writeCommands,
   ...removeRemoteCommands,
+  ...restoreCommands,
   ...txnCommands,
   ...programCommands,
   ...leaseCommands,

@@ -76,7 +76,7 @@ export function storedValuesCost(keys: readonly string[], records: KeyRecords): 
 
 /** The keys that a command changes or deletes, and whose values may need decoding because they may not be registers. */
 export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefined): readonly string[] {
-  if (kind === 'update' || kind === 'setDeadline' || kind === 'delete' || kind === 'txn') {
+  if (kind === 'update' || kind === 'setDeadline' || kind === 'restore' || kind === 'delete' || kind === 'txn') {
     const decoded = decodeCommand(new ByteReader(command));
     if (decoded.kind === 'txn')
       return [...decoded.then, ...decoded.otherwise].flatMap((one) => (one.kind === 'delete' ? [one.key] : []));

@@ -8,6 +8,7 @@ import type { Retention } from './retention.ts';
 import { decodeConflict } from './values/ledger.ts';
 import type { CommandResult } from './result.ts';
 import { sessionCreatedMs } from './sessions.ts';
+import { dropAbandonedUploads } from './uploads.ts';
 
 /**
  * Receipts have a higher limit, because they are deleted a page at a time and quorum-less writes have the highest rate.
@@ -43,6 +44,7 @@ export function expire(state: Machine, retention: Retention, regionMs: number): 
   }
   state.leases.lockDelays.collect(header.clusterMs, countMax);
   expireSessions(state, retention, regionMs);
+  if (isAtLeast(header.clusterVersion, 7)) dropAbandonedUploads(state);
   state.idempotency.expire(countMax);
   expireReceipts(state, retention);
   for (let remaining = countMax; remaining > 0 && header.conflicts.next > header.conflicts.first; remaining--) {

@@ -30,6 +30,7 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
     case 'delete':
     case 'update':
     case 'setDeadline':
+    case 'restore':
     case 'purge':
     case 'removeRemote':
       return clientLockRequest(command, { writes: [command.key], reads: [] });

@@ -34,6 +34,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `c/CLIENT`, `c/CLIENT/SEQ`: a session, and the result of one of its commands
  * - `x/TIME/CLIENT`, `z/TIME/CLIENT`: sessions by last activity
  * - `r/CLIENT/PAGE`: the old sequence numbers of a session
+ * - `U/CLIENT/UPLOAD/PART`: a staged part of a restore
  * - `I/NAME`, `J/TIME/NAME`: a result by idempotency key, and its expiry
  * - `Iv/NAME`, `Ir/NAME`, `Ib/`: a value that such results share, its references, and the total size of these values
  * - `e/LEASE`, `y/TIME/LEASE`, `q/LEASE/KEY`: a lease, its expiry, and a key attached to it

@@ -12,6 +12,7 @@ import {
 } from './refusals.ts';
 import type { ReplicaLimits } from '../replica-api.ts';
 import { refusalOfProgram } from './program.ts';
+import { refusalOfRestore } from './restore.ts';
 import { needsQuorum } from '@skerry/crdt';
 import {
   bytesIn,
@@ -60,6 +61,8 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
       return refusalOfKey(operation.key, limits);
     case 'update':
       return refusalOfKey(operation.key, limits) ?? refusalOfChange(operation.change, limits);
+    case 'restore':
+      return refusalOfRestore(operation, limits, refusalOfChange);
     case 'set':
       return (
         refusalOfKey(operation.key, limits) ??

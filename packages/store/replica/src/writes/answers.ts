@@ -115,7 +115,7 @@ export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperatio
     case 'program':
       return operation.kind !== 'program';
     case 'refused':
-      if (operation.kind === 'expire') return result.stamp !== null;
+      if (operation.kind === 'expire' || operation.kind === 'restore') return result.stamp !== null;
       return operation.kind !== 'swap' || (resultKeyOf(result) ?? operation.key) !== operation.key;
     case 'updated':
     case 'declined':

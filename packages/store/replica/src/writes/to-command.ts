@@ -48,6 +48,13 @@ export function toCommand(
         ? null
         : { kind: 'update', id, key: operation.key, expiresAtMs: deadlineMsOf(operation.expiry), request };
     }
+    case 'restore': {
+      const { key, mode, upload = null, expiry, limited } = operation;
+      const requests = operation.changes.map(updateRequestOf);
+      if (!requests.every((request) => request !== null)) return null;
+      const expiresAtMs = deadlineMsOf(expiry);
+      return { kind: 'restore', id, key, expiresAtMs, upload, mode, isLimited: limited === true, requests };
+    }
     case 'swap':
       return {
         kind: 'swap',

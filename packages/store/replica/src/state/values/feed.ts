@@ -63,6 +63,20 @@ export function isVisible({ stamp, typed, value, before }: AppliedChange, collec
   return visible.type !== 'register' || visible.value === null || value === null || !equalBytes(visible.value, value);
 }
 
+/**
+ * Removes the changes from index `from` on that the next change replaces with a value of a merging type. They belong to
+ * one command, such as a restore with a write for each element, so no reader can see the values between them.
+ */
+export function dropIntermediate(changes: AppliedChange[], from: number): void {
+  let length = from;
+  for (const change of changes.slice(from)) {
+    const previous = length > from ? changes[length - 1] : undefined;
+    if (change.typed && previous?.key === change.key) changes[length - 1] = { ...change, before: previous.before };
+    else changes[length++] = change;
+  }
+  changes.length = length;
+}
+
 /** How a change stores its value: not at all, inline, or as an offset and length in the Raft entry that contains it. */
 const kinds = { none: 0, inline: 1, inEntry: 2 } as const;
 

@@ -34,6 +34,7 @@ import {
   type Stamp,
   type UpdateRequest,
   type Value,
+  type WriteIdentity,
   type WriteRequest,
 } from '@skerry/crdt';
 import type { Promotion } from '../promotion/promotion.ts';
@@ -44,7 +45,7 @@ import { History } from '../history/history.ts';
 import { isAtLeast } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from './attributes.ts';
-import { changeTo, isVisible, type AppliedChange } from './feed.ts';
+import { changeTo, dropIntermediate, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
 import {
   retainedGivenStamp,
@@ -241,6 +242,21 @@ export class Values {
     this.#apply(key, op, { current: this.read(key) });
   }
 
+  /** The identity with which the next consistent write is prepared. */
+  nextIdentity(): Required<WriteIdentity> {
+    const { timeMs } = this.expiry;
+    return { dot: this.own.nextDot(), stamp: this.nextStamp(), limits: this.#limits, home: this.#writerRegion, timeMs };
+  }
+
+  /** Applies consecutive writes of one key, which were prepared from {@link nextIdentity}. Watchers see one change. */
+  writeTogether(key: string, operations: readonly Operation[]): Exclude<WriteResult, { readonly error: unknown }> {
+    const from = this.#changes.length;
+    for (const op of operations) this.writePrepared(key, op);
+    dropIntermediate(this.#changes, from);
+    const record = this.read(key);
+    return record === null ? { kind: 'applied', stamp: this.nextStamp() } : resultOf(publishedValue(record));
+  }
+
   /** True if a lease will delete the register that is written. Below cluster version 0.4, its timestamp shows that instead. */
   #endsWithLease(lease: string | LeaseAttachment | null, current: KeyRecord | null): boolean {
     const { header, leases } = this.#parts;
@@ -378,6 +394,7 @@ export class Values {
     this.publishExpiriesOf(entry.effects);
     this.history.note = note;
     if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
+    const changeCount = this.#changes.length;
     for (const { key, op } of entry.effects) {
       if (op.stamp.wallMs > this.#batch.clampMs) this.#stampsAhead++;
       if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
@@ -410,6 +427,7 @@ export class Values {
         if (region !== this.#parts.region) this.applyFollowUp(key, value);
       }
     }
+    if (entry.effects.length > 1 && isAtLeast(header.clusterVersion, 7)) dropIntermediate(this.#changes, changeCount);
     this.history.endRevision();
     for (const dot of entry.settled) header.context.add(dot);
     return entry.effects.map(({ key, op }) => ({ dot: op.dot, key }));
@@ -587,7 +605,7 @@ export class Values {
   }
 }
 
-function resultOf(value: Value): WriteResult {
+function resultOf(value: Value): Exclude<WriteResult, { readonly error: unknown }> {
   const stamp = valueVersion(value);
   const expiresAtMs = deadlineOf(value);
   return expiresAtMs === undefined ? { kind: 'applied', stamp } : { kind: 'applied', stamp, expiresAtMs };

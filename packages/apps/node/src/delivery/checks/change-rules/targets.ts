@@ -36,6 +36,7 @@ export function targetsOf(operation: Operation, caller: Pick<Caller, 'rights'>):
     case 'swap':
     case 'update':
     case 'expire':
+    case 'restore':
       return [{ kind: 'keys', interval: { key: operation.key } }];
     case 'txn':
       return [...targetsOfBranch(operation.then), ...targetsOfBranch(operation.otherwise)];

@@ -194,6 +194,8 @@ function valuesOf(operation: Operation): readonly KeyedValue[] {
     case 'set':
     case 'update':
       return valuesOfStep(operation);
+    case 'restore':
+      return [{ key: operation.key, value: 'otherType' }];
     case 'swap':
       return operation.newValue === null ? [] : [{ key: operation.key, value: operation.newValue }];
     case 'txn':

@@ -1,0 +1,109 @@
+import {
+  changesBytes,
+  contentBytes,
+  frameBytesMaxDefault,
+  restoredBytes,
+  restoreLimits,
+  type RestoreMode,
+  type RestoreOperation,
+  type ValueChange,
+} from '@skerry/protocol';
+import { SkerryError } from '../errors.ts';
+import { expiryOf } from '../expiry.ts';
+import type { BypassOptions, CallOptions, ExpiryOptions, SchemaOptions } from '../types.ts';
+import type { KeyResult } from '../values.ts';
+import { itself, type CallRunner } from './call-runner.ts';
+
+export interface RestoreOptions extends CallOptions, ExpiryOptions, SchemaOptions, BypassOptions {
+  /**
+   * - `create` (the default) needs a missing key, and `update` an existing one. Otherwise the outcome is `refused`.
+   * - `replace` deletes any existing value in the same step.
+   */
+  readonly mode?: RestoreMode;
+}
+
+/** The most that the encoding adds to a change. It equals what an element of a set adds to the set's size. */
+const changeOverheadBytes = 16;
+/** A part is one entry of the Raft log, so it must not delay other writes for long. */
+const partBytesMax = 256 * 1_024;
+
+/** The approximate size of a request with these changes. */
+export function restoreRequestBytes(changes: readonly ValueChange[]): number {
+  return changesBytes(changes) + changeOverheadBytes * changes.length;
+}
+
+/** Sends restores, in several parts if they exceed a frame. */
+export class Restores {
+  readonly #calls: CallRunner;
+  #lastUpload = 0;
+
+  constructor(calls: CallRunner) {
+    this.#calls = calls;
+  }
+
+  async restore(key: string, changes: readonly ValueChange[], options: RestoreOptions): Promise<KeyResult> {
+    const { mode = 'create' } = options;
+    const expiry = expiryOf(options);
+    const parts = this.#partsOf(key, changes);
+    const id = ++this.#lastUpload;
+    const operationOf = (part: number): RestoreOperation => ({
+      kind: 'restore',
+      key,
+      changes: parts[part] ?? [],
+      mode: 'stage',
+      ...(parts.length > 1 && { upload: { id, part } }),
+    });
+    for (let part = 0; part < parts.length - 1; part++) {
+      const { valid, region } = await this.#send(operationOf(part), { ...options, regions: 1 });
+      // A staged part changes nothing, whatever its own outcome is.
+      if (!valid) return { valid, timeout: true, value: null, version: null, region, outcome: 'notApplied' };
+    }
+    return this.#send({ ...operationOf(parts.length - 1), mode, ...(expiry && { expiry }) }, options);
+  }
+
+  /** Changes that fit a frame stay together, because only a caller that may operate can send parts. */
+  #partsOf(key: string, changes: readonly ValueChange[]): (readonly ValueChange[])[] {
+    const size = restoredBytes(key, { count: changes.length, bytes: changesBytes(changes) });
+    if (size > restoreLimits.bytesMax) {
+      const detail = `the restore of ${JSON.stringify(key)} has ${size} bytes, the limit is ${restoreLimits.bytesMax}`;
+      throw new SkerryError({ code: 'LIMIT_EXCEEDED', detail });
+    }
+    const { frameBytesMax = frameBytesMaxDefault } = this.#calls.limits ?? {};
+    const roomBytes = frameBytesMax - 3 * key.length - Math.min(1_024, frameBytesMax / 4);
+    if (restoreRequestBytes(changes) <= roomBytes) return [changes];
+    const bytesMax = Math.max(1, Math.floor(Math.min(partBytesMax, roomBytes - changeOverheadBytes)));
+    const parts: ValueChange[][] = [];
+    let bytes = Infinity;
+    for (const piece of changes.flatMap((change) => piecesOf(change, bytesMax))) {
+      const pieceBytes = contentBytes(piece) + changeOverheadBytes;
+      bytes += pieceBytes;
+      if (bytes > bytesMax) {
+        parts.push([]);
+        bytes = pieceBytes;
+      }
+      parts.at(-1)?.push(piece);
+    }
+    return parts;
+  }
+
+  async #send(operation: RestoreOperation, options: CallOptions): Promise<KeyResult> {
+    try {
+      return await this.#calls.call(operation, options, itself);
+    } catch (error) {
+      if (!(error instanceof SkerryError) || error.code !== 'UNKNOWN_OPERATION') throw error;
+      const detail = 'a restore in one step needs cluster version 0.7, but the node runs Skerry 0.6';
+      throw new SkerryError({ code: 'UPGRADE_FIRST', detail });
+    }
+  }
+}
+
+/** Divides the bytes of a document, which the node joins again. */
+function piecesOf(change: ValueChange, bytesMax: number): readonly ValueChange[] {
+  if (change.type !== 'document' || change.bytes.length <= bytesMax) return [change];
+  const length = Math.max(1, bytesMax - 2 * changeOverheadBytes);
+  return Array.from({ length: Math.ceil(change.bytes.length / length) }, (_, at) => ({
+    ...change,
+    bytes: change.bytes.subarray(at * length, (at + 1) * length),
+    operations: at === 0 ? change.operations : 0,
+  }));
+}

@@ -1,0 +1,139 @@
+import { restoredBytes, restoreLimits, type RestoreOperation, type Upload } from '@skerry/api';
+import {
+  deadlineOf,
+  decodeRequest,
+  encodeRequest,
+  isTombstone,
+  liftedLimits,
+  LimitError,
+  prepareSequence,
+  valueType,
+  WrongTypeError,
+  type UpdateRequest,
+  type WriteRequest,
+} from '@skerry/crdt';
+import { commandId, type CommandId } from '../command-id.ts';
+import { storedValueAt, valueAt, type Machine, type WriteDefinitions } from '../machine.ts';
+import { bool, count, deadline, decoded, encoded, list, oneOf, optional, record, text } from '../record.ts';
+import type { CommandResult, Rejection } from '../result.ts';
+import { stagePart, takeParts } from '../uploads.ts';
+import { refusalOfEdit } from './writes.ts';
+
+/** See {@link RestoreOperation}. It needs cluster version 0.7. */
+export interface RestoreCommand {
+  readonly kind: 'restore';
+  readonly id: CommandId;
+  readonly key: string;
+  readonly expiresAtMs?: number | undefined;
+  readonly upload: Upload | null;
+  readonly mode: RestoreOperation['mode'];
+  readonly isLimited: boolean;
+  readonly requests: readonly UpdateRequest[];
+}
+
+const requestsLayout = list<UpdateRequest>({ write: encodeRequest, read: decodeRequest });
+
+export const restoreCommands: WriteDefinitions<RestoreCommand> = {
+  restore: {
+    code: 57,
+    fields: {
+      id: commandId,
+      key: text,
+      expiresAtMs: deadline,
+      upload: optional(record<Upload>({ id: count, part: count })),
+      mode: oneOf('mode of a restore', ['stage', 'create', 'update', 'replace']),
+      isLimited: bool,
+      requests: requestsLayout,
+    },
+    answer(machine, command) {
+      const { id, key, upload, mode } = command;
+      const data = encoded(requestsLayout, command.requests);
+      const name = upload && { ...upload, client: id.client, key };
+      if (name !== null && mode === 'stage') {
+        stagePart(machine, name, data);
+        return { kind: 'applied', stamp: null };
+      }
+      const staged = name === null ? [] : takeParts(machine, name);
+      if (staged === null)
+        return reject('NOT_FOUND', 'parts of the value are missing after a split or a new session; repeat the restore');
+      const requests = joined([...staged.flatMap((part) => decoded(requestsLayout, part)), ...command.requests]);
+      const bytes = staged.reduce((sum, { length }) => sum + length, data.length);
+      return refusalOfRequests(key, requests, bytes) ?? restore(machine, { ...command, requests });
+    },
+  },
+};
+
+/** Joins the pieces of a document into one change. */
+function joined(requests: readonly UpdateRequest[]): readonly UpdateRequest[] {
+  const pieces = requests.filter((request) => request.type === 'document');
+  if (pieces.length < 2 || pieces.length < requests.length) return requests;
+  const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.bytes.length, 0));
+  let at = 0;
+  for (const piece of pieces) {
+    bytes.set(piece.bytes, at);
+    at += piece.bytes.length;
+  }
+  const operations = pieces.reduce((sum, piece) => Math.min(sum + piece.operations, 2 ** 42), 0);
+  return [{ type: 'document', action: 'change', bytes, operations }];
+}
+
+function refusalOfRequests(key: string, requests: readonly UpdateRequest[], bytes: number): Rejection | null {
+  const { bytesMax, changesMax } = restoreLimits;
+  const type = requests[0]?.type;
+  if (requests.some((request) => request.type !== type))
+    return reject('BAD_REQUEST', 'the changes of a restore must have one type');
+  const size = restoredBytes(key, { count: requests.length, bytes });
+  if (size > bytesMax) return reject('LIMIT_EXCEEDED', `the restore has ${size} bytes, the limit is ${bytesMax}`);
+  if (type === 'set' || type === 'map' || requests.length <= changesMax) return null;
+  return reject(
+    'LIMIT_EXCEEDED',
+    `the restore of a ${type} has ${requests.length} changes, the limit is ${changesMax}`,
+  );
+}
+
+function restore(machine: Machine, command: RestoreCommand): CommandResult {
+  const { values } = machine;
+  const { key, mode, isLimited, requests } = command;
+  const exists = valueType(valueAt(machine, key)) !== null;
+  if (mode !== 'replace' && exists !== (mode === 'update')) return { kind: 'refused', value: null, stamp: null };
+  const stored = storedValueAt(machine, key);
+  const [first] = requests;
+  if (mode === 'update' && first?.type === 'document') {
+    const refusal = refusalOfEdit(machine, first.bytes, { value: stored, timeMs: values.expiry.timeMs });
+    if (refusal !== null) return refusal;
+  }
+  const writes = writesOf(machine, command);
+  const identity = values.nextIdentity();
+  const limits = isLimited ? identity.limits : liftedLimits(stored, writes.length);
+  let operations: ReturnType<typeof prepareSequence>;
+  try {
+    operations = prepareSequence(stored, writes, { ...identity, limits });
+  } catch (error) {
+    if (error instanceof WrongTypeError) return { kind: 'error', code: 'WRONG_TYPE' };
+    if (error instanceof RangeError) return { kind: 'error', code: 'LIMIT_EXCEEDED' };
+    if (!(error instanceof LimitError)) throw error;
+    return reject(
+      'LIMIT_EXCEEDED',
+      `${error.message}; restore ${JSON.stringify(key)} with a role that allows "operate"`,
+    );
+  }
+  if (operations === null)
+    return reject('LIMIT_EXCEEDED', `this region's share of ${JSON.stringify(key)} is too small; gather more first`);
+  return values.writeTogether(key, operations);
+}
+
+/** The deadline is set last. If it has passed, each later change would otherwise start from nothing. */
+function writesOf(machine: Machine, { key, mode, requests, expiresAtMs }: RestoreCommand): WriteRequest[] {
+  const stored = storedValueAt(machine, key);
+  const deletes = mode !== 'update' && stored !== null && !isTombstone(stored);
+  const keepsDeadline = expiresAtMs === undefined || (mode === 'update' && expiresAtMs === deadlineOf(stored));
+  return [
+    ...(deletes ? [{ type: 'delete' } as const] : []),
+    ...requests.map((request) => machine.duplicates.resolveContext(request)),
+    ...(keepsDeadline ? [] : [{ type: 'deadline', expiresAtMs } as const]),
+  ];
+}
+
+function reject(code: Rejection['code'], detail: string): Rejection {
+  return { kind: 'rejected', code, detail };
+}
