@@ -206,6 +206,8 @@ export interface ConflictEntry {
   readonly id: string;
   /** The key on which the conflict occurred. */
   readonly key: string;
+  /** The field of a map that was written concurrently. `loser` and `winner` then hold only this field. */
+  readonly field?: string;
   /** Why the write was discarded. */
   readonly reason: ConflictReason;
   /** The discarded value, or null if a delete was discarded. */

@@ -20,7 +20,7 @@ export function contentBytes(contents: Contents | null | undefined): number {
     if (part instanceof Uint8Array || typeof part === 'string') bytes += part.length;
     else if (Array.isArray(part))
       for (const one of part as readonly unknown[])
-        bytes += overheadBytes + (one instanceof Uint8Array ? one.length : overheadBytes);
+        bytes += overheadBytes + (one instanceof Uint8Array || typeof one === 'string' ? one.length : overheadBytes);
   }
   return bytes;
 }

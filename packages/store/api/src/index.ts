@@ -30,6 +30,7 @@ export * from './rollback.ts';
 export * from './validation.ts';
 export { skippingSchemas } from './skip-schemas.ts';
 export * from './bypass.ts';
+export * from './map-json.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {
   changeFields,

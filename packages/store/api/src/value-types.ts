@@ -75,6 +75,16 @@ export const valueTypes = {
       gather: { amount: 'amount' },
     },
   },
+  map: {
+    http: {
+      path: 'map',
+      name: 'Map',
+      shows: 'the fields of a map',
+      does: 'Set or remove fields of a map. Other fields stay, and a write wins over a concurrent removal.',
+    },
+    view: { fields: 'jsonObject' },
+    changes: { update: { fields: 'jsonObject' }, remove: { names: 'names' } },
+  },
 } as const;
 
 /** The HTTP route of a value type. Every type has one except the register, which `/v1/kv` serves. */
@@ -106,6 +116,10 @@ export interface FieldKinds {
   readonly context: string;
   readonly contextOrNull: string | null;
   readonly shares: readonly Share[];
+  /** A JSON object in UTF-8. See `map-json.ts`. */
+  readonly jsonObject: Uint8Array;
+  /** The names of fields of such an object. */
+  readonly names: readonly string[];
 }
 
 /** A region's share of a bounded counter. `left` is an integer written as a decimal string. */
@@ -126,10 +140,11 @@ export type ValueView = {
 }[ValueType];
 
 /** The value types that every client of protocol version 2 supports. */
-export type EarlierView = Exclude<ValueView, { readonly type: 'boundedCounter' }>;
+export type EarlierView = Exclude<ValueView, { readonly type: 'boundedCounter' | 'map' }>;
 
-/** Converts a view for clients that lack the newer value types. A bounded counter appears as a plain counter. */
+/** Converts a view for clients that lack the newer value types. A bounded counter appears as a plain counter, and a map as a register. */
 export function earlierView(view: ValueView): EarlierView {
+  if (view.type === 'map') return { type: 'register', value: view.fields };
   return view.type === 'boundedCounter' ? { type: 'counter', total: view.total } : view;
 }
 

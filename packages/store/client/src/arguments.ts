@@ -8,7 +8,7 @@ const cures: Readonly<Record<string, string>> = {
   number: 'use String(value), or a counter',
   bigint: 'use String(value), or a counter',
   boolean: 'use String(value), or a flag',
-  Object: 'use JSON.stringify(value), or a document',
+  Object: 'use JSON.stringify(value), or a map',
   Array: 'use JSON.stringify(value), or a set',
   Promise: 'await it first',
   Blob: 'use new Uint8Array(await blob.arrayBuffer())',
@@ -188,7 +188,7 @@ function shown(value: unknown): string {
     : named;
 }
 
-function kindOf(value: unknown): string {
+export function kindOf(value: unknown): string {
   if (value === null || typeof value !== 'object') return typeof value;
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

@@ -1,5 +1,5 @@
 import type { Stamp } from '@skerry/crdt';
-import type { ConflictEntry, EarlierView, Outcome, ReceiptState, ValueView, VotersAnswer } from '@skerry/protocol';
+import type { ConflictEntry, JsonFields, Outcome, ReceiptState, ValueView, VotersAnswer } from '@skerry/protocol';
 
 /**
  * `'majority'`, and numbers up to the number of voting regions, count those regions. `'all'` and larger numbers count non-voters
@@ -270,7 +270,9 @@ export type View<V = string> = (
    * The full view of a type that is not in this union. A bounded counter appears as a `counter`, with the share of each
    * region here, so that existing exhaustive `switch` statements still compile.
    */
-  readonly actual?: Exclude<ValueView, EarlierView>;
+  readonly actual?: Extract<ValueView, { readonly type: 'boundedCounter' }>;
+  /** The fields of a map. For the same reason, a map appears as a `register` that holds their JSON. */
+  readonly map?: JsonFields;
 };
 
 /** Options for `db.list()` and `db.entries()`. */

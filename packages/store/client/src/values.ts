@@ -1,6 +1,6 @@
 import { ByteWriter, isName, isWellFormed, Slab, utf8Decode, utf8Encode, type RegionId } from '@skerry/base';
 import { stampFromText } from '@skerry/crdt';
-import { earlierView, type EarlierView, type KeyAnswer, type ValueView } from '@skerry/protocol';
+import { earlierView, parseFields, type EarlierView, type KeyAnswer, type ValueView } from '@skerry/protocol';
 import { readDocument } from './crdts/document-engine.ts';
 import { checkText, copyOfBytes, wrongValue } from './arguments.ts';
 import { SkerryError } from './errors.ts';
@@ -107,10 +107,9 @@ export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
 }
 
 export function toView<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
-  const known = earlierView(view);
-  return known === view
-    ? toKnown(known, form)
-    : { ...toKnown(known, form), actual: view as Exclude<ValueView, EarlierView> };
+  const known = toKnown(earlierView(view), form);
+  if (view.type === 'map') return { ...known, map: parseFields(view.fields) };
+  return view.type === 'boundedCounter' ? { ...known, actual: view } : known;
 }
 
 function toKnown<F extends Form>(view: EarlierView, form: F): View<ValueOf<F>> {

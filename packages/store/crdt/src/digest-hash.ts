@@ -86,11 +86,12 @@ export function finishInto(sum: Uint32Array, sign: 1 | -1): void {
 }
 
 /**
- * The digest of a single dot. It does not use the module's state, so it can be called while another digest is in
+ * The digest of a single dot, or of one field of its write. It does not use the module's state, so it can be called while another digest is in
  * progress.
  */
-export function dotDigest({ replica, sequence }: Dot): Digest {
+export function dotDigest({ replica, sequence }: Dot, field = ''): Digest {
   const words = [replica | 0, Math.floor(replica / 0x1_0000_0000), sequence | 0, Math.floor(sequence / 0x1_0000_0000)];
+  for (let at = 0; at < field.length; at++) words.push(field.charCodeAt(at));
   let localHigh = highSeed;
   let localLow = lowSeed;
   for (const word of words) {

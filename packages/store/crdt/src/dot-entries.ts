@@ -4,7 +4,14 @@ import { dotToText, type Dot } from './dot.ts';
 /** A live write: its ID (see {@link Dot}) and its payload. */
 export interface DotEntry<T> {
   readonly dot: Dot;
+  /** Only in a map, where one write has an entry for each of its fields. */
+  readonly field?: string;
   readonly payload: T;
+}
+
+/** The name under which {@link DotEntries} stores an entry. */
+export function entryName({ dot, field }: DotEntry<unknown>): string {
+  return field === undefined ? dotToText(dot) : `${dotToText(dot)}/${field}`;
 }
 
 /** A secondary index that lets a type query its entries without a scan. It is notified of each addition and removal. */
@@ -52,11 +59,11 @@ export class DotEntries<T> {
 
   static of<T>(entries: Iterable<DotEntry<T>>): DotEntries<T> {
     const byName = new Map<string, DotEntry<T>>();
-    for (const entry of entries) byName.set(dotToText(entry.dot), entry);
+    for (const entry of entries) byName.set(entryName(entry), entry);
     return new DotEntries({ byName, index: null }, null);
   }
 
-  /** `name` is a dot as {@link dotToText} formats it. */
+  /** `name` is the entry's {@link entryName}. */
   get(name: string): DotEntry<T> | undefined {
     return this.#acquireTable().byName.get(name);
   }
@@ -70,9 +77,9 @@ export class DotEntries<T> {
     return [...this.#acquireTable().byName.values()];
   }
 
-  /** Returns a version that includes `entry`, in place of any entry with the same dot. */
+  /** Returns a version that includes `entry`, in place of any entry with the same name. */
   with(entry: DotEntry<T>): DotEntries<T> {
-    const name = dotToText(entry.dot);
+    const name = entryName(entry);
     return this.get(name) === entry ? this : this.#withChange(name, entry);
   }
 
@@ -84,7 +91,8 @@ export class DotEntries<T> {
   get digest(): Digest {
     if (this.#digest !== null) return this.#digest;
     let digest = { high: 0, low: 0 };
-    for (const { dot } of this.#acquireTable().byName.values()) digest = addDigests(digest, dotDigest(dot), 1);
+    for (const { dot, field } of this.#acquireTable().byName.values())
+      digest = addDigests(digest, dotDigest(dot, field), 1);
     this.#digest = digest;
     return digest;
   }
@@ -106,8 +114,9 @@ export class DotEntries<T> {
     const table = this.#acquireTable();
     let digest = this.digest;
     const before = put(table, name, entry);
-    if (before === undefined && entry !== undefined) digest = addDigests(digest, dotDigest(entry.dot), 1);
-    if (before !== undefined && entry === undefined) digest = addDigests(digest, dotDigest(before.dot), -1);
+    if (before === undefined && entry !== undefined) digest = addDigests(digest, dotDigest(entry.dot, entry.field), 1);
+    if (before !== undefined && entry === undefined)
+      digest = addDigests(digest, dotDigest(before.dot, before.field), -1);
     const next = new DotEntries(table, digest);
     this.#table = null;
     this.#difference = { next, name, entry: before };

@@ -150,7 +150,7 @@ function decodeSorted(r: ByteReader, next: () => Dot): readonly Dot[] {
  * directory restored from an old backup). The larger bytes then win on every replica, so the fault loses one write but
  * the replicas still converge.
  */
-function resolveSameDot<T>(a: DotEntry<T>, b: DotEntry<T>, codec: PayloadCodec<T>): DotEntry<T> {
+export function resolveSameDot<T>(a: DotEntry<T>, b: DotEntry<T>, codec: PayloadCodec<T>): DotEntry<T> {
   if (a.payload === b.payload) return a;
   const bytesOf = (payload: T): Uint8Array => {
     const w = new ByteWriter();

@@ -1,5 +1,6 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import type { CausalContext } from './context.ts';
+import { entryName } from './dot-entries.ts';
 import { dotToText, equalDots, compareDots, type Dot } from './dot.ts';
 import {
   compactStore,
@@ -144,9 +145,9 @@ export function isStoreSeen({ writes }: { readonly writes: DotStore<unknown> }, 
 /** Drops the entries that the local replica has removed: their dots are in `seen`, but its store `own` lacks them. */
 export function storeWithoutSeen<T>(store: DotStore<T>, own: DotStore<T> | null, seen: CausalContext): DotStore<T> {
   let { entries } = store;
-  for (const { dot } of store.entries.values()) {
-    const name = dotToText(dot);
-    if (seen.has(dot) && own?.entries.has(name) !== true) entries = entries.without(name);
+  for (const entry of store.entries.values()) {
+    const name = entryName(entry);
+    if (seen.has(entry.dot) && own?.entries.has(name) !== true) entries = entries.without(name);
   }
   return entries === store.entries ? store : { entries, context: store.context };
 }

@@ -189,8 +189,10 @@ export function duplicateWasReplaced(value: Value, { dot, body }: Operation, ori
  * Returns a duplicate's body, changed to replace its original `originalDot` too. Returns null if writes of its type
  * replace nothing, or replace by timestamp.
  */
-export function alsoReplacing(body: OperationBody, originalDot: Dot): OperationBody | null {
-  return writesContent(body) ? (crdtOf(body).copies?.observing(body, originalDot) ?? null) : null;
+export function alsoReplacing(value: Value, { dot, body }: Operation, originalDot: Dot): OperationBody | null {
+  if (!writesContent(body)) return null;
+  const state = partOf(value, body.type);
+  return state && (crdtOf(body).copies?.observing(body, originalDot, { state, copy: dot }) ?? null);
 }
 
 /**

@@ -9,6 +9,8 @@ import type { CounterState } from './types/counter/counter.ts';
 import { isReset, type IncrementSet } from './types/counter/increments.ts';
 import type { ObservedIncrements } from './types/counter/observed.ts';
 import type { DocumentState } from './types/document.ts';
+import { valuesOfFields } from './types/map/map.ts';
+import { replacing } from './types/map/replaced.ts';
 import { crdtOf, type DeletedPart, type Part } from './types/registry.ts';
 import { isLiving, valueStamp, visiblePart, type Value } from './value.ts';
 
@@ -55,6 +57,10 @@ function remoteRemovalOf(part: Part | null, request: WriteRequest, isLocal: IsLo
     const observed = remoteDots(sortedEntries(part.writes), isLocal);
     return observed.length === 0 ? null : { type: 'flag', action: 'disable', observed };
   }
+  if (part.type === 'map' && request.type === 'map' && request.action === 'remove') {
+    const remote = valuesOfFields(part, request.names).filter(({ dot }) => !isLocal(dot));
+    return remote.length === 0 ? null : { type: 'map', fields: [], replaced: replacing(part, remote) };
+  }
   if (part.type !== 'set' || request.type !== 'set') return null;
   const adds = sortedEntries(part.writes).filter(({ payload }) => equalBytes(payload, request.element));
   const observed = remoteDots(adds, isLocal);
@@ -73,6 +79,12 @@ function remoteDeleteOf(part: Part, isLocal: IsLocal): DeletedPart | null {
     }
     case 'document':
       return remoteDocumentDelete(part, isLocal);
+    case 'map': {
+      const observed = crdtOf(part)
+        .dots(part)
+        .filter((dot) => !isLocal(dot));
+      return observed.length === 0 ? null : { type: 'map', observed, replaced: [] };
+    }
     case 'set':
     case 'flag':
     case 'multiRegister':

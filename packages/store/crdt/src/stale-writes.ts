@@ -1,12 +1,13 @@
 import { equalBytes } from '@skerry/base';
 import type { CausalContext } from './context.ts';
-import type { DotEntry } from './dot-entries.ts';
+import { entryName, type DotEntry } from './dot-entries.ts';
 import type { DotStore } from './dot-store.ts';
-import { dotToText, type Dot } from './dot.ts';
+import type { Dot } from './dot.ts';
 import { latestStamp } from './lifetime.ts';
 import { compareStamps } from './stamp.ts';
 import type { CounterState } from './types/counter/counter.ts';
 import type { DocumentState } from './types/document.ts';
+import { withoutArrived } from './types/map/fields.ts';
 import type { Part } from './types/registry.ts';
 import { partOf, type Discarded, type Value } from './value.ts';
 
@@ -60,7 +61,14 @@ function undoInPart(part: Part, otherPart: Part, check: StaleCheck): Part {
     case 'counter':
       return undoInCounter(part, other(part), check);
     case 'set':
-      return { ...part, writes: restoreReplaced(part.writes, other(part).writes, { check, mayReplace: equalBytes }) };
+      return { ...part, writes: restoreReplaced(part.writes, other(part).writes, { check, mayReplace: sameElement }) };
+    case 'map': {
+      const writes = restoreReplaced(part.writes, other(part).writes, {
+        check,
+        mayReplace: (a, b) => a.field === b.field,
+      });
+      return { ...part, writes, removedEarly: withoutArrived(part.removedEarly, writes.context) };
+    }
     case 'document':
       recordDependents(part, other(part), check);
       return { ...part, writes: restoreReplaced(part.writes, other(part).writes, { check }) };
@@ -74,11 +82,16 @@ function undoInPart(part: Part, otherPart: Part, check: StaleCheck): Part {
   }
 }
 
+function sameElement(a: DotEntry<Uint8Array>, b: DotEntry<Uint8Array>): boolean {
+  return equalBytes(a.payload, b.payload);
+}
+
 function staleEntries<T>(store: DotStore<T>, other: DotStore<T>, check: StaleCheck): readonly DotEntry<T>[] {
   const keyCheck = { confirmed: check.confirmed, seen: other.context };
   return store.entries
     .values()
-    .filter(({ dot }) => (mayBeStale(dot, check) || mayBeStale(dot, keyCheck)) && !other.entries.has(dotToText(dot)));
+    .filter(({ dot }) => mayBeStale(dot, check) || mayBeStale(dot, keyCheck))
+    .filter((entry) => !other.entries.has(entryName(entry)));
 }
 
 /**
@@ -88,7 +101,7 @@ function staleEntries<T>(store: DotStore<T>, other: DotStore<T>, check: StaleChe
 function restoreReplaced<T>(
   store: DotStore<T>,
   other: DotStore<T>,
-  { check, mayReplace = () => true }: { check: StaleCheck; mayReplace?: (a: T, b: T) => boolean },
+  { check, mayReplace = () => true }: { check: StaleCheck; mayReplace?: (a: DotEntry<T>, b: DotEntry<T>) => boolean },
 ): DotStore<T> {
   const stale = staleEntries(store, other, check);
   if (stale.length === 0) return store;
@@ -98,9 +111,9 @@ function restoreReplaced<T>(
   for (const { dot } of stale) context.addRange(dot.replica, dot.sequence, dot.sequence + skippedAfterMin);
   let { entries } = store;
   for (const entry of other.entries.values()) {
-    if (!context.has(entry.dot) || entries.has(dotToText(entry.dot))) continue;
+    if (!context.has(entry.dot) || entries.has(entryName(entry))) continue;
     const isNew = !store.context.has(entry.dot);
-    if (isNew || stale.some(({ payload }) => mayReplace(payload, entry.payload))) entries = entries.with(entry);
+    if (isNew || stale.some((one) => mayReplace(one, entry))) entries = entries.with(entry);
   }
   return { entries, context };
 }

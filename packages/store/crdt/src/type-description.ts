@@ -6,7 +6,7 @@ import type { Stamp } from './stamp.ts';
 
 /** Why a merge discarded something. */
 export type DiscardReason =
-  /** A register write with a later timestamp won, and its writer had not seen the loser. */
+  /** A write of a register or of a map's field with a later timestamp won, and its writer had not seen the loser. */
   | 'laterStamp'
   /** The key is visible as another type. */
   | 'otherType'
@@ -25,6 +25,8 @@ export interface Loss<State> {
   readonly stamp: Stamp;
   /** The timestamp of the value that is visible instead. */
   readonly winnerStamp: Stamp;
+  /** Present if the conflict concerns one field of a map. `loser` and `winner` then hold only that field. */
+  readonly field?: { readonly name: string; readonly winner: State };
 }
 
 /** A folded prefix of counter increments: all increments of one generation of a replica, up to the sequence `upTo`. */
@@ -193,7 +195,7 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
    */
   readonly copies?: {
     wasReplaced(state: State, copy: Dot, first: Dot): boolean;
-    observing(write: Write, first: Dot): Write;
+    observing(write: Write, first: Dot, duplicate: { readonly state: State; readonly copy: Dot }): Write;
   };
   /** See `deleteOfOriginal` in `operation.ts`. Types with `copies` do not need it. */
   deleteOriginal?(state: State, duplicate: Write, dots: Pick<DotAlias, 'from' | 'to'>): Deleted | null;

@@ -39,6 +39,9 @@ export const expiryFeature = 'expiry';
 /** The node accepts the steps `read` and `update` in a transaction. Responses have `view` and `short` only in reply to them. */
 export const typedStepsFeature = 'typedSteps';
 
+/** A client can read maps, and the `field` of a conflict. A node accepts reads and updates of maps. */
+export const mapsFeature = 'maps';
+
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
@@ -78,6 +81,7 @@ export const nodeFeatures: FeaturesMessage = {
     afterRevisionsFeature,
     rulesFeature,
     expiryFeature,
+    mapsFeature,
     typedStepsFeature,
   ],
 };

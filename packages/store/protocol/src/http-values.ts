@@ -1,6 +1,13 @@
 import { z } from 'zod';
 import type { RegionStatusWithLag } from './region-lag.ts';
-import { valueTypes, type ConflictReason, type FieldKinds, type Share, type ValueType } from '@skerry/api';
+import {
+  valueTypes,
+  type ConflictReason,
+  type FieldKinds,
+  type JsonFields,
+  type Share,
+  type ValueType,
+} from '@skerry/api';
 
 /** The JSON representation of each kind of field. */
 interface JsonKinds {
@@ -17,6 +24,8 @@ interface JsonKinds {
   readonly context: string;
   readonly contextOrNull: string | null;
   readonly shares: readonly Share[];
+  readonly jsonObject: JsonFields;
+  readonly names: string | readonly string[];
 }
 
 type Types = typeof valueTypes;
@@ -35,6 +44,8 @@ export interface HttpConflictsResponse {
   readonly entries: readonly {
     readonly id: string;
     readonly key: string;
+    /** The field of a map that was written concurrently. */
+    readonly field?: string;
     readonly reason: ConflictReason;
     /** The discarded value, or null if a delete was discarded. */
     readonly loser: HttpView | null;
@@ -82,6 +93,12 @@ const kinds: { readonly [Kind in keyof JsonKinds]: z.ZodType<JsonKinds[Kind]> } 
   context: z.string(),
   contextOrNull: z.string().nullable(),
   shares: z.array(z.strictObject({ region: z.string(), left: z.string() })),
+  // `z.record` would copy the object without a field named `__proto__`.
+  jsonObject: z
+    .unknown()
+    .refine((value) => typeof value === 'object' && value !== null && !Array.isArray(value), 'must be a JSON object')
+    .meta({ type: 'object', additionalProperties: true }) as z.ZodType<JsonFields>,
+  names: z.union([z.string(), z.array(z.string())]),
 };
 
 type Described = Readonly<Record<string, keyof FieldKinds>>;
@@ -152,6 +169,10 @@ function saying([name, kind]: readonly [string, keyof FieldKinds]): string {
       return 'positive integer';
     case 'chunk':
       return 'base64';
+    case 'jsonObject':
+      return 'object';
+    case 'names':
+      return '[name, ...]';
     case 'context':
       return 'text';
     default:
@@ -164,6 +185,7 @@ export const httpConflictsResponseSchema: z.ZodType<HttpConflictsResponse> = z.s
     z.strictObject({
       id: z.string(),
       key: z.string(),
+      field: z.string().exactOptional(),
       reason: z.enum(['superseded', 'overwrote', 'otherType', 'siblingLimit', 'documentDeleted', 'rejected']),
       loser: httpViewSchema.nullable(),
       loserExpiresAtMs: z.int().exactOptional(),

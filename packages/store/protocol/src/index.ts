@@ -37,6 +37,7 @@ export {
 export {
   afterFeature,
   expiryFeature,
+  mapsFeature,
   historyFeature,
   indirectFeature,
   knowsRemovalHeader,
@@ -73,6 +74,7 @@ export { detailsFeature, withoutDetails } from './error-details.ts';
 export { forNodeWithoutExpiry, withoutDeadlines } from './expiry-fields.ts';
 export { lifeField, lifeIn } from './announced-life.ts';
 export { votersField, votersIn, type AnnouncedVoters } from './announced-voters.ts';
+export { concernsMap, withMapsAsRegisters } from './map-fields.ts';
 export { forEarlierClient, knowsLaterTypes } from './later-types.ts';
 export { creditDefault, partitionOfQueue, queueOf, ShedPolicy } from './admission.ts';
 export { checkOperation, decodeClientFrame, decodeServerFrame, encodeFrame, isRead, isWrite } from './codec.ts';

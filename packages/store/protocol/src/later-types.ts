@@ -2,7 +2,7 @@ import { earlierView, type Answer, type ValueView } from '@skerry/api';
 import type { CancelMessage, ServerMessage } from './messages.ts';
 
 /**
- * A client sends this message to announce that it supports all value types. It cancels a reserved request ID, which
+ * A client sends this message to announce that it supports bounded counters. Maps have the feature `maps`. It cancels a reserved request ID, which
  * older nodes ignore. A client that does not send it is assumed to know only the original types of this protocol
  * version.
  */

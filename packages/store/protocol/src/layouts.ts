@@ -105,6 +105,8 @@ const kinds: { readonly [Kind in keyof FieldKinds]: Field<FieldKinds[Kind]> } = 
   context: text,
   contextOrNull: textOrNil,
   shares: list(share),
+  jsonObject: binary,
+  names: list(text),
 };
 
 /** Assigns each alternative its position in the list as its tag. */
@@ -325,6 +327,7 @@ const conflictEntry: RecordField<ConflictEntry> = record<ConflictEntry>('conflic
   winnerRegion: nullable(regionName),
   timeMs: uint,
   loserExpiresAtMs: expiresAtMs,
+  field: added(text),
 });
 const regionNode = record<RegionStatus['nodes'][number]>('region node', {
   node: nodeName,

@@ -1,6 +1,7 @@
 import { BoundedCounter } from './bounded-counter.ts';
 import { Counter } from './counter.ts';
 import { Flag } from './flag.ts';
+import { MapOf, type MapFields } from './map-of.ts';
 import { Multi } from './multi.ts';
 import { SetOf } from './set-of.ts';
 import type { TypedCalls } from './typed.ts';
@@ -11,6 +12,7 @@ import { checkKey } from '../values.ts';
 export { BoundedCounter, type Left } from './bounded-counter.ts';
 export { Counter } from './counter.ts';
 export { Flag } from './flag.ts';
+export { MapOf, type MapFields } from './map-of.ts';
 export { Multi, type Concurrent, type MultiResponse, type MultiSetOptions } from './multi.ts';
 export { SetOf } from './set-of.ts';
 
@@ -43,6 +45,13 @@ export abstract class TypedValues {
     this.typed.checkOptions('setOf()', options, formNames);
     const { as = 'text' as F } = options;
     return new SetOf(this.typed, checkKey(key), as);
+  }
+
+  /** Returns a handle to the map at `key`, whose fields hold JSON values and merge separately. Nothing checks the fields against `T`. */
+  map<T extends object = MapFields>(key: string): MapOf<T>;
+  map<T extends object>(key: string, misplaced?: unknown): MapOf<T> {
+    this.typed.checkOptions('map()', misplaced, noNames);
+    return new MapOf(this.typed, checkKey(key));
   }
 
   /** Returns a handle to the flag at `key`. An enable wins over a concurrent disable. */

@@ -4,6 +4,7 @@ import { boundedCounter } from './bounded/bounded-counter.ts';
 import { counter } from './counter/counter.ts';
 import { document } from './document.ts';
 import { flag } from './flag.ts';
+import { map } from './map/map.ts';
 import { multiRegister } from './multi-register.ts';
 import { register } from './register.ts';
 import { set } from './set.ts';
@@ -17,8 +18,9 @@ type RegisteredTypes = readonly [
   typeof flag,
   typeof document,
   typeof boundedCounter,
+  typeof map,
 ];
-const registeredTypes: RegisteredTypes = [register, multiRegister, counter, set, flag, document, boundedCounter];
+const registeredTypes: RegisteredTypes = [register, multiRegister, counter, set, flag, document, boundedCounter, map];
 
 type StateOf<T> = T extends TypeDescription<infer State, infer _W, infer _R, infer _D, infer _V> ? State : never;
 type WriteOf<T> = T extends TypeDescription<infer _S, infer Write, infer _R, infer _D, infer _V> ? Write : never;

@@ -139,7 +139,7 @@ export function removalOfOriginal(
 ): Operation | null {
   if (duplicateWasReplaced(current.value, op, first)) {
     // The duplicate becomes a write that replaces `first` and is itself already replaced.
-    const body = alsoReplacing(op.body, first);
+    const body = alsoReplacing(current.value, op, first);
     return body && { ...op, body };
   }
   if (!isAtLeast(known.clusterVersion, 4) || !known.takenAway.has(key, op)) return null;

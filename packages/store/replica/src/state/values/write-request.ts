@@ -1,9 +1,13 @@
-import { assert } from '@skerry/base';
+import { assert, compareText } from '@skerry/base';
 import { CausalContext, neverMs, type UpdateRequest } from '@skerry/crdt';
-import type { ValueChange, Expiry } from '@skerry/api';
+import { fieldList, type ValueChange, type Expiry } from '@skerry/api';
 
-/** Converts an API change to a CRDT request. Returns null if its `context` is not a valid causal context. */
+/** Converts a validated API change to a CRDT request. Returns null if its `context` is not a valid causal context. */
 export function updateRequestOf(change: ValueChange): UpdateRequest | null {
+  if (change.type === 'map')
+    return change.action === 'update'
+      ? { ...change, fields: fieldList(change.fields) }
+      : { ...change, names: [...new Set(change.names)].sort(compareText) };
   if (!('context' in change) || change.context === null) return change as UpdateRequest;
   const context = CausalContext.fromHandle(change.context);
   return context === null ? null : { ...change, context };
