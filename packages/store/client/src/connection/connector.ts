@@ -218,6 +218,13 @@ export class Connector {
     this.#seek(this.#others(this.#current.url));
   }
 
+  /** Ends the backoff, and starts a round over all endpoints. It does nothing while connected. */
+  redial(): void {
+    if (this.#current !== null) return;
+    this.#round = this.#others(null);
+    this.#dialDueMs = this.#host.nowMs();
+  }
+
   /**
    * Opens a new connection to get a fresh handshake: with the same node (`again`), or with another if there is one
    * (`elsewhere`). The current link serves calls until the new one is up.

@@ -184,6 +184,12 @@ export class Dispatcher {
     this.#health.switchNode();
   }
 
+  /** See {@link Connector.redial}. */
+  redial(): void {
+    this.#connector.redial();
+    this.#alarm.at(0);
+  }
+
   rejectsOnArrival(request: CallRequest): boolean {
     return this.#open.rejectsOnArrival(request);
   }

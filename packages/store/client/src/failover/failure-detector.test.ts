@@ -23,8 +23,9 @@ function goneAfterMs(
 ): number | null {
   const absence = new Absence(0, 0);
   for (let nowMs = everyMs; nowMs <= 60_000; nowMs += everyMs) {
-    for (const [url, end] of Object.entries(ends)) absence.failed(url, end);
     absence.look(nowMs, { heardMs: heard(nowMs), witnessHeardMs: witness(nowMs) });
+    absence.expireRefusals(goneMs);
+    for (const [url, end] of Object.entries(ends)) absence.failed(url, end);
     if (absence.isGone({ urls, hasTriedAll, goneMs })) return nowMs;
   }
   return null;

@@ -39,6 +39,8 @@ export class Absence {
   #unservedMs = 0;
   /** The endpoints whose last connection attempt was refused or closed, rather than met with silence. */
   readonly #refusing = new Set<string>();
+  /** True once the silence has lasted so long that further refusals show the region to be down. */
+  #isOverdue = false;
 
   constructor(nowMs: number, heardMs: number) {
     this.#lookedMs = nowMs;
@@ -58,11 +60,28 @@ export class Absence {
     if (heardMs > this.#heardMs) {
       this.#heardMs = heardMs;
       this.#unheardMs = 0;
+      this.#isOverdue = false;
       this.#refusing.clear();
     }
     if (nowMs - witnessHeardMs > witnessMs) return;
     this.#unheardMs += ranMs;
     this.#unservedMs += ranMs;
+  }
+
+  /**
+   * Forgets the refusals when the silence reaches `goneMs`, and returns true if the caller must repeat those dials. Dials
+   * back off, so a node may have been running again for most of the time since its last refusal.
+   */
+  expireRefusals(goneMs: number): boolean {
+    if (this.#isOverdue || this.#unheardMs < goneMs) return false;
+    const hadRefusals = this.#refusing.size > 0;
+    this.#isOverdue = true;
+    this.#refusing.clear();
+    return hadRefusals;
+  }
+
+  get isOverdue(): boolean {
+    return this.#isOverdue;
   }
 
   /**
@@ -78,7 +97,7 @@ export class Absence {
     readonly hasTriedAll: boolean;
     readonly goneMs: number;
   }): boolean {
-    if (this.#unheardMs >= goneMs && urls.every((url) => this.#refusing.has(url))) return true;
+    if (this.#isOverdue && urls.every((url) => this.#refusing.has(url))) return true;
     const silentMs = silentTimes * goneMs;
     return (hasTriedAll && this.#unheardMs >= silentMs) || this.#unservedMs >= unservedTimes * silentMs;
   }

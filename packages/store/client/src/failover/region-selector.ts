@@ -114,7 +114,9 @@ export class RegionSelector {
 
   /** Records how a dial of `url` failed while the client had no connection to the lane's region. */
   failed(lane: Dispatcher, url: string, end: LinkEnd): void {
-    this.#troubles.get(lane)?.absence.failed(url, end);
+    const absence = this.#troubles.get(lane)?.absence;
+    absence?.failed(url, end);
+    if (absence?.isOverdue === true) this.decide();
   }
 
   /**
@@ -155,6 +157,7 @@ export class RegionSelector {
       this.#troubles.set(lane, trouble);
     }
     trouble.absence.look(nowMs, { heardMs: lane.heardMs, witnessHeardMs: this.#witnessHeardMs(lane, nowMs) });
+    if (trouble.absence.expireRefusals(this.#goneMs(lane))) lane.redial();
   }
 
   /**

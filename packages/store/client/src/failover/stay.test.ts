@@ -73,6 +73,19 @@ describe('a client stays in its home region', () => {
     expect(asked).toEqual(new Set(['region-1']));
   });
 
+  it('when the region has restarted since the last refused dial', async () => {
+    for (const downMs of [500, 600, 700, 800, 900, 950]) {
+      const { cluster, db } = await setUp();
+      const asked = await askedDuring(cluster, db, async () => {
+        cluster.kill('region-1');
+        await cluster.host.advance(downMs);
+        cluster.revive('region-1');
+        await cluster.host.advance(1_500);
+      });
+      expect(asked, `down for ${downMs} ms`).toEqual(new Set(['region-1']));
+    }
+  });
+
   it('when the client process was paused while the region restarted', async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
