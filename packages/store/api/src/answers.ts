@@ -183,6 +183,8 @@ export interface WatchEvent {
   readonly expiresAtMs?: number;
   /** Set on a deletion if the value has reached its deadline. */
   readonly expired?: true;
+  /** Set in a local watch if the event shows the node's local view, and not a committed change. */
+  readonly pending?: true;
 }
 
 export interface ListEntry {

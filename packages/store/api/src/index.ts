@@ -14,6 +14,7 @@ export type * from './answers.ts';
 export * from './txn-steps.ts';
 export type * from './sessions.ts';
 export * from './system-keys.ts';
+export * from './local-watch.ts';
 export * from './whole-watch.ts';
 export type * from './front-end.ts';
 export * from './history.ts';

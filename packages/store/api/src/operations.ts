@@ -250,6 +250,8 @@ export type ControlOperation =
       /** The watch resumes after this cursor. With null, it starts now. With '', it first sends the current state. */
       readonly cursor: string | null;
       readonly whole?: WholeRequest;
+      /** Makes the watch local; see `local-watch.ts`. It lists the keys whose last event was pending. */
+      readonly pendingKeys?: readonly string[];
     }
   | ChangesOperation
   | { readonly kind: 'status' }

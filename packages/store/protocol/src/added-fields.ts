@@ -42,6 +42,9 @@ export const typedStepsFeature = 'typedSteps';
 /** A client can read maps, and the `field` of a conflict. A node accepts reads and updates of maps. */
 export const mapsFeature = 'maps';
 
+/** The node accepts `pendingKeys` on a watch. Events have `pending` only in reply to it. */
+export const localWatchFeature = 'localWatch';
+
 /** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
@@ -81,6 +84,7 @@ export const nodeFeatures: FeaturesMessage = {
     afterRevisionsFeature,
     rulesFeature,
     expiryFeature,
+    localWatchFeature,
     mapsFeature,
     typedStepsFeature,
   ],

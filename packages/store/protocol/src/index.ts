@@ -41,6 +41,7 @@ export {
   historyFeature,
   indirectFeature,
   knowsRemovalHeader,
+  localWatchFeature,
   regionRemovedFeature,
   regionsFeature,
   renewalField,

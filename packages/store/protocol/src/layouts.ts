@@ -207,7 +207,16 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
         bypass,
       },
     ],
-    watch: [6, { key: keyText, prefix: bool, cursor: textOrNil, whole: added(wholeRequestLayout) }],
+    watch: [
+      6,
+      {
+        key: keyText,
+        prefix: bool,
+        cursor: textOrNil,
+        whole: added(wholeRequestLayout),
+        pendingKeys: added(list(keyText)),
+      },
+    ],
     receipt: [7, { receipt: text, wait: bool }],
     resolve: [8, { ticket: text }],
     leaseGrant: [9, { lease, ttlMs: positive, key: keyText, session: added(sessionSettingsLayout) }],
@@ -307,6 +316,7 @@ const watchEvent: RecordField<WatchEvent> = record<WatchEvent>('event', {
   view,
   expiresAtMs,
   expired,
+  pending: added(yes),
 });
 const txnResult = record<Extract<Answer, { kind: 'txn' }>['results'][number]>('result', {
   key: text,
