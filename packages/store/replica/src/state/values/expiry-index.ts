@@ -91,6 +91,13 @@ export class ExpiryIndex {
     return Array.from(records, (record) => this.#parse(record));
   }
 
+  /** The waiting keys with a deadline up to `untilMs` that follow the index record `name`, or all of them if that is empty. */
+  waitingKeysAfter(name: string, untilMs: number, limit: number): IndexedKey[] {
+    if (name === '') return this.waitingKeys(-1, untilMs, limit);
+    const range = { from: `${name}\0`, to: nameOf(this.#waiting.from, untilMs + 1), limit };
+    return range.from < range.to ? Array.from(this.#parts.store.scan(range), (record) => this.#parse(record)) : [];
+  }
+
   /** The keys that were hidden up to the cluster time `untilMs`, oldest first. */
   hiddenKeys(untilMs: number, limit: number): IndexedKey[] {
     const { header, store } = this.#parts;
