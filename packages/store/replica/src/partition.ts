@@ -116,7 +116,9 @@ export class Partition implements OfflineCore {
     this.id = id;
     this.turn = turn;
     this.clock = clock;
-    this.newerRemoteValues = new NewerRemoteValues(`${turn.options.replica} ${firstRequestNumber(turn)}`);
+    this.newerRemoteValues = new NewerRemoteValues(`${turn.options.replica} ${firstRequestNumber(turn)}`, (key) =>
+      events.onLocalChange(key),
+    );
     this.regionState = host.regionState;
     this.#host = host;
     this.#events = events;
@@ -405,6 +407,7 @@ export class Partition implements OfflineCore {
   onDurable(effect: AfterDisk): void {
     this.turn.schedule.wake(this.id);
     runAfterDisk(this, effect);
+    if (effect.kind === 'packWritten') for (const { write } of effect.writes) this.#events.onLocalChange(write.key);
   }
 
   /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
@@ -531,6 +534,7 @@ export class Partition implements OfflineCore {
   #settle(dot: Dot): void {
     const pendingWrite = this.pending.count === 0 ? null : this.pending.release(dot);
     this.promotions.onSettled(dot, pendingWrite);
+    if (pendingWrite !== null) this.#events.onLocalChange(pendingWrite.write.key);
     if (pendingWrite !== null && !this.pendingWriteBarriers.isEmpty) this.pendingWriteBarriers.onSettled(pendingWrite);
   }
 

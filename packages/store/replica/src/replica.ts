@@ -220,6 +220,7 @@ export class Replica {
         for (const conflict of batch.conflicts) countConflict(this.#conflicts, conflict);
         this.#conflictsDropped += batch.conflictsDropped;
       },
+      onLocalChange: (key) => this.#watches.local.touch(key),
       onInstalled: (partition) => {
         // After a snapshot, this node gets the epoch from its peers. The epoch is 0 if an earlier release created the
         // region.

@@ -29,13 +29,14 @@ const cachedViewsMax = 64;
 
 /**
  * Computes a key's local view: the committed value merged with this node's pending writes, or null if there is neither.
- * Every quorum-less write needs the view, so views are cached until an entry is applied, and later writes are merged
+ * Every quorum-less write and local watch needs the view, so views are cached until an entry is applied, and later writes are merged
  * into them incrementally.
  */
 export class LocalViews {
   readonly #parts: Parts;
-  readonly #cache: Map<string, CachedView> = new Map();
-  /** The state and applied index for which the cache is valid. */
+  readonly #latest: Map<string, CachedView> = new Map();
+  readonly #durable: Map<string, CachedView> = new Map();
+  /** The state and applied index for which the caches are valid. */
   #validFor: { readonly state: StateMachine; readonly applied: number } | null = null;
 
   constructor(parts: Parts) {
@@ -55,15 +56,7 @@ export class LocalViews {
 
   /** The view with all pending writes, including those that are not durable yet. */
   latestView(key: string): Value | null {
-    const { pending, newerRemoteValues, state } = this.#parts;
-    if (this.#validFor?.state !== state || this.#validFor.applied !== state.applied) {
-      this.#cache.clear();
-      this.#validFor = { state, applied: state.applied };
-    }
-    const held = pending.ofKey(key);
-    const cached = this.#cache.get(key);
-    const hasSameBase = cached !== undefined && cached.remoteValue === newerRemoteValues.find(key, state.applied);
-    return hasSameBase && this.#extend(cached, held) ? cached.view : this.#compute(key, held, true);
+    return this.#view(key, this.#parts.pending.ofKey(key), this.#latest);
   }
 
   /**
@@ -72,10 +65,27 @@ export class LocalViews {
    */
   durableView(key: string): Value | null {
     const held = this.#parts.pending.ofKey(key);
-    return this.#compute(key, held.length === 0 ? held : held.filter(({ durable }) => durable), false);
+    if (held.length === 0) return this.#compute(key, held, this.#durable);
+    return this.#view(
+      key,
+      held.filter(({ durable }) => durable),
+      this.#durable,
+    );
   }
 
-  #compute(key: string, held: readonly HeldWrite[], shouldCache: boolean): Value | null {
+  #view(key: string, held: readonly HeldWrite[], cache: Map<string, CachedView>): Value | null {
+    const { newerRemoteValues, state } = this.#parts;
+    if (this.#validFor?.state !== state || this.#validFor.applied !== state.applied) {
+      this.#latest.clear();
+      this.#durable.clear();
+      this.#validFor = { state, applied: state.applied };
+    }
+    const cached = cache.get(key);
+    const hasSameBase = cached !== undefined && cached.remoteValue === newerRemoteValues.find(key, state.applied);
+    return hasSameBase && this.#extend(cached, held) ? cached.view : this.#compute(key, held, cache);
+  }
+
+  #compute(key: string, held: readonly HeldWrite[], cache: Map<string, CachedView>): Value | null {
     const { newerRemoteValues, state, pending } = this.#parts;
     const remoteValue = newerRemoteValues.find(key, state.applied);
     const committed = remoteValue === undefined ? (state.read(key)?.value ?? null) : remoteValue;
@@ -87,10 +97,8 @@ export class LocalViews {
     let view = committed;
     for (const op of state.duplicates.distinctOperations(held, committed))
       view = applyOperation(view, op, context).state;
-    if (shouldCache) {
-      if (this.#cache.size >= cachedViewsMax) this.#cache.clear();
-      this.#cache.set(key, { remoteValue, held: [...held], view, dedupKeys: new Set(held.map(deduplicationKey)) });
-    }
+    if (cache.size >= cachedViewsMax) cache.clear();
+    cache.set(key, { remoteValue, held: [...held], view, dedupKeys: new Set(held.map(deduplicationKey)) });
     return view;
   }
 

@@ -26,11 +26,13 @@ export class NewerRemoteValues {
   /** The highest log positions among all the values. */
   positions: Positions = new Map();
   readonly #byKey: Map<string, SizedValue> = new Map();
+  readonly #onRecorded: (key: string) => void;
   #bytes = 0;
   #appliedMax = 0;
 
-  constructor(name: string) {
+  constructor(name: string, onRecorded: (key: string) => void) {
     this.instanceId = name;
+    this.#onRecorded = onRecorded;
   }
 
   record(key: string, { value, applied, positions }: ReplicaValue): void {
@@ -42,6 +44,7 @@ export class NewerRemoteValues {
     this.positions = laterPositions(this.positions, positions);
     this.#bytes += bytes;
     this.#appliedMax = Math.max(this.#appliedMax, applied);
+    this.#onRecorded(key);
     for (const oldest of this.#byKey.keys()) {
       if (this.#byKey.size <= countMax && this.#bytes <= bytesMax) break;
       this.#forget(oldest);

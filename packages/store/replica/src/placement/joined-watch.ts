@@ -1,10 +1,12 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import { noProgress, type StatePart, type WholeProgress } from '@skerry/api';
+import { noProgress, PendingKeys, type StatePart, type WholeProgress } from '@skerry/api';
 import { formatCursor, isFromOtherEpoch, parseCursor, withEpoch, type CursorPositions } from '../reads/cursors.ts';
 import { behindAfterMs } from '../reads/leader-contact.ts';
 import { stateBroken, type WatchOperation } from '../reads/feed-watcher.ts';
 import type { RequestHandle, WatchPage } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
+import { errorAnswer } from '../writes/answers.ts';
+import { HintWatches } from './hint-watches.ts';
 import type { RequestForwarder } from './request-forwarder.ts';
 import type { SubRequests, SentSubRequest } from './sub-requests.ts';
 
@@ -60,12 +62,21 @@ export class JoinedWatch {
   #stateParts: StatePart[] = [];
   /** Incremented to cancel scheduled retries. */
   #generation = 0;
+  /** Null unless this is a local watch. */
+  readonly #local: { readonly keys: PendingKeys; readonly hints: HintWatches } | null = null;
 
   constructor(context: Context, watch: ClientWatch) {
     this.#context = context;
     this.#watch = watch;
     const { options, slices } = context.turn;
-    const { cursor } = watch.operation;
+    const { cursor, pendingKeys, whole } = watch.operation;
+    if (pendingKeys !== undefined)
+      this.#local = {
+        keys: new PendingKeys(pendingKeys, { isWhole: whole !== undefined }),
+        hints: new HintWatches(context, watch.operation, (events, progress) =>
+          this.#send({ kind: 'watch', events, cursor: this.#cursor(), behind: true }, progress),
+        ),
+      };
     const known = cursor ? parseCursor(cursor, options.region, slices) : null;
     this.#positions = known ?? Array.from({ length: slices.count }, () => null);
     if (cursor === '' || isFromOtherEpoch(cursor, context.turn)) this.#startOver();
@@ -83,13 +94,15 @@ export class JoinedWatch {
       this.#context.turn.answer(handle, stateBroken);
       return null;
     }
-    return { ...operation, cursor: this.#unsent.length > 0 ? '' : this.#hasPositions() ? this.#cursor() : null };
+    const cursor = this.#unsent.length > 0 ? '' : this.#hasPositions() ? this.#cursor() : null;
+    return { ...operation, cursor, ...this.#local?.keys.resume(cursor) };
   }
 
   stop(): void {
     this.#generation++;
     for (const { sent } of this.#sources) sent.cancel();
     this.#sources.clear();
+    this.#local?.hints.stop();
   }
 
   /** The client has room for the next page. */
@@ -104,7 +117,10 @@ export class JoinedWatch {
 
   #follow(partitions: readonly PartitionId[]): void {
     for (const { to, partitions: some } of this.#context.forwarder.groupByNode(partitions)) {
-      if (to === null) this.#retry(some, () => this.#follow(some));
+      if (to === null) {
+        if (this.#unsent.length === 0 && this.#hasPositions()) for (const id of some) this.#local?.hints.start(id);
+        this.#retry(some, () => this.#follow(some));
+      } else if (this.#local?.keys.resume(null).cursor === '') return this.#startOver();
       else this.#open(to, some, this.#hasPositions(some) ? this.#cursorWithoutEpoch() : null);
     }
   }
@@ -118,16 +134,34 @@ export class JoinedWatch {
   }
 
   #open(to: NodeId, partitions: readonly PartitionId[], cursor: string | null): void {
+    if (this.#local !== null && (this.#context.turn.versions.releaseOf(to) ?? 0) < 7) return this.#refuse(to);
+    this.#local?.hints.stop(partitions);
     const sent = this.#context.subRequests.send({
       to,
       partitions,
-      request: { operation: { ...this.#watch.operation, cursor }, timeoutMs: null },
+      request: {
+        operation: { ...this.#watch.operation, cursor, ...this.#local?.keys.resume(cursor) },
+        timeoutMs: null,
+      },
       // After an error, such as too many watches, another attempt can succeed.
       onAnswer: (answer) => (answer.kind === 'watch' ? this.#onPage(source, answer) : this.#onSourceLost(source)),
       onEnd: () => this.#onSourceLost(source),
     });
     const source: Source = { partitions, sent, isWaiting: false, isStatePartlySent: false };
     this.#sources.add(source);
+  }
+
+  /** A node of 0.6 would send only committed changes. The error is delayed, because the router may not have this watch yet. */
+  #refuse(node: NodeId): void {
+    const { turn } = this.#context;
+    const generation = this.#generation;
+    turn.at(turn.now.monoMs, () => {
+      if (generation !== this.#generation) return;
+      this.stop();
+      const detail = `a watch with consistent: false needs Skerry 0.7, but node ${node} has its keys and runs 0.6; upgrade that node`;
+      turn.answer(this.#watch.handle, errorAnswer('UPGRADE_FIRST', detail));
+      this.#watch.onOver();
+    });
   }
 
   #onSourceLost(source: Source): void {
@@ -216,6 +250,7 @@ export class JoinedWatch {
   }
 
   #send(plain: WatchPage, whole: WholeProgress): void {
+    this.#local?.keys.note(plain.events);
     const page = this.#watch.operation.whole === undefined ? plain : { ...plain, whole };
     const marked: WatchPage = this.#behind.size > 0 ? { ...page, behind: true } : page;
     this.#context.turn.answer(this.#watch.handle, marked);

@@ -44,7 +44,7 @@ export interface FeedHost extends WatchHost {
   report(watcher: FeedWatcher): void;
 }
 
-interface FeedStart extends WatchTarget {
+export interface FeedStart extends WatchTarget {
   readonly scope: ReadonlySet<PartitionId> | null;
   readonly positions: CursorPositions;
 }
@@ -107,12 +107,26 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return this.state === null ? this.#host.cursors.format(this.#positions, { hasEpoch: this.scope === null }) : '';
   }
 
+  /** The fields of an operation that resumes the watch. */
+  get resumption(): Pick<WatchOperation, 'cursor' | 'pendingKeys'> {
+    return { cursor: this.cursor };
+  }
+
+  protected get isStatePartlySent(): boolean {
+    return this.state?.isBegun === true;
+  }
+
+  /** True if the cursor comes from a node that has applied more of the partition. */
+  protected isAheadOf({ id, state }: Partition): boolean {
+    return (this.#positions[id] as number) > state.applied;
+  }
+
   isSource(partition: Partition): boolean {
     return this.#isInScope(partition) && (this.prefix || partition.turn.slices.partitionOf(this.key) === partition.id);
   }
 
   accepts({ origin: { partition, index }, events }: EntryChanges<PendingEvent>): boolean {
-    if (events.length === 0 && !this.#sendsSpans) return false;
+    if (events.length === 0 && !this.sendsSpans) return false;
     return this.scope?.has(partition) !== false && this.isLive && index > (this.#positions[partition] as number);
   }
 
@@ -147,7 +161,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     const isOpen = (): boolean => this.isOpen && this.#positions === positions && this.state === null;
     for (const partition of this.#sources()) {
       const { id } = partition;
-      const isAhead = (): boolean => splitting.has(id) || (positions[id] as number) > partition.state.applied;
+      const isAhead = (): boolean => splitting.has(id) || this.isAheadOf(partition);
       if (!isAhead()) continue;
       this.#awaitsSplit ||= splitting.has(id);
       this.isReplaying ||= this.#awaitsSplit;
@@ -174,7 +188,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
    * it would take the next state for the rest of the first, and keep the keys that were deleted in between.
    */
   endIfStateIsPartial(): boolean {
-    if (this.state?.isBegun !== true) return false;
+    if (!this.isStatePartlySent) return false;
     this.#host.end(this, stateBroken);
     return true;
   }
@@ -205,7 +219,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       if (this.#isInScope(one)) positions[one.id] = Math.max(positions[one.id] as number, one.state.applied);
   }
 
-  get #sendsSpans(): boolean {
+  protected get sendsSpans(): boolean {
     return this.whole !== undefined && this.prefix && this.#host.turn.slices.count > 1;
   }
 
@@ -242,7 +256,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     const isShared =
       this.queued.length === 1 &&
       this.within === undefined &&
-      !this.#sendsSpans &&
+      !this.sendsSpans &&
       !(this.isReportDue && this.progress !== null);
     const liveChanges = isShared ? this.queued[0] : undefined;
     const last = this.#host.lastLivePage;
@@ -268,7 +282,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
         if (event.isPurged) return this.#statePage(this.beginReset(), room);
         batch.add(event);
       }
-      if (!this.#sendsSpans) continue;
+      if (!this.sendsSpans) continue;
       const partition = partitions[origin.partition] as Partition;
       if (!txnMarks.covers(partition, origin.index)) return this.#statePage(this.beginReset(), room);
       batch.endSpan(partition.id, txnMarks.between(partition, this, [origin.index, origin.index]).get(origin.index));
@@ -276,7 +290,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     const page = this.#withProgress(this.#page(sharedEvents(batch.events, liveChanges)), batch.spans);
     // An empty page would reveal that a hidden key has changed.
     const isEmpty = page.events.length === 0 && page.whole === undefined && !this.isReportDue;
-    return (this.within !== undefined || this.#sendsSpans) && isEmpty ? null : page;
+    return (this.within !== undefined || this.sendsSpans) && isEmpty ? null : page;
   }
 
   #statePage(state: WatchState, room: PageRoom): WatchPage | null {
@@ -306,10 +320,8 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       if (ranges === null) return this.#statePage(this.beginReset(), fullRoom);
       if (position >= partition.state.applied) continue;
       // The marks from before a split name the partitions of that time.
-      if (this.#sendsSpans && ranges.length > 1) return this.#statePage(this.beginReset(), fullRoom);
-      const marks = this.#sendsSpans
-        ? txnMarks.between(partition, this, [position + 1, partition.state.applied])
-        : null;
+      if (this.sendsSpans && ranges.length > 1) return this.#statePage(this.beginReset(), fullRoom);
+      const marks = this.sendsSpans ? txnMarks.between(partition, this, [position + 1, partition.state.applied]) : null;
       /** Adds the marks of the entries before `index`, which changed no watched key. */
       const addEmptySpans = (index: number): void => {
         for (const [at, txns] of marks ?? []) {

@@ -10,6 +10,8 @@ import { errorAnswer } from '../writes/answers.ts';
 import { CursorFormatter, isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';
 import { FeedWatcher, type FeedHost, type WatchOperation } from './feed-watcher.ts';
 import { LeaderContact } from './leader-contact.ts';
+import { LocalWatcher } from './local-watcher.ts';
+import { LocalWatches } from './local-watches.ts';
 import { narrowedTo } from './narrowed.ts';
 import type { ReadCache } from './read-cache.ts';
 import { RevisionWatcher } from './revision-watcher.ts';
@@ -58,6 +60,7 @@ interface HistoryMark {
  * and `RevisionWatcher` serves `changes`.
  */
 export class Watches {
+  readonly local: LocalWatches;
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #host: FeedHost;
@@ -84,6 +87,7 @@ export class Watches {
     this.#turn = turn;
     this.#partitions = partitions;
     this.#epoch = turn.epoch.value;
+    this.local = new LocalWatches(turn, partitions);
     this.#host = {
       turn,
       partitions,
@@ -116,12 +120,17 @@ export class Watches {
     scope: ReadonlySet<PartitionId> | null = null,
   ): boolean {
     const { options, slices } = this.#turn;
-    const { key, prefix, whole, cursor } = operation;
+    const { key, prefix, whole, cursor, pendingKeys } = operation;
     const within = narrowedTo(whole?.prefixes ?? [], operation);
     const positions =
       cursor === null || cursor === '' ? this.#appliedPositions() : parseCursor(cursor, options.region, slices);
     if (positions === null) return false;
-    const watcher = new FeedWatcher(this.#host, handle, { key, prefix, within, whole, scope, positions });
+    const start = { key, prefix, within, whole, scope, positions };
+    const watcher =
+      pendingKeys === undefined
+        ? new FeedWatcher(this.#host, handle, start)
+        : new LocalWatcher(this.#host, handle, { ...start, pendingKeys, events: this.local.events });
+    if (watcher instanceof LocalWatcher) this.local.add(watcher);
     if (cursor === '' || (scope === null && isFromOtherEpoch(cursor, this.#turn))) watcher.beginReset();
     else if (cursor !== null) watcher.verifyCursor();
     this.#byHandle.set(handle, watcher);
@@ -158,6 +167,7 @@ export class Watches {
       this.#host.sendingState.delete(watcher);
       this.#awaitingFinal.delete(watcher);
       watcher.state?.close();
+      if (watcher instanceof LocalWatcher) this.local.delete(watcher);
     }
   }
 
@@ -197,7 +207,7 @@ export class Watches {
       return [
         {
           handle,
-          operation: { kind: 'watch' as const, key, prefix, within, ...(whole && { whole }), cursor: watcher.cursor },
+          operation: { kind: 'watch' as const, key, prefix, within, ...(whole && { whole }), ...watcher.resumption },
         },
       ];
     });
@@ -212,7 +222,7 @@ export class Watches {
       if (watcher.queued.length > 0 || watcher.scope !== null) this.#sendPage(watcher);
       else watcher.advanceToApplied();
     }
-    this.#host.lastLivePage = null;
+    this.#forgetSharedPages();
   }
 
   tick(): void {
@@ -220,6 +230,7 @@ export class Watches {
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     for (const partition of this.#partitions) this.#contact.check(partition);
+    this.local.checkDeadlines();
     for (const { progress } of this.#awaitingFinal) progress?.tick();
     for (const { handle, sentMs, operation } of this.#periodic)
       if (monoMs - sentMs >= (operation.progressEveryMs as number)) this.requestProgress(handle);
@@ -233,6 +244,7 @@ export class Watches {
   onApplied(partition: Partition, batch: AppliedBatch): void {
     this.#host.txnMarks.onApplied(partition, batch);
     if (this.#feedWatchers.all.size > 0) this.#offerFeed(partition, batch);
+    this.local.onApplied(batch);
     if (this.#revisionWatchers.all.size > 0 && partition.id === 0) this.#offerRevisions(partition, batch);
   }
 
@@ -243,6 +255,7 @@ export class Watches {
   onSnapshotInstalled(partition: Partition): void {
     this.#host.txnMarks.forget(partition.id);
     for (const watcher of this.#feedWatchers.all) watcher.onSnapshotInstalled(partition);
+    this.local.touchAll();
     if (partition.id === 0) this.#restartRevisions(partition);
   }
 
@@ -258,7 +271,12 @@ export class Watches {
       this.#sendPage(watcher);
       if (!this.#turn.mayRespond || !this.#turn.hasTime()) break;
     }
+    this.#forgetSharedPages();
+  }
+
+  #forgetSharedPages(): void {
     this.#host.lastLivePage = null;
+    this.local.events.clear();
   }
 
   #offerFeed(partition: Partition, batch: AppliedBatch): void {

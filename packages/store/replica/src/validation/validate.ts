@@ -11,6 +11,7 @@ import {
   type Refusal,
 } from './refusals.ts';
 import type { ReplicaLimits } from '../replica-api.ts';
+import { refusalOfPendingKeys } from './pending-keys.ts';
 import { refusalOfProgram } from './program.ts';
 import { refusalOfRestore } from './restore.ts';
 import { needsQuorum } from '@skerry/crdt';
@@ -99,9 +100,9 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
         return { code: 'BAD_REQUEST', detail: `a watch takes at most ${wholePrefixesMax} prefixes, all under its own` };
       if (operation.prefix)
         return isWellFormed(operation.key)
-          ? null
+          ? refusalOfPendingKeys(operation.pendingKeys ?? [], limits)
           : { code: 'KEY_NOT_UTF8', detail: 'prefix contains a lone surrogate' };
-      return refusalOfKey(operation.key, limits);
+      return refusalOfKey(operation.key, limits) ?? refusalOfPendingKeys(operation.pendingKeys ?? [], limits);
     case 'setLockRegion':
       return operation.prefix === '' ? null : refusalOfKey(operation.prefix, limits);
     case 'changeMembers':

@@ -1,0 +1,80 @@
+import type { Partition } from '../partition.ts';
+import type { AppliedBatch } from '../state/state-machine.ts';
+import type { Turn } from '../turn/turn.ts';
+import { LocalEvents } from './local-events.ts';
+import type { LocalWatcher } from './local-watcher.ts';
+import { WatchIndex } from './watch-index.ts';
+
+/** The number of due keys that one check takes from a partition. */
+const dueKeysMax = 5_000;
+
+/** How far the search for due keys has come in a partition's queue of deadlines. */
+interface DueSearch {
+  after: string;
+  /** A watcher has started since the search began, so the search repeats when it reaches the end. */
+  isRepeatDue: boolean;
+}
+
+/** Notifies the local watchers of the keys whose local view may have changed. Without such watchers, it does nothing. */
+export class LocalWatches {
+  readonly events: LocalEvents = new LocalEvents();
+  readonly #turn: Turn;
+  readonly #partitions: readonly Partition[];
+  readonly #watchers: WatchIndex<LocalWatcher> = new WatchIndex();
+  readonly #searches: Map<Partition, DueSearch> = new Map();
+  #checkedWallMs = 0;
+
+  constructor(turn: Turn, partitions: readonly Partition[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+  }
+
+  add(watcher: LocalWatcher): void {
+    this.#watchers.add(watcher, watcher);
+    for (const search of this.#searches.values()) search.isRepeatDue = true;
+  }
+
+  delete(watcher: LocalWatcher): void {
+    this.#watchers.delete(watcher, watcher);
+    if (this.#watchers.all.size === 0) this.#searches.clear();
+  }
+
+  touch(key: string): void {
+    if (this.#watchers.all.size === 0) return;
+    for (const watchers of this.#watchers.matching(key)) for (const watcher of watchers) watcher.touch(key);
+  }
+
+  onApplied({ changes }: AppliedBatch): void {
+    if (this.#watchers.all.size === 0) return;
+    for (const { key } of changes)
+      for (const watchers of this.#watchers.matching(key)) for (const watcher of watchers) watcher.onCommitted(key);
+  }
+
+  touchAll(): void {
+    this.#searches.clear();
+    for (const watcher of this.#watchers.all) watcher.touchAll();
+  }
+
+  /** Finds the values that have expired for local reads, or have returned because the clock was set back. */
+  checkDeadlines(): void {
+    if (this.#watchers.all.size === 0) return;
+    const wallMs = this.#turn.clocks.wallMs();
+    if (wallMs < this.#checkedWallMs) this.touchAll();
+    this.#checkedWallMs = wallMs;
+    for (const watcher of this.#watchers.all) watcher.touchDue();
+    for (const partition of this.#partitions) {
+      // A leader publishes the expiries itself.
+      if (partition.canPropose && !this.#turn.storageFull) this.#searches.delete(partition);
+      else this.#searchDue(partition);
+    }
+  }
+
+  #searchDue(partition: Partition): void {
+    const search = this.#searches.get(partition) ?? { after: '', isRepeatDue: false };
+    this.#searches.set(partition, search);
+    const due = partition.state.values.expiry.waitingKeysAfter(search.after, partition.views.timeMs, dueKeysMax);
+    for (const { key } of due) this.touch(key);
+    search.after = due.at(-1)?.name ?? search.after;
+    if (due.length < dueKeysMax && search.isRepeatDue) this.#searches.delete(partition);
+  }
+}
