@@ -37,7 +37,7 @@ const wrong: readonly (readonly [string, (db: Untyped) => unknown])[] = [
   ],
   ['value: expected a string or a Uint8Array, got null', (db) => db['set']?.('k', null)],
   [
-    'value: expected a string or a Uint8Array, got an Object: use JSON.stringify(value), or a document',
+    'value: expected a string or a Uint8Array, got an Object: use JSON.stringify(value), or a map',
     (db) => db['set']?.('k', {}),
   ],
   ['newValue: expected a string, a Uint8Array or null, got undefined', (db) => db['swap']?.('k', undefined, 'x')],

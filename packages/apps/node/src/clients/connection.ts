@@ -8,6 +8,7 @@ import {
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
+  mapsFeature,
   PacedReceiver,
   pacingFeature,
   ProtocolError,
@@ -16,6 +17,7 @@ import {
   rulesFeature,
   schemasFeature,
   smallPiecesFeature,
+  withMapsAsRegisters,
   withoutAddedFields,
   withoutDeadlines,
   withoutDetails,
@@ -40,6 +42,7 @@ import { RequestSource, type RequestOwner } from '../requests/open-request.ts';
 import type { OpenRequests } from '../requests/requests.ts';
 import type { ClientSocket } from './client-socket.ts';
 import { Inbox, type InboxHost } from './inbox.ts';
+import { MapReads } from './map-reads.ts';
 import { Outbox } from './outbox.ts';
 
 /**
@@ -111,6 +114,8 @@ export class ClientConnection implements RequestOwner {
   #knowsIndirect = false;
   #knowsDetails = false;
   #knowsExpiry = false;
+  /** Null once the client has announced that it can read maps. */
+  #mapReads: MapReads | null = new MapReads();
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
@@ -164,7 +169,10 @@ export class ClientConnection implements RequestOwner {
   }
 
   onAnswer(requestId: RequestId, full: NodeAnswer): void {
-    const answer = this.#knowsExpiry ? full : withoutDeadlines(full);
+    const mapRead = this.#mapReads?.onAnswer(requestId, full) ?? null;
+    if (mapRead !== null) return this.#host.requests.submit(this.#source, mapRead, this.#host.nowMs());
+    const known = this.#mapReads === null ? full : withMapsAsRegisters(full);
+    const answer = this.#knowsExpiry ? known : withoutDeadlines(known);
     if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
     // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.
     // Live events have no such flow control, so a client that falls too far behind is disconnected.
@@ -366,6 +374,7 @@ export class ClientConnection implements RequestOwner {
         this.#knowsRules = message.features.includes(rulesFeature);
         this.#knowsIndirect = message.features.includes(indirectFeature);
         this.#knowsExpiry = message.features.includes(expiryFeature);
+        if (message.features.includes(mapsFeature)) this.#mapReads = null;
         this.#knowsDetails = message.features.includes(detailsFeature);
         this.#outbox.isLegacyClient = false;
         if (message.features.includes(pacingFeature))
@@ -451,6 +460,7 @@ export class ClientConnection implements RequestOwner {
       this.#host.countRequest(message.operation.kind);
       if (isWatch) this.#watches.add(requestId);
       else if (isRenewal(message.operation)) this.#renewals.add(requestId);
+      this.#mapReads?.add(message);
       requests.submit(this.#source, message, nowMs);
     }
   }
@@ -473,6 +483,7 @@ export class ClientConnection implements RequestOwner {
   }
 
   #cancel(requestId: RequestId): void {
+    this.#mapReads?.delete(requestId);
     const handle = this.#source.find(requestId)?.handle;
     if (handle === undefined) return;
     this.#forgetWatch(requestId);

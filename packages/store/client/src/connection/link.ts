@@ -8,6 +8,7 @@ import {
   isRenewal,
   knowsAddedFields,
   knowsLaterTypes,
+  mapsFeature,
   lifeIn,
   pacingFeature,
   ProtocolError,
@@ -264,7 +265,7 @@ export class Link {
 
   #sendFeatures(): void {
     this.#hasSentFeatures = true;
-    const features = [schemasFeature, indirectFeature, detailsFeature, rulesFeature, expiryFeature];
+    const features = [schemasFeature, indirectFeature, detailsFeature, rulesFeature, expiryFeature, mapsFeature];
     if (this.#pacer !== null) features.push(pacingFeature, ...(this.isShortSighted ? [smallPiecesFeature] : []));
     this.#queue.push({ kind: 'features', features });
   }

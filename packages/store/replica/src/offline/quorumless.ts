@@ -345,7 +345,7 @@ function acceptedAnswer(partition: QuorumlessPartition, { write }: HeldWrite): E
   if (body.type === 'delete') return answer;
   if (body.type === 'register') return withDeadline(answer, body.expiresAtMs);
   // Include the resulting local value only for types whose values are small.
-  const isSmall = body.type !== 'set' && body.type !== 'document' && body.type !== 'deadline';
+  const isSmall = body.type !== 'set' && body.type !== 'map' && body.type !== 'document' && body.type !== 'deadline';
   const value = isSmall || body.deadline !== undefined ? partition.views.latestView(write.key) : null;
   const view = isSmall ? viewOf(value) : null;
   const result = view?.type === body.type ? { ...answer, view } : answer;

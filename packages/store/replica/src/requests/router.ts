@@ -24,6 +24,7 @@ import { ServeStage, type ServeParts } from './serve-stage.ts';
 import { LocalVisibility } from './local-visibility.ts';
 import { WaitStage, type WaitParts } from './wait-stage.ts';
 import { refusalOfDeadlines, withAbsoluteDeadlines } from '../validation/deadlines.ts';
+import { refusalOfVersion } from '../validation/upgrade-first.ts';
 import { VersionWait } from './version-wait.ts';
 
 /** The delay before an unlimited wait is retried, because a busy replica can reject it. */
@@ -159,7 +160,8 @@ export class RequestRouter {
     const call = open.regionCall;
     const refusal =
       refusalOf(open.request.operation, this.#turn.options.limits) ??
-      refusalOfDeadlines(open.request.operation, this.#turn.versions) ??
+      refusalOfVersion(open.request.operation, this.#turn.versions) ??
+      refusalOfDeadlines(open.request.operation) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);

@@ -1,7 +1,7 @@
 import type { ClientId } from '@skerry/base';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Turn } from '../turn/turn.ts';
-import { hasDeadlines } from '../validation/deadlines.ts';
+import { featureOfVersion7 } from '../validation/upgrade-first.ts';
 import type { OpenRequest } from './open-request.ts';
 
 const checkEveryMs = 10;
@@ -24,7 +24,9 @@ export class VersionWait {
 
   mustWait({ request: { id, operation } }: OpenRequest): boolean {
     if (id === undefined) return false;
-    return (this.#held.size > 0 && this.#held.has(id.client)) || (this.#isStarting && hasDeadlines(operation));
+    return (
+      (this.#held.size > 0 && this.#held.has(id.client)) || (this.#isStarting && featureOfVersion7(operation) !== null)
+    );
   }
 
   hold(open: OpenRequest): void {

@@ -1,8 +1,6 @@
 import { expiresAtMsMax, expiresInMsMax, isSystemKey, type ClientRequest, type Expiry } from '@skerry/api';
-import { isAtLeast } from '../state/cluster-version.ts';
 import { badRequest, type Refusal } from './refusals.ts';
 import type { Machine } from '../state/machine.ts';
-import type { Versions } from '../versions/versions.ts';
 
 type Operation = ClientRequest['operation'];
 
@@ -27,15 +25,8 @@ export function hasDeadlines(operation: Operation): boolean {
   return writesWithExpiry(operation).length > 0;
 }
 
-export function refusalOfDeadlines(operation: Operation, versions: Versions): Refusal | null {
-  const writes = writesWithExpiry(operation);
-  if (writes.length > 0 && !isAtLeast(versions.cluster, 7)) {
-    const remedy = versions.mayReach(7)
-      ? 'a new cluster reaches it once all of its regions have connected; see skerry upgrade status'
-      : 'run: skerry upgrade finalize';
-    return { code: 'UPGRADE_FIRST', detail: `a deadline needs cluster version 0.7; ${remedy}` };
-  }
-  for (const write of writes) {
+export function refusalOfDeadlines(operation: Operation): Refusal | null {
+  for (const write of writesWithExpiry(operation)) {
     const problem = targetProblem(write) ?? rangeProblem(write);
     if (problem !== null) return badRequest(problem);
   }

@@ -18,6 +18,8 @@ import { needsQuorum } from '@skerry/crdt';
 import {
   bytesIn,
   changeFields,
+  fieldsProblem,
+  namesProblem,
   isFlags,
   leasesPerRequestMax,
   messageBytesMax,
@@ -242,7 +244,12 @@ function refusalOfChange(change: ValueChange, limits: ReplicaLimits): Refusal | 
     if (min !== undefined && (!Number.isSafeInteger(value) || (value as number) < min))
       return { code: 'BAD_REQUEST', detail: `${name} must be an integer${min < 0 ? '' : ` of at least ${min}`}` };
   }
-  return bytesIn(change).reduce<Refusal | null>((found, bytes) => found ?? refusalOfValue(bytes, limits), null);
+  const tooLarge = bytesIn(change).reduce<Refusal | null>(
+    (found, bytes) => found ?? refusalOfValue(bytes, limits),
+    null,
+  );
+  if (tooLarge !== null || change.type !== 'map') return tooLarge;
+  return badRequest(change.action === 'update' ? fieldsProblem(change.fields) : namesProblem(change.names));
 }
 
 /** The minimum value for each numeric kind of field. */

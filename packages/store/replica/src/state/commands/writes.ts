@@ -121,8 +121,8 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
         const value = valueAt(machine, key);
         return { kind: 'declined', stamp: value === null ? null : written.stamp, value };
       }
-      // A set or a document may be large, so the result omits it. A client that needs the value reads it.
-      const isLarge = request.type === 'set' || request.type === 'document';
+      // A set, a map or a document may be large, so the result omits it. A client that needs the value reads it.
+      const isLarge = request.type === 'set' || request.type === 'map' || request.type === 'document';
       return { ...written, kind: 'updated', value: isLarge ? null : valueAt(machine, key) };
     },
   },

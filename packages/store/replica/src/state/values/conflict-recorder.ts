@@ -4,9 +4,11 @@ import {
   operationDelta,
   visiblePart,
   removesContent,
+  valueDots,
   valueVersion,
   writesContent,
   type Discarded,
+  type Dot,
   type Operation,
   type Stamp,
   type Value,
@@ -51,16 +53,14 @@ export class ConflictRecorder {
     discarded: readonly Discarded[],
     { key, value, region, own, op }: { key: string; value: Value; region: RegionId; own: boolean; op?: Operation },
   ): void {
-    for (const { reason, loser, stamp, winnerStamp } of discarded) {
-      const visible = visiblePart(value);
+    for (const { reason, loser, stamp, winnerStamp, field } of discarded) {
+      const visible = field?.winner ?? visiblePart(value);
       const isIncoming = own && op !== undefined && isWrittenBy(loser, op);
-      const regions = this.#regionsOf(
-        loser,
-        reason === 'otherType' ? visible : value.parts.find(({ type }) => type === 'register'),
-        { region, isIncoming },
-      );
+      const winner = reason === 'otherType' || field ? visible : value.parts.find(({ type }) => type === 'register');
+      const regions = this.#regionsOf(loser, winner, { region, isIncoming });
       this.add({
         key,
+        ...(field && { field: field.name }),
         loser: { parts: [loser] },
         loserStamp: stamp,
         winnerStamp,
@@ -71,15 +71,17 @@ export class ConflictRecorder {
     }
   }
 
-  /** A register's dot identifies its region. For other types, only the region of the incoming write is known. */
+  /** The dot of a single write identifies its region. For other values, only the region of the incoming write is known. */
   #regionsOf(
     loser: Discarded['loser'],
     winner: Discarded['loser'] | null | undefined,
     { region, isIncoming }: { region: RegionId; isIncoming: boolean },
   ): Pick<ConflictRecord, 'loserRegion' | 'winnerRegion'> {
     const { replicaRegions } = this.#parts.header;
-    const regionOf = (part: typeof winner): RegionId | null =>
-      part?.type === 'register' ? (replicaRegions.get(part.dot.replica) ?? null) : null;
+    const regionOf = (part: typeof winner): RegionId | null => {
+      const dots = part?.type === 'register' ? [part.dot] : part?.type === 'map' ? valueDots({ parts: [part] }) : [];
+      return dots.length === 1 ? (replicaRegions.get((dots[0] as Dot).replica) ?? null) : null;
+    };
     if (isIncoming) return { loserRegion: region, winnerRegion: regionOf(winner) };
     return { loserRegion: regionOf(loser), winnerRegion: regionOf(winner) ?? region };
   }
@@ -147,15 +149,16 @@ export class ConflictRecorder {
   }
 }
 
-/** True if what the operation wrote was discarded. */
+/** True if all that the operation wrote was discarded. */
 export function wasDiscarded(op: Operation, discarded: readonly Discarded[]): boolean {
-  return discarded.some(({ loser, reason }) =>
-    reason === 'otherType' ? loser.type === op.body.type : isWrittenBy(loser, op),
-  );
+  if (discarded.some(({ loser, reason }) => reason === 'otherType' && loser.type === op.body.type)) return true;
+  const lost = discarded.filter(({ loser, reason }) => reason !== 'otherType' && isWrittenBy(loser, op)).length;
+  return lost > 0 && (op.body.type !== 'map' || lost === op.body.fields.length);
 }
 
 /** True if `op` wrote the losing value. */
 function isWrittenBy(loser: Discarded['loser'], op: Operation): boolean {
   if (loser.type === 'register') return equalDots(loser.dot, op.dot);
-  return loser.type === 'document' && [...loser.writes.entries.values()].some(({ dot }) => equalDots(dot, op.dot));
+  if (loser.type !== 'document' && loser.type !== 'map') return false;
+  return loser.writes.entries.values().some(({ dot }) => equalDots(dot, op.dot));
 }

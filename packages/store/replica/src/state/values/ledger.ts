@@ -1,7 +1,7 @@
 import { ByteReader, type RegionId } from '@skerry/base';
 import { partView, stampToText, deadlineOf, type Stamp, type Value } from '@skerry/crdt';
 import type { ConflictEntry } from '@skerry/api';
-import { record, uint48, text, stamp, optional, region, keyValue, encoded, decoded } from '../record.ts';
+import { record, uint48, text, stamp, optional, marked, region, keyValue, encoded, decoded } from '../record.ts';
 
 /**
  * A record of the conflict ledger (docs/concepts.md): the value that a merge discarded, the winning value, and the
@@ -9,6 +9,8 @@ import { record, uint48, text, stamp, optional, region, keyValue, encoded, decod
  */
 export interface ConflictRecord {
   readonly key: string;
+  /** The field of a map that was written concurrently. Both values then hold only this field. */
+  readonly field?: string;
   readonly reason: ConflictEntry['reason'];
   /** The discarded value, which has exactly one part. */
   readonly loser: Value;
@@ -44,6 +46,7 @@ const layout = record<ConflictRecord>({
   key: text,
   loserStamp: stamp,
   winnerStamp: stamp,
+  field: marked(0x40, text),
   loserRegion: optional(region),
   winnerRegion: optional(region),
   loser: keyValue,
@@ -74,6 +77,7 @@ export function conflictEntry(conflict: ConflictRecord, partition: number, numbe
   return {
     id: `${partition}:${number}`,
     key: conflict.key,
+    ...(conflict.field !== undefined && { field: conflict.field }),
     reason: conflict.reason,
     loser: view(conflict.loser),
     ...(loserExpiresAtMs !== undefined && { loserExpiresAtMs }),
