@@ -7,7 +7,7 @@ const localRead = [...call, 'consistent', 'maxStalenessMs'];
 const write = [...call, 'message', 'skipSchema', 'bypass'];
 const localWrite = [...write, 'consistent', 'w'];
 const deadline = ['expiresInMs', 'expiresAtMs'];
-const follow = ['cursor', 'bufferBytesMax', 'signal', 'failover'];
+const follow = ['cursor', 'consistent', 'bufferBytesMax', 'signal', 'failover'];
 /** Released versions of `@skerry/recipes` pass these to leases and watches too, so they must cause no warning there. */
 const atHome = ['failover', 'regions'];
 
@@ -40,7 +40,7 @@ export const deleteNames: OptionNames = new Set(localWrite);
 export const deletePrefixNames: OptionNames = new Set([...localWrite, 'all', 'onProgress']);
 export const writeNames: OptionNames = new Set(write);
 export const watchNames: OptionNames = new Set([...follow, ...atHome, 'as', 'prefix']);
-export const wholeWatchNames: OptionNames = new Set(['prefix', 'tokens', 'signal', 'failover']);
+export const wholeWatchNames: OptionNames = new Set(['prefix', 'tokens', 'consistent', 'signal', 'failover']);
 export const leaseNames: OptionNames = new Set([...atHome, 'key', 'id', 'signal']);
 export const conflictsNames: OptionNames = new Set([...call, 'as', 'limit', 'before']);
 export const signalNames: OptionNames = new Set(['signal']);

@@ -339,6 +339,12 @@ export interface WatchOptions<F extends Form = Form> {
    */
   readonly cursor?: string;
   /**
+   * If false, the watch follows what a local read of its node returns, also without a quorum. A write that is not committed arrives
+   * marked `pending`, and is followed by the committed value or a delete. With a `cursor`, such a watch starts with the current state.
+   * The default is true.
+   */
+  readonly consistent?: boolean;
+  /**
    * The approximate number of bytes to buffer for a slow reader. The default is 64 MiB. When the buffer is full, the
    * watch pauses and later resumes from its cursor.
    *
@@ -363,8 +369,10 @@ export interface WatchedChange<V = string> {
   readonly value: V | null;
   /** The new value, if it is not a register, or if text was requested and it is not UTF-8. */
   readonly view?: View<V>;
-  /** The version of the change. */
+  /** The version of the change. It is empty for the delete that takes back a pending write, if the node has no record of the key. */
   readonly version: string;
+  /** Set with `consistent: false` if the change is not committed, so that it may still be taken back. */
+  readonly pending?: true;
   /** When the value expires, in milliseconds since the Unix epoch. It is absent if the value has no deadline. */
   readonly expiresAtMs?: number;
   /** Set on a deletion if the value has reached its deadline. */
@@ -451,6 +459,8 @@ export interface ConflictPage<V = string> {
 export interface FollowOptions {
   /** Resumes after this cursor from an earlier watch. By default, the watch starts with the current value. */
   readonly cursor?: string;
+  /** If false, the watch also follows pending writes. See {@link WatchOptions.consistent}. */
+  readonly consistent?: boolean;
   /** Stops the watch when aborted. */
   readonly signal?: AbortSignal;
   /** If false, the watch stays in the home region. See {@link WatchOptions.failover}. */
@@ -467,6 +477,8 @@ export interface Followed<V> {
   readonly expiresAtMs?: number;
   /** Set on a deletion if the value has reached its deadline. */
   readonly expired?: true;
+  /** Set with `consistent: false` if the value is not committed. */
+  readonly pending?: true;
   /** Pass this as `cursor` to resume after this value. It is `''` while the current state is still arriving. */
   readonly cursor: string;
   /** The region that the value comes from. */

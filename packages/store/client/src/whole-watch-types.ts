@@ -6,6 +6,11 @@ export interface WholeWatchOptions {
   readonly prefix?: boolean;
   /** The {@link WholeWatch.token} of each earlier watch, possibly of another process. Each state is compared with them. */
   readonly tokens?: readonly string[];
+  /**
+   * If false, the watch also delivers the node's pending writes, as `watch()` does. It still delivers every committed change, and then
+   * repeats the pending event that hides it, so apply a batch as a whole. The watch keeps a copy of the values.
+   */
+  readonly consistent?: boolean;
   /** Stops the watch when aborted. */
   readonly signal?: AbortSignal;
   /** If false, the watch stays in the home region. */
@@ -41,6 +46,8 @@ export interface WholeBatch {
 
 /** A watch for programs that keep a copy of some keys, such as `@skerry/config`. Iterate over it once. */
 export interface WholeWatch extends AsyncIterable<WholeBatch> {
+  /** False if the watch follows pending writes. A client older than 0.7 lacks this property, and ignores that option. */
+  readonly consistent?: boolean;
   /** An opaque session token that covers the delivered batches, except those that are `unrelated` or `replaced`. */
   readonly token: string;
   /** Forgets what was `lost` or `replaced`. The token then covers only the last state, and a new state follows. */

@@ -10,6 +10,7 @@ import {
   knowsLaterTypes,
   mapsFeature,
   lifeIn,
+  localWatchFeature,
   pacingFeature,
   ProtocolError,
   protocolVersion,
@@ -112,6 +113,8 @@ export class Link {
   life: number | null = null;
   /** False for a node of 0.6, which cannot read a request with a deadline. */
   knowsExpiry = false;
+  /** False for a node of 0.6, whose watches cannot follow pending writes. */
+  knowsLocalWatch = false;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -393,6 +396,7 @@ export class Link {
       if (message.features.includes(pacingFeature)) this.#pacer ??= this.#startPacing();
       this.voters = votersIn(message.features);
       this.knowsExpiry = message.features.includes(expiryFeature);
+      this.knowsLocalWatch = message.features.includes(localWatchFeature);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));

@@ -28,7 +28,7 @@ export interface TypedCalls {
   readonly watch: (key: string, options: RawWatchOptions) => AsyncGenerator<RawBatch, void, undefined>;
 }
 
-export type RawWatchOptions = Pick<WatchOptions, 'cursor' | 'signal' | 'failover'>;
+export type RawWatchOptions = Pick<WatchOptions, 'cursor' | 'consistent' | 'signal' | 'failover'>;
 /** A watch batch whose values and views have not been converted from their wire form. */
 export type RawBatch = Omit<WatchBatch, 'events'> & { readonly events: readonly WatchEvent[] };
 
@@ -104,7 +104,7 @@ export abstract class Handle<T extends ValueType> {
         if (value !== null || (view !== undefined && view.type !== this.#type))
           throw new SkerryError({ code: 'WRONG_TYPE', detail: `${key} is now a ${view?.type ?? 'register'}` });
         const shown = view === undefined ? null : await valueOf(view as ViewOf<T>, batch.region);
-        yield { value: shown, ...change, ...placeOf(batch) };
+        yield { value: shown, ...change, version: change.version || null, ...placeOf(batch) };
       }
       if (batch.reset === 'last' && missing) yield { value: null, version: null, ...placeOf(batch) };
       if (batch.reset !== 'more') missing = false;

@@ -4,6 +4,7 @@ import {
   errorEntry,
   partitionOf,
   isCursorOfOtherRegion,
+  PendingKeys,
   type Answer,
   type ControlOperation,
   type WatchEvent,
@@ -50,7 +51,11 @@ export async function* watchBatches<E>(
   shown: (event: WatchEvent) => E,
 ): AsyncGenerator<Omit<WatchBatch, 'events'> & { readonly events: readonly E[] }, void, undefined> {
   checkKinds(options);
-  const source = new WatchSource(parts, key, { ...options, adjust: undefined });
+  const isLocal = options.consistent === false;
+  // A cursor does not tell which pending events its watcher has received, so only the current state can correct those.
+  const local = isLocal && { pendingKeys: [], ...(typeof options.cursor === 'string' && { cursor: '' }) };
+  const source = new WatchSource(parts, key, { ...options, pendingKeys: undefined, ...local, adjust: undefined });
+  const isNew = isLocal ? newEventFilter() : null;
   const onAbort = (): void => {
     source.fail(new SkerryError({ code: 'ABORTED', definite: true }));
   };
@@ -62,7 +67,8 @@ export async function* watchBatches<E>(
       if (page === null) await source.changed();
       else {
         const { events, cursor, region, reset, resetBegins, behind } = page;
-        const batch = { events: events.map(shown), cursor, region };
+        const news = isNew === null ? events : events.filter((event) => isNew(event) || reset !== undefined);
+        const batch = { events: news.map(shown), cursor, region };
         if (reset === undefined && behind === undefined) yield batch;
         else
           yield { ...batch, ...(reset && { reset }), ...(resetBegins && { resetBegins }), ...(behind && { behind }) };
@@ -72,6 +78,22 @@ export async function* watchBatches<E>(
     options.signal?.removeEventListener('abort', onAbort);
     source.stop();
   }
+}
+
+/** Returns a filter that drops the pending register events that a node repeats when the watch resumes there. */
+function newEventFilter(): (event: WatchEvent) => boolean {
+  const delivered = new Map<string, string>();
+  return ({ key, version, expiresAtMs, view, pending }) => {
+    const [last, id] = [delivered.get(key), `${version} ${expiresAtMs}`];
+    if (pending === true && view === undefined) delivered.set(key, id);
+    else delivered.delete(key);
+    return pending !== true || last !== id;
+  };
+}
+
+interface SourceOptions extends WatchOptions, Pick<Stream, 'adjust'> {
+  /** Makes the watch local, and lists the keys whose last event was pending. */
+  readonly pendingKeys: Iterable<string> | undefined;
 }
 
 export interface RawBatch extends Omit<WatchBatch, 'events'> {
@@ -89,6 +111,8 @@ export class WatchSource {
   readonly #prefix: boolean;
   /** The cursor of the last received batch, from which the watch resumes. */
   #cursor: string | null;
+  /** Null unless the watch is local. */
+  readonly #pendingKeys: PendingKeys | null;
   #waiting: RawBatch[] = [];
   /** The approximate size of the batches in `#waiting`. */
   #waitingBytes = 0;
@@ -114,19 +138,15 @@ export class WatchSource {
   constructor(
     { regions, host }: WatchParts,
     key: string,
-    {
-      prefix = false,
-      cursor,
-      bufferBytesMax = bufferBytesMaxDefault,
-      failover,
-      adjust,
-    }: WatchOptions & Pick<Stream, 'adjust'>,
+    { prefix = false, cursor, bufferBytesMax = bufferBytesMaxDefault, failover, adjust, pendingKeys }: SourceOptions,
   ) {
     this.#regions = regions;
     this.#host = host;
     this.#key = key;
     this.#prefix = prefix;
     this.#cursor = cursor ?? null;
+    this.#pendingKeys =
+      pendingKeys === undefined ? null : new PendingKeys(pendingKeys, { isWhole: adjust !== undefined });
     this.#bufferBytesMax = bufferBytesMax;
     this.#stream = {
       partition: prefix ? null : partitionOf(key, regions.welcome?.partitionCount ?? 1),
@@ -137,7 +157,9 @@ export class WatchSource {
         this.#region = region;
         // A cursor is valid only in its own region, so a watch that has moved starts again with the current state.
         if (this.#isBehind || (this.#cursor !== null && isCursorOfOtherRegion(this.#cursor, region))) this.#cursor = '';
-        return { kind: 'watch', key: this.#key, prefix: this.#prefix, cursor: this.#cursor };
+        const local = this.#pendingKeys?.resume(this.#cursor);
+        if (local !== undefined) this.#cursor = local.cursor;
+        return { kind: 'watch', key: this.#key, prefix: this.#prefix, cursor: this.#cursor, ...local };
       },
       adjust,
       onAnswer: (answer, node) => this.#take(answer, node),
@@ -193,6 +215,7 @@ export class WatchSource {
     // Deliver empty batches too. They only advance the cursor, but before the first event the reader has no other
     // cursor to resume from.
     const { events, cursor, reset } = answer;
+    this.#pendingKeys?.note(events);
     this.#waiting.push({
       events,
       cursor,

@@ -1,11 +1,13 @@
 import { assert } from '@skerry/base';
 import { wholePrefixesMax, type WatchEvent } from '@skerry/protocol';
+import { checkKinds } from '../arguments.ts';
 import type { StreamRequest } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
 import { SessionToken, type NodeSeen } from '../session/token.ts';
 import type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from '../whole-watch-types.ts';
 import type { WatchedChange } from '../types.ts';
 import { checkKey, checkPrefix, toEntry } from '../values.ts';
+import { PendingOverlay } from './pending-overlay.ts';
 import { TransactionGate } from './transaction-gate.ts';
 import { WatchSource, type RawBatch, type WatchParts } from './watch.ts';
 
@@ -28,6 +30,9 @@ interface PendingState {
 
 /** Follows keys or prefixes so that each transaction appears entirely or not at all (I24). */
 export class WholeWatcher implements WholeWatch {
+  readonly consistent: boolean;
+  /** Null unless the watch is local. */
+  readonly #overlay: PendingOverlay | null;
   readonly #parts: WatchParts;
   readonly #targets: readonly string[];
   readonly #options: WholeWatchOptions;
@@ -67,6 +72,9 @@ export class WholeWatcher implements WholeWatch {
   constructor(parts: WatchParts, targets: readonly string[], options: WholeWatchOptions) {
     if (targets.length === 0 || (targets.length > 1 && options.prefix !== true))
       throw new TypeError('specify one key, or at least one prefix');
+    checkKinds({ consistent: options.consistent });
+    this.consistent = options.consistent ?? true;
+    this.#overlay = this.consistent ? null : new PendingOverlay();
     this.#parts = parts;
     this.#targets = targets.map((target) => (options.prefix === true ? checkPrefix(target) : checkKey(target)));
     this.#options = options;
@@ -121,7 +129,7 @@ export class WholeWatcher implements WholeWatch {
     if (cursor !== '') this.#gate.beginRound();
     else this.#state = { events: [], isComplete: false, isLate: false };
     const { prefix = false, failover } = this.#options;
-    const options = { prefix, cursor, ...(failover !== undefined && { failover }) };
+    const options = { prefix, cursor, pendingKeys: this.#overlay?.keys, ...(failover !== undefined && { failover }) };
     this.#source = new WatchSource(this.#parts, this.#key, { ...options, adjust: (request) => this.#adjust(request) });
   }
 
@@ -159,7 +167,7 @@ export class WholeWatcher implements WholeWatch {
     if (page.whole !== undefined || page.reset !== undefined || page.behind === true || page.events.length === 0)
       return null;
     if (last?.coverage !== 'complete' || last.isBehind || this.#state !== null || page.node !== this.#node) return null;
-    if (this.#targets.length > 1 || !this.#gate.isEmpty || this.#gate.wantsSync) return null;
+    if (this.#targets.length > 1 || !this.consistent || !this.#gate.isEmpty || this.#gate.wantsSync) return null;
     this.#latest = page;
     this.#cursor = page.cursor;
     const events = page.events.map(toChange);
@@ -169,7 +177,10 @@ export class WholeWatcher implements WholeWatch {
   /** Returns the events that may take effect. */
   #take(page: RawBatch): readonly WatchEvent[] {
     const { reset, whole } = page;
-    if (page.resetBegins === true) this.#state = { events: [], isComplete: false, isLate: false };
+    if (page.resetBegins === true) {
+      this.#state = { events: [], isComplete: false, isLate: false };
+      this.#overlay?.clear();
+    }
     const isForeign = this.#isFromOtherCluster(page);
     if (isForeign !== this.#isForeign || (reset === undefined && this.#isStateOutdatedBy(page))) {
       this.#isForeign = isForeign;
@@ -178,6 +189,7 @@ export class WholeWatcher implements WholeWatch {
     }
     this.#latest = page;
     this.#cursor = page.cursor;
+    this.#overlay?.onArrived(page.events.filter(({ key }) => this.#isTarget(key)));
     if (reset === undefined) {
       for (const partition of whole?.final ?? []) this.#unfinished?.delete(partition);
       return this.#gate.take(page.events, whole?.spans ?? [], whole?.synced ?? []);
@@ -227,18 +239,18 @@ export class WholeWatcher implements WholeWatch {
   #batchOf(released: readonly WatchEvent[]): WholeBatch | null {
     const state = this.#state;
     const gate = this.#gate;
-    let events =
-      this.#targets.length === 1
-        ? released
-        : released.filter(({ key }) => this.#targets.some((target) => key.startsWith(target)));
+    let events = this.#targets.length === 1 ? released : released.filter(({ key }) => this.#isTarget(key));
     if (state !== null) for (const event of events) state.events.push(event);
     if (this.#latest === null || state?.isComplete === false) return null;
     // A node that is not behind has a leader for each partition, so its confirmation is only slow.
     const isUnconfirmable = state?.isLate === true && this.#latest.behind === true;
-    const isWaiting = state !== null && !gate.isStateWhole && !(isUnconfirmable && gate.seemsStateWhole);
+    // A local read would not wait for a transaction that only a quorum can complete.
+    const isAcceptable = isUnconfirmable && (gate.seemsStateWhole || !this.consistent);
+    const isWaiting = state !== null && !gate.isStateWhole && !isAcceptable;
     if (!gate.isEmpty || isWaiting) this.#cancelTimer ??= this.#parts.host.setTimer(patienceMs, () => this.#onTimer());
     if (isWaiting) return null;
     if (state !== null) [events, this.#state] = [state.events, null];
+    events = this.#overlay?.merge(events) ?? events;
     const { region, behind, node } = this.#latest;
     if (!this.#isForeign && node !== this.#node) {
       this.#absorb(this.#node);
@@ -252,6 +264,10 @@ export class WholeWatcher implements WholeWatch {
     if (state === null && events.length === 0 && isSame) return null;
     this.#last = { region, coverage, isBehind: behind === true, isWhole: true };
     return { ...this.#last, isState: state !== null, events: events.map(toChange) };
+  }
+
+  #isTarget(key: string): boolean {
+    return this.#targets.some((target) => key.startsWith(target));
   }
 
   #onTimer(): void {
@@ -282,7 +298,7 @@ function toChange(event: WatchEvent): WatchedChange<Uint8Array> {
   // The value is a view of its frame, which it would keep in memory.
   return value === null || event.expiresAtMs !== undefined
     ? toEntry(event, 'bytes')
-    : { key, value: value.slice(), version };
+    : { key, value: value.slice(), version, ...(event.pending && { pending: true }) };
 }
 
 function commonPrefixOf([first = '', ...others]: readonly string[]): string {
