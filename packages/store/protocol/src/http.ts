@@ -80,7 +80,8 @@ export interface HttpDeletedResponse {
 }
 
 export interface HttpWatchEvent {
-  readonly events: readonly HttpEntry[];
+  /** With `consistent=false`, `pending` marks a change that is not committed. */
+  readonly events: readonly (HttpEntry & { readonly pending?: true })[];
   readonly cursor: string;
   readonly reset?: 'more' | 'last';
   /** As in {@link HttpKeyResponse}. */
@@ -181,7 +182,7 @@ export const httpDeletedResponseSchema: z.ZodType<HttpDeletedResponse> = z.stric
   region: z.string(),
 });
 export const httpWatchEventSchema: z.ZodType<HttpWatchEvent> = z.strictObject({
-  events: z.array(entry),
+  events: z.array(entry.extend({ pending: z.literal(true).exactOptional() })),
   cursor: z.string(),
   reset: z.enum(['more', 'last']).exactOptional(),
   behind,

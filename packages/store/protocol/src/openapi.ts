@@ -256,7 +256,13 @@ export function openApiDocument(options: { readonly version: string; readonly se
         get: operation(
           'watchKeys',
           'Watch a key or a prefix as server-sent events. Resume with Last-Event-ID.',
-          [query('key', text), query('prefix', text), query('cursor', text), session],
+          [
+            query('key', text),
+            query('prefix', text),
+            query('cursor', text),
+            query('consistent', { type: 'boolean', default: true }),
+            session,
+          ],
           {
             200: {
               description: 'An event stream. The data of each event is a WatchEvent.',

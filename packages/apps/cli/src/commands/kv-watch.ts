@@ -12,6 +12,7 @@ interface WatchFlags extends ConnectionFlags {
   readonly fromState?: boolean;
   readonly cursor?: string;
   readonly count?: number;
+  readonly local?: boolean;
 }
 
 const previewLengthMax = 80;
@@ -24,10 +25,14 @@ export function watchCommand(context: CliContext): Command {
     .option('--from-state', 'print the current state first')
     .option('--cursor <cursor>', 'resume after this cursor, taken from an earlier watch with -o json')
     .option('--count <count>', 'exit after this many changes', parseCount)
+    .option('--local', 'also print the pending writes of the node, which needs no quorum (consistent=false)')
     .addHelpText(
       'after',
       `
 With -o json, the last change of each batch includes a cursor. Pass it to --cursor to resume on any node of the region.
+
+With --local, a write that is not committed is marked pending, and its committed value or a delete follows later. A
+cursor does not cover pending writes, so --local with --cursor prints the current state first.
 
 Examples:
   skerry kv watch app/mode
@@ -37,7 +42,12 @@ Examples:
     const { terminal, output } = session;
     const cursor = flags.cursor ?? (flags.fromState === true ? '' : null);
     let left = flags.count ?? Infinity;
-    const options = { prefix: flags.prefix === true, signal: terminal.interrupted, ...(cursor !== null && { cursor }) };
+    const options = {
+      prefix: flags.prefix === true,
+      consistent: flags.local !== true,
+      signal: terminal.interrupted,
+      ...(cursor !== null && { cursor }),
+    };
     for await (const batch of watchUntilAborted(session, key, options)) {
       for (const [i, event] of batch.events.slice(0, left).entries()) {
         // The cursor points past the entire batch, so only the last event carries it.
@@ -47,6 +57,7 @@ Examples:
           const { region, behind } = batch;
           const extra = {
             ...expiryJson(event),
+            ...(event.pending && { pending: true }),
             ...(behind === undefined ? {} : { behind }),
             ...(batch.reset === undefined ? {} : { state: true }),
             ...(last ? { cursor: batch.cursor } : {}),
@@ -56,7 +67,9 @@ Examples:
         } else {
           const shown = shownOf(event);
           const text = shown === null ? removalText(event) : await describe(shown);
-          terminal.out(`${visible(event.key)}\t${text}${expiryText(event, '\t')}\n`);
+          terminal.out(
+            `${visible(event.key)}\t${text}${expiryText(event, '\t')}${event.pending === true ? '\tpending' : ''}\n`,
+          );
         }
       }
       await terminal.outDrained();

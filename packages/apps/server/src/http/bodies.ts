@@ -10,7 +10,7 @@ import {
   type HttpView,
   type HttpWatchEvent,
 } from '@skerry/protocol';
-import type { Answer, KeyAnswer, ListEntry, ValueView, WatchAnswer } from '@skerry/replica';
+import type { Answer, KeyAnswer, ListEntry, ValueView, WatchAnswer, WatchEvent } from '@skerry/replica';
 import { HttpError, receiptAddress, ticketAddress } from './problem.ts';
 
 type Of<Kind extends Answer['kind']> = Extract<Answer, { kind: Kind }>;
@@ -149,7 +149,7 @@ export function conflictBody(entry: Of<'conflicts'>['entries'][number]): HttpCon
   };
 }
 
-export function entryBody(entry: ListEntry): HttpEntry {
+export function entryBody(entry: ListEntry & Pick<WatchEvent, 'pending'>): HttpWatchEvent['events'][number] {
   const { key, value, view, version } = entry;
   return {
     key,
@@ -157,6 +157,7 @@ export function entryBody(entry: ListEntry): HttpEntry {
     ...(view === undefined ? {} : { view: viewBody(view) }),
     version,
     ...expiryFields(entry),
+    ...(entry.pending && { pending: true }),
   };
 }
 

@@ -61,7 +61,12 @@ export class WatchStreams {
   }
 
   start(request: FastifyRequest, reply: FastifyReply): void {
-    const { key, prefix, cursor } = readParameters(request.url, ['key', 'prefix', 'cursor']);
+    const {
+      key,
+      prefix,
+      cursor,
+      consistent = true,
+    } = readParameters(request.url, ['key', 'prefix', 'cursor', 'consistent']);
     if ((key === undefined) === (prefix === undefined))
       throw new HttpError('BAD_REQUEST', 'specify either key or prefix');
     if (request.method === 'HEAD') {
@@ -72,8 +77,10 @@ export class WatchStreams {
     const { dispatcher, region } = this.#options;
     const resumeCursor = typeof lastEventId === 'string' ? lastEventId : (cursor ?? null);
     // An `EventSource` that lost its region reconnects automatically, possibly to this one. Another region's cursor
-    // does not identify the changes that it missed here, so send it the full state.
-    const after = resumeCursor !== null && isCursorOfOtherRegion(resumeCursor, region) ? '' : resumeCursor;
+    // does not identify the changes that it missed here, so send it the full state. Nor does any cursor tell which
+    // pending events the client has received.
+    const after =
+      resumeCursor !== null && (!consistent || isCursorOfOtherRegion(resumeCursor, region)) ? '' : resumeCursor;
     const session = dispatcher.sessionPositions(reply, key ?? null);
     reply.hijack();
     const stream = new WatchStream(reply.raw, {
@@ -85,7 +92,12 @@ export class WatchStreams {
     });
     this.#open.add(stream);
     reply.raw.once('close', () => stream.close());
-    stream.begin({ key: key ?? prefix ?? '', prefix: prefix !== undefined, cursor: after });
+    stream.begin({
+      key: key ?? prefix ?? '',
+      prefix: prefix !== undefined,
+      cursor: after,
+      ...(!consistent && { pendingKeys: [] }),
+    });
   }
 
   stop(): void {
@@ -105,6 +117,8 @@ interface Target {
   readonly key: string;
   readonly prefix: boolean;
   readonly cursor: string | null;
+  /** Makes the watch local. */
+  readonly pendingKeys?: readonly string[];
 }
 
 class WatchStream implements RequestOwner {
