@@ -61,6 +61,7 @@ import { untilChanged, type MemberChange } from './operations/member-change.ts';
 import { awaitReplication, resolveTicket, trackReceipt } from './operations/outcomes.ts';
 import { listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
+import type { TxnStep, TypedTxn, TypedTxnResponse, WithTypedStep } from './operations/txn-step-types.ts';
 import { checkTxnNames, runTxn, TxnBuilder, type Txn, type TxnResponse } from './operations/txn.ts';
 import { validateValues, type ValueToValidate } from './operations/validate.ts';
 import { watchBatches } from './operations/watch.ts';
@@ -334,13 +335,21 @@ export class Client extends TypedValues {
 
   /** Starts building an atomic transaction: `db.txn().if(…).then(…).else(…).commit()`. */
   txn(): TxnBuilder;
+  /**
+   * Runs an atomic transaction that reads or updates data types. It runs `else` if a condition fails, or if this region's
+   * share of a bounded counter does not cover the takes of `then`.
+   */
+  txn<const Then extends readonly TxnStep[] = [], const Else extends readonly TxnStep[] = []>(
+    txn: TypedTxn<Then, Else> & WithTypedStep<Then[number] | Else[number]>,
+    options?: TxnOptions,
+  ): Promise<TypedTxnResponse<Then, Else>>;
   /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
   txn(txn: Txn, options?: TxnOptions): Promise<TxnResponse>;
-  txn(txn?: Txn, options: TxnOptions = {}): TxnBuilder | Promise<TxnResponse> {
+  txn(txn?: TypedTxn, options: TxnOptions = {}): TxnBuilder<unknown> | Promise<TxnResponse<unknown>> {
     return txn === undefined ? new TxnBuilder((parts, its) => this.#txn(parts, its)) : this.#txn(txn, options);
   }
 
-  #txn(txn: Txn, options: TxnOptions): Promise<TxnResponse> {
+  #txn(txn: TypedTxn, options: TxnOptions): Promise<TxnResponse<unknown>> {
     return promised(() => {
       this.#check('txn()', options, names.writeNames);
       checkTxnNames(txn, this.#check);

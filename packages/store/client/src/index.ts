@@ -8,6 +8,7 @@ export { SkerryError } from './errors.ts';
 export { Lease, type LeaseOptions } from './operations/lease.ts';
 export { Receipt } from './operations/receipt.ts';
 export { notText } from './values.ts';
+export type { TxnResult, TxnStep, TxnValues, TypedTxn, TypedTxnResponse } from './operations/txn-step-types.ts';
 export { TxnBuilder, type Txn, type TxnAction, type TxnCompare, type TxnResponse } from './operations/txn.ts';
 export type {
   BypassOptions,

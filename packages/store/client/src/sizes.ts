@@ -6,6 +6,7 @@ import {
   type ErrorCode,
   type ErrorDetails,
   type Operation,
+  type TxnOperation,
 } from '@skerry/protocol';
 
 export interface SizeRefusal {
@@ -51,14 +52,14 @@ function beyond(what: string, bytesMax: number, setting: string): Omit<SizeRefus
   return { detail, details: { bytesMax, setting } };
 }
 
-function valuesOf(operation: Operation | ControlOperation): readonly Uint8Array[] {
+function valuesOf(operation: Operation | ControlOperation | TxnOperation): readonly Uint8Array[] {
   switch (operation.kind) {
     case 'set':
       return [operation.value];
     case 'swap':
       return [operation.newValue, operation.oldValue].filter((value) => value !== null);
     case 'txn':
-      return [...operation.then, ...operation.otherwise].flatMap((one) => (one.kind === 'set' ? [one.value] : []));
+      return [...operation.then, ...operation.otherwise].flatMap(valuesOf);
     case 'update':
       return bytesIn(operation.change);
     default:

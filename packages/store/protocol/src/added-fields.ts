@@ -96,6 +96,13 @@ export function withoutIndirect<A extends Answer>(answer: A): A {
   return { ...answer, regions: answer.regions.map(({ indirect: _, nonVoting: __, ...known }) => known) };
 }
 
+/** Returns the response as a client of 0.6 or earlier can read it. Such a client can resolve the ticket of a transaction with typed steps. */
+export function withoutTypedResults<A extends Answer>(answer: A): A {
+  if (answer.kind !== 'txn') return answer;
+  const { short: _, ...known } = answer;
+  return { ...known, results: answer.results.map(({ view: __, ...result }) => result) } as Answer as A;
+}
+
 /** Returns the response as a client of 0.1 or 0.2 can read it. */
 export function withoutAddedFields<A extends Answer>(answer: A): A {
   if (answer.kind === 'regions')

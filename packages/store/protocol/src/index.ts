@@ -52,6 +52,7 @@ export {
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,
+  withoutTypedResults,
   withoutIndirect,
 } from './added-fields.ts';
 export {

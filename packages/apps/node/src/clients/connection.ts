@@ -22,6 +22,7 @@ import {
   withoutDeadlines,
   withoutDetails,
   withoutIndirect,
+  withoutTypedResults,
   type ClientMessage,
   type ErrorCode,
   type FeaturesMessage,
@@ -172,7 +173,7 @@ export class ClientConnection implements RequestOwner {
     const mapRead = this.#mapReads?.onAnswer(requestId, full) ?? null;
     if (mapRead !== null) return this.#host.requests.submit(this.#source, mapRead, this.#host.nowMs());
     const known = this.#mapReads === null ? full : withMapsAsRegisters(full);
-    const answer = this.#knowsExpiry ? known : withoutDeadlines(known);
+    const answer = this.#knowsExpiry ? known : withoutTypedResults(withoutDeadlines(known));
     if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
     // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.
     // Live events have no such flow control, so a client that falls too far behind is disconnected.

@@ -19,6 +19,7 @@ import {
   rulesFeature,
   schemasFeature,
   smallPiecesFeature,
+  typedStepsFeature,
   votersIn,
   type AnnouncedVoters,
   type ClientMessage,
@@ -115,6 +116,8 @@ export class Link {
   knowsExpiry = false;
   /** False for a node of 0.6, whose watches cannot follow pending writes. */
   knowsLocalWatch = false;
+  /** False for a node of 0.6, whose transactions use only registers. */
+  knowsTypedSteps = false;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -397,6 +400,7 @@ export class Link {
       this.voters = votersIn(message.features);
       this.knowsExpiry = message.features.includes(expiryFeature);
       this.knowsLocalWatch = message.features.includes(localWatchFeature);
+      this.knowsTypedSteps = message.features.includes(typedStepsFeature);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));

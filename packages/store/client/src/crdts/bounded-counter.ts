@@ -57,7 +57,7 @@ export class BoundedCounter extends Handle<'boundedCounter'> {
 
   /** Yields the remaining amount now, and again after each change. */
   watch(options: FollowOptions = {}): AsyncGenerator<Followed<Left>, void, undefined> {
-    return this.follow(options, shown);
+    return this.follow(options, sharesOf);
   }
 
   async #change(
@@ -77,10 +77,10 @@ export class BoundedCounter extends Handle<'boundedCounter'> {
 
 function leftOf(answer: KeyResult): Response<Left> {
   const view = viewOf(answer, 'boundedCounter');
-  return responseOf(answer, view === null ? null : shown(view, answer.region));
+  return responseOf(answer, view === null ? null : sharesOf(view, answer.region));
 }
 
-function shown({ total, regions }: BoundedView, region: string | null): Left {
+export function sharesOf({ total, regions }: BoundedView, region: string | null): Left {
   const all = regions.map((one) => ({ region: one.region, left: BigInt(one.left) }));
   return { here: all.find((one) => one.region === region)?.left ?? 0n, total: BigInt(total), regions: all };
 }

@@ -1,11 +1,5 @@
 import { LinkedList, unreachable, type RegionId } from '@skerry/base';
-import {
-  forNodeWithoutExpiry,
-  type Answer,
-  type MembersMessage,
-  type ServerMessage,
-  type WelcomeMessage,
-} from '@skerry/protocol';
+import { type Answer, type MembersMessage, type ServerMessage, type WelcomeMessage } from '@skerry/protocol';
 import { Alarm, graceMs } from '../alarm.ts';
 import { isOfNode, type CallAction, type Greeting, type Settlement } from './call.ts';
 import { afterOf, noteAnswer } from '../session/after.ts';
@@ -14,6 +8,7 @@ import type { Host } from '../host.ts';
 import type { DispatcherListener, DispatcherOptions, DispatcherParts } from './options.ts';
 import type { Link, LinkEnd } from '../connection/link.ts';
 import { RouteHealth } from './route-health.ts';
+import { operationFor } from './older-nodes.ts';
 import { OpenCalls } from './open-calls.ts';
 import { responseMsMax } from './send-queue.ts';
 import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
@@ -351,9 +346,9 @@ export class Dispatcher {
     const { request } = entry;
     const refusal = refusalOfSize(request, (link.welcome as WelcomeMessage).limits);
     if (refusal !== null) return this.#apply(entry, entry.call.refuse(refusal.code, refusal.detail, refusal.details));
-    const operation = link.knowsExpiry ? request.operation : forNodeWithoutExpiry(request.operation);
-    if (operation === null) {
-      const detail = `a deadline needs cluster version 0.7, but node ${link.welcome?.node} runs Skerry 0.6`;
+    const operation = operationFor(link, request.operation);
+    if (typeof operation === 'string') {
+      const detail = `${operation} needs cluster version 0.7, but node ${link.welcome?.node} runs Skerry 0.6`;
       return this.#apply(entry, entry.call.refuse('UPGRADE_FIRST', detail));
     }
     if (request.write) this.#writeIds.assign(entry, this.#region as RegionId, this.#connector.current as Link);

@@ -1,4 +1,4 @@
-import { partitionOf, type Compare, type TxnOperation } from '@skerry/protocol';
+import { contentBytes, partitionOf, type Compare, type TxnOperation } from '@skerry/protocol';
 
 /** Returns the partition of a transaction, which is that of its first key. */
 export function txnPartition(
@@ -25,8 +25,11 @@ export function txnBytes(compares: readonly Compare[], operations: readonly TxnO
   let bytes = 128;
   for (const compare of compares)
     bytes += 64 + 3 * compare.key.length + (compare.kind === 'value' ? (compare.equals?.length ?? 0) : 0);
-  for (const operation of operations)
-    bytes += 64 + 3 * operation.key.length + (operation.kind === 'set' ? operation.value.length : 0);
+  for (const operation of operations) {
+    bytes += 64 + 3 * operation.key.length;
+    if (operation.kind === 'set') bytes += operation.value.length;
+    else if (operation.kind === 'update') bytes += contentBytes(operation.change);
+  }
   return bytes;
 }
 

@@ -1,10 +1,13 @@
-import type { Compare, Operation, Outcome, TxnOperation } from '@skerry/protocol';
+import { hasTypedSteps, type Compare, type Operation, type Outcome, type TxnOperation } from '@skerry/protocol';
 import { expect } from '../answers.ts';
+import { wrongKind } from '../arguments.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import { registerExpiryOf } from '../expiry.ts';
 import type { ExpiryOptions, TxnOptions, View } from '../types.ts';
 import type { CheckOptions } from '../unknown-options.ts';
 import type { CallRunner } from './call-runner.ts';
+import type { TxnStep, TypedTxn, TypedTxnResponse, TypedTxnStep } from './txn-step-types.ts';
+import { toTypedOperation, typedStepNames, typedValueOf } from './txn-steps.ts';
 import { checkKey, toBytes, toBytesOrNull, toEntry } from '../values.ts';
 
 /**
@@ -15,7 +18,7 @@ export type TxnCompare =
   | { readonly key: string; readonly value: string | Uint8Array | null }
   | { readonly key: string; readonly version: string | null; readonly relation?: '<' | '=' | '>' };
 
-/** An operation in a transaction. The `get`, `set` or `delete` field holds the key. */
+/** A step on a register, or a delete. {@link TxnStep} adds the other data types. The `get`, `set` or `delete` field holds the key. */
 export type TxnAction =
   | { readonly get: string }
   | ({
@@ -74,11 +77,11 @@ export interface TxnResponse<V = string> {
  * Builds a transaction: `db.txn().if(…).then(…).else(…).commit()`. You can call `if`, `then` and `else` more than once.
  * The builder is not a promise, and awaiting it without `commit()` throws a `TypeError`.
  */
-export class TxnBuilder {
-  readonly #run: (txn: Txn, options: TxnOptions) => Promise<TxnResponse>;
-  readonly #parts = { if: [] as TxnCompare[], then: [] as TxnAction[], else: [] as TxnAction[] };
+export class TxnBuilder<Result = TxnResponse> {
+  readonly #run: (txn: Txn, options: TxnOptions) => Promise<unknown>;
+  readonly #parts = { if: [] as TxnCompare[], then: [] as TxnStep[], else: [] as TxnStep[] };
 
-  constructor(run: (txn: Txn, options: TxnOptions) => Promise<TxnResponse>) {
+  constructor(run: (txn: Txn, options: TxnOptions) => Promise<Result>) {
     this.#run = run;
   }
 
@@ -89,7 +92,9 @@ export class TxnBuilder {
   }
 
   /** Adds operations to run if all conditions hold. Throws a `TypeError` if given a function, as `await` does. */
-  then(...actions: readonly TxnAction[]): this {
+  then(...actions: readonly TxnAction[]): this;
+  then(...steps: readonly TxnStep[]): TxnBuilder<TypedTxnResponse>;
+  then(...actions: readonly TxnStep[]): TxnBuilder<unknown> {
     if (actions.some((action) => typeof action === 'function'))
       throw new TypeError('a transaction is not a promise: call commit()');
     this.#parts.then.push(...actions);
@@ -97,14 +102,16 @@ export class TxnBuilder {
   }
 
   /** Adds operations to run if any condition fails. */
-  else(...actions: readonly TxnAction[]): this {
+  else(...actions: readonly TxnAction[]): this;
+  else(...steps: readonly TxnStep[]): TxnBuilder<TypedTxnResponse>;
+  else(...actions: readonly TxnStep[]): TxnBuilder<unknown> {
     this.#parts.else.push(...actions);
     return this;
   }
 
   /** Runs the transaction. */
-  commit(options: TxnOptions = {}): Promise<TxnResponse> {
-    return this.#run(this.#parts, options);
+  commit(options: TxnOptions = {}): Promise<Result> {
+    return this.#run(this.#parts as Txn, options) as Promise<Result>;
   }
 }
 
@@ -112,34 +119,52 @@ const fieldNames = {
   txn: new Set(['if', 'then', 'else']),
   value: new Set(['key', 'value']),
   version: new Set(['key', 'version', 'relation']),
-  get: new Set(['get']),
-  set: new Set(['set', 'value', 'lease', 'flags', 'expiresInMs', 'expiresAtMs']),
-  delete: new Set(['delete']),
 };
 
+/** The known fields of each kind of step, by the field that holds its key. The first of these fields in a step decides. */
+const stepNames: Readonly<Record<string, ReadonlySet<string>>> = {
+  get: new Set(['get']),
+  delete: new Set(['delete']),
+  set: new Set(['set', 'value', 'lease', 'flags', 'expiresInMs', 'expiresAtMs']),
+  ...typedStepNames,
+};
+const verbs = Object.keys(stepNames);
+
 /** Warns about the fields of a transaction that {@link runTxn} ignores. Throws a `TypeError` for an unknown kind of step. */
-export function checkTxnNames(txn: Txn, check: CheckOptions): void {
+export function checkTxnNames(txn: TypedTxn, check: CheckOptions): void {
   check('A transaction', txn, fieldNames.txn);
   for (const compare of txn.if ?? [])
     check('A condition of a transaction', compare, 'value' in compare ? fieldNames.value : fieldNames.version);
   for (const branch of [txn.then, txn.else])
-    for (const step of branch ?? []) check('A step of a transaction', step, fieldNames[verbOf(step)]);
+    for (const step of branch ?? [])
+      check('A step of a transaction', step, stepNames[verbOf(step)] as ReadonlySet<string>);
 }
 
-function verbOf(step: TxnAction): 'get' | 'set' | 'delete' {
-  if ('get' in step) return 'get';
-  if ('delete' in step) return 'delete';
-  if ('set' in step) return 'set';
+function verbOf(step: TxnStep): string {
+  if (typeof step !== 'object' || step === null) throw wrongKind('a transaction step', 'an object', step);
+  const verb = verbs.find((name) => name in step);
+  if (verb === 'set' && !('value' in step) && ('add' in step || 'remove' in step))
+    throw new TypeError('{ set: key, value } writes a plain value; to update a set, use { setOf: key, add: element }');
+  if (verb !== undefined) return verb;
+  if ('document' in step)
+    throw new TypeError(
+      "a transaction cannot update a document; use a map, or read it with { read: key, type: 'document' }",
+    );
   throw new TypeError(
-    `a transaction step must be { get: key }, { set: key, value } or { delete: key }, got { ${Object.keys(step).join(', ')} }`,
+    `a transaction step must have its key in one of the fields ${verbs.join(', ')}; got { ${Object.keys(step).join(', ')} }`,
   );
 }
 
 /** Implements `Client.txn`. */
-export async function runTxn(calls: CallRunner, txn: Txn, options: TxnOptions): Promise<TxnResponse> {
-  const response = toTxnResponse(await calls.ask(txnOperation(txn), options));
-  if (response.outcome === 'applied') for (const result of response.results) calls.saw(result.key, result);
-  return response;
+export async function runTxn(calls: CallRunner, txn: TypedTxn, options: TxnOptions): Promise<TxnResponse<unknown>> {
+  const operation = txnOperation(txn);
+  const result = await calls.ask(operation, options);
+  const response = toTxnResponse(result);
+  if (response.outcome === 'applied') for (const one of response.results) calls.saw(one.key, one);
+  if (!hasTypedSteps(operation)) return response;
+  const { settlement } = result;
+  const short = settlement.kind === 'expired' ? undefined : expect(settlement.answer, 'txn').short;
+  return Object.assign(response, { short: short ?? [] });
 }
 
 /** Converts a transaction to its wire operation. */
@@ -147,7 +172,7 @@ function txnOperation({
   if: conditions = [],
   then = [],
   else: otherwise = [],
-}: Txn): Extract<Operation, { readonly kind: 'txn' }> {
+}: TypedTxn): Extract<Operation, { readonly kind: 'txn' }> {
   return {
     kind: 'txn',
     compares: conditions.map(toCompare),
@@ -157,7 +182,7 @@ function txnOperation({
 }
 
 /** Converts the result of a transaction's call to the public response. */
-function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnResponse {
+function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnResponse<unknown> {
   if (settlement.kind === 'expired') {
     const outcome = settlement.outcome ?? 'undecided';
     return {
@@ -172,7 +197,9 @@ function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnR
   }
   const answer = expect(settlement.answer, 'txn');
   const { timeout, outcome, succeeded } = answer;
-  const results = answer.results.map((result) => toEntry(result, 'text'));
+  const results = answer.results.map(({ view, ...result }) =>
+    view === undefined ? toEntry(result, 'text') : { ...result, ...typedValueOf(view, region) },
+  );
   const its = answer.ticket ?? ticket;
   return {
     valid: outcome === 'applied' && !timeout,
@@ -193,7 +220,10 @@ function toCompare(compare: TxnCompare): Compare {
   return { kind: 'version', key, relation: compare.relation ?? '=', version: compare.version };
 }
 
-function toTxnOperation(action: TxnAction): TxnOperation {
+function toTxnOperation(step: TxnStep): TxnOperation {
+  const verb = verbOf(step);
+  if (verb in typedStepNames) return toTypedOperation(step as TypedTxnStep, verb);
+  const action = step as TxnAction;
   if ('get' in action) return { kind: 'get', key: checkKey(action.get) };
   if ('delete' in action) return { kind: 'delete', key: checkKey(action.delete) };
   const set = { kind: 'set' as const, key: checkKey(action.set), value: toBytes(action.value) };

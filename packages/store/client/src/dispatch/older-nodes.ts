@@ -1,0 +1,12 @@
+import { forNodeWithoutExpiry, hasTypedSteps, type ControlOperation, type Operation } from '@skerry/protocol';
+import type { Link } from '../connection/link.ts';
+
+/** Returns the operation as the link's node can read it, or the name of the part that needs a later release. */
+export function operationFor(
+  link: Link,
+  operation: Operation | ControlOperation,
+): Operation | ControlOperation | string {
+  if (operation.kind === 'txn' && !link.knowsTypedSteps && hasTypedSteps(operation))
+    return 'a transaction that reads or updates a data type';
+  return link.knowsExpiry ? operation : (forNodeWithoutExpiry(operation) ?? 'a deadline');
+}
