@@ -18,7 +18,6 @@ import type {
   Validation,
   ValueChange,
 } from '@skerry/protocol';
-import { Restores, type RestoreOptions } from './operations/restore.ts';
 import { answerOf, promised } from './answers.ts';
 import type { KnownRegion } from './connection-types.ts';
 import { DocumentEditors, DocumentOf, type DocumentOptions } from './crdts/document.ts';
@@ -29,6 +28,7 @@ import { expiryAt, expiryIn, expiryOf, registerExpiryOf } from './expiry.ts';
 import type { Regions } from './failover/regions.ts';
 import { listenForWrongCluster } from './failover/wrong-cluster.ts';
 import type { Host, Runtime } from './host.ts';
+import { Restores, type RestoreOptions } from './operations/restore.ts';
 import { CallRunner, itself, type CallDefaults, type ReadOfKey } from './operations/call-runner.ts';
 import {
   deleteChangeRule,

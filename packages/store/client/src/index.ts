@@ -53,7 +53,7 @@ export type {
 } from './types.ts';
 export type * from './operations/history-types.ts';
 export type { ChangeRuleResponse } from './operations/change-rules.ts';
-export type { RestoreOptions } from './operations/restore.ts';
+export { documentChange, type RestoreOptions } from './operations/restore.ts';
 export type { ValueToValidate } from './operations/validate.ts';
 export type {
   ChangeRule,

@@ -215,8 +215,8 @@ function decideRestore(request: ClientRequest, operation: RestoreOperation, righ
   if (isSystemKey(operation.key)) return { kind: 'refuse', why: 'a system key cannot be restored as a merging type' };
   if (rights.mayOperate) return pass(request);
   if (operation.upload === undefined) return pass({ ...request, operation: { ...operation, limited: true } });
-  const why = `${JSON.stringify(operation.key)} exceeds a frame, so restoring it requires a role that allows "operate"`;
-  return { kind: 'refuse', why, action: 'operate' };
+  const detail = `the value exceeds a frame; restore ${JSON.stringify(operation.key)} with a role that allows "operate"`;
+  return { kind: 'answer', answer: { kind: 'error', code: 'LIMIT_EXCEEDED', detail } };
 }
 
 function decideInterval(request: ClientRequest, operation: IntervalOperation, rights: Rights): Decision {

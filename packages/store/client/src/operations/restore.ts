@@ -1,6 +1,10 @@
+import { utf8Encode } from '@skerry/base';
 import {
   changesBytes,
+  checkOperation,
   contentBytes,
+  fieldList,
+  ProtocolError,
   frameBytesMaxDefault,
   restoredBytes,
   restoreLimits,
@@ -8,6 +12,7 @@ import {
   type RestoreOperation,
   type ValueChange,
 } from '@skerry/protocol';
+import { documentEngine } from '../crdts/document-engine.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
 import type { BypassOptions, CallOptions, ExpiryOptions, SchemaOptions } from '../types.ts';
@@ -28,7 +33,7 @@ const changeOverheadBytes = 16;
 const partBytesMax = 256 * 1_024;
 
 /** The approximate size of a request with these changes. */
-export function restoreRequestBytes(changes: readonly ValueChange[]): number {
+function restoreRequestBytes(changes: readonly ValueChange[]): number {
   return changesBytes(changes) + changeOverheadBytes * changes.length;
 }
 
@@ -88,8 +93,10 @@ export class Restores {
 
   async #send(operation: RestoreOperation, options: CallOptions): Promise<KeyResult> {
     try {
+      checkOperation(operation);
       return await this.#calls.call(operation, options, itself);
     } catch (error) {
+      if (error instanceof ProtocolError) throw new SkerryError({ code: error.code, detail: error.detail });
       if (!(error instanceof SkerryError) || error.code !== 'UNKNOWN_OPERATION') throw error;
       const detail = 'a restore in one step needs cluster version 0.7, but the node runs Skerry 0.6';
       throw new SkerryError({ code: 'UPGRADE_FIRST', detail });
@@ -97,9 +104,31 @@ export class Restores {
   }
 }
 
-/** Divides the bytes of a document, which the node joins again. */
+/**
+ * The change that merges Automerge data into a document with these chunks, for `restore`. Returns null if the document
+ * already has all of it.
+ */
+export async function documentChange(bytes: Uint8Array, chunks: readonly Uint8Array[]): Promise<ValueChange | null> {
+  const engine = await documentEngine();
+  try {
+    const { changes, operations } = engine.inspect(bytes, chunks);
+    return changes === 0 ? null : { type: 'document', action: 'change', bytes, operations };
+  } catch (error) {
+    throw new SkerryError({ code: 'BAD_REQUEST', detail: (error as Error).message });
+  }
+}
+
+/** Divides a change of a map by field, and the bytes of a document anywhere, because the node joins them again. */
 function piecesOf(change: ValueChange, bytesMax: number): readonly ValueChange[] {
-  if (change.type !== 'document' || change.bytes.length <= bytesMax) return [change];
+  if (contentBytes(change) <= bytesMax) return [change];
+  if (change.type === 'map')
+    return change.action === 'remove'
+      ? change.names.map((name) => ({ ...change, names: [name] }))
+      : fieldList(change.fields).map(([name, json]) => ({
+          ...change,
+          fields: utf8Encode(`{${JSON.stringify(name)}:${json}}`),
+        }));
+  if (change.type !== 'document') return [change];
   const length = Math.max(1, bytesMax - 2 * changeOverheadBytes);
   return Array.from({ length: Math.ceil(change.bytes.length / length) }, (_, at) => ({
     ...change,
