@@ -4,6 +4,7 @@ import type { ChangeRule } from '@skerry/delivery-records';
 import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
 import { CliError } from '@skerry/processes';
 import { decompressed } from '../files/decompress.ts';
+import { lineBytesMax } from '../files/lines.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
 import { storedRegister, type ExportedKey, type ExportedValue } from '../types/records.ts';
 
@@ -76,10 +77,6 @@ type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string };
 const formats: readonly unknown[] = [1, 2];
 const partitionsMax = 65_536;
 const lineFeed = 10;
-/**
- * Longer than any quoted base64 value. It keeps a file without newlines, which is not a backup, from filling memory.
- */
-const lineBytesMax = 64 * 1_024 * 1_024;
 
 /**
  * Reads a backup, compressed or not, and verifies its checksums along the way. Items are yielded before the checksum
@@ -227,8 +224,10 @@ const readers: Readonly<Record<string, (value: never, encoding: 'base64' | 'utf8
 
 /** Returns null for a type that this version does not know. */
 function storedOf(view: HttpView): ExportedValue | null {
-  if (view.type === 'document')
-    return { type: view.type, changes: Buffer.concat(view.chunks.map((chunk) => Buffer.from(chunk, 'base64'))) };
+  if (view.type === 'document') {
+    const changes = Buffer.concat(view.chunks.map((chunk) => Buffer.from(chunk, 'base64')));
+    return { type: view.type, changes, operations: view.operations };
+  }
   if (!Object.hasOwn(valueTypes, view.type)) return null;
   const fields = Object.entries(valueTypes[view.type].view).flatMap(([name, kind]) => {
     const read = readers[kind];
@@ -240,16 +239,20 @@ function storedOf(view: HttpView): ExportedValue | null {
 
 /** Yields each line, including its newline. */
 async function* linesOf({ name, bytes: open }: BackupInput): AsyncGenerator<Buffer, void, undefined> {
-  let rest: Buffer = Buffer.alloc(0);
+  let parts: Uint8Array[] = [];
+  let length = 0;
+  let isFirst = true;
   for await (const chunk of decompressed(open())) {
     let from = 0;
-    const bytes = Buffer.concat([rest, chunk]);
-    for (let end = bytes.indexOf(lineFeed); end >= 0; end = bytes.indexOf(lineFeed, from)) {
-      yield bytes.subarray(from, end + 1);
-      from = end + 1;
+    for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed, from)) {
+      yield Buffer.concat([...parts, chunk.subarray(from, end + 1)]);
+      [parts, length, isFirst, from] = [[], 0, false, end + 1];
     }
-    rest = bytes.subarray(from);
-    if (rest.length > lineBytesMax) throw new CliError(`${name} is not a Skerry backup`);
+    parts.push(chunk.subarray(from));
+    length += chunk.length - from;
+    if (isFirst && length > lineBytesMax.first) throw new CliError(`${name} is not a Skerry backup`);
+    if (length > lineBytesMax.later)
+      throw new CliError(`${name} is corrupt: a line exceeds ${lineBytesMax.later} bytes`);
   }
-  if (rest.length > 0) yield rest;
+  if (length > 0) yield Buffer.concat(parts);
 }

@@ -8,16 +8,18 @@ import { deleteKey, createTogether } from '../cluster/conditional-writes.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
 import { readClusterClock, type ClusterClock } from '../cluster/cluster-clock.ts';
 import { withExpiresAt } from '../cluster/deadline-writes.ts';
-import { applyStored, elementGate, type ApplyContext, type ApplyOptions } from '../files/apply-record.ts';
+import { applyStored, type Applied, type ApplyContext, type ApplyOptions } from '../files/apply-record.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
+import { ValueWriter } from '../files/value-writer.ts';
 import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import type { ExportedKey } from '../types/records.ts';
-import { cliType } from '../types/registry.ts';
 import { batchesOf, writeTogether } from './batches.ts';
+import { Failures } from './failures.ts';
+import { onceFinalized } from './finalization.ts';
 import { readBackup, type BackupInput, type BackupKey } from './read.ts';
-import { explainRefusal, requireUncovered } from './rules.ts';
-import { explainViolation, requireValid } from './violations.ts';
+import { requireUncovered } from './rules.ts';
+import { requireValid } from './violations.ts';
 
 /**
  * - `merge`: restores missing keys, and keeps existing keys, whether they are newer or older.
@@ -48,16 +50,18 @@ export interface RestoreCounts {
   expired: number;
   /** Keys that a rewind deleted because the backup has no live value for them. Hidden values are not counted. */
   deleted: number;
+  /** Keys that the cluster refused, if there are any. Each was named on standard error. */
+  failed?: number;
 }
 
-type Fate = Exclude<keyof RestoreCounts, 'deleted'>;
+type Fate = Exclude<keyof RestoreCounts, 'deleted' | 'failed'>;
 
 /** The {@link stateText} of each stored key, or null if its value is hidden. */
 type Present = Map<string, string | null>;
 
 /**
- * After an interrupt, writes in progress get this long to finish. The next merge would mistake a partly restored set
- * for a complete one.
+ * After an interrupt, writes in progress get this long to finish. Below cluster version 0.7, the next merge would mistake
+ * a partly restored set for a complete one.
  */
 const graceMs = 5_000;
 /** The limits on keys in flight and on their total size. */
@@ -79,7 +83,9 @@ export async function restore(
   const spinner = new Spinner(terminal);
   const signal = terminal.interrupted;
   const late = abortedAfter(signal, graceMs);
-  const context = { call: { ...call, signal: late }, elements: elementGate(), signal: late };
+  const lateCall = { ...call, signal: late };
+  const context = { call: lateCall, writer: new ValueWriter(session, lateCall, onceFinalized(isNew, signal)) };
+  const failures = new Failures(terminal, spinner);
   const clock = await readClusterClock(db, call);
   let present: Present = new Map();
   const fateOf = (key: BackupKey): Fate => restoreActionFor(key, { present, mode, clock });
@@ -112,7 +118,11 @@ export async function restore(
   const write = async (batch: readonly BackupKey[]): Promise<void> => {
     const isWhole = batch.length > 1 && (await writeTogether(session, batch, context.call));
     const writeOne = mode === 'merge' ? addMissing : overwriteKey;
-    for (const key of batch) restored[isWhole ? 'written' : await writeOne(session, key, context)]++;
+    for (const key of batch)
+      await failures.tolerate(
+        key.key,
+        async () => void restored[isWhole ? 'written' : await writeOne(session, key, context)]++,
+      );
   };
   try {
     present = await versionsBelow(session, { prefix, call, spinner });
@@ -121,13 +131,11 @@ export async function restore(
     const pool = { limit: keysMax, bytesMax, bytesOf, signal };
     const partitionCount = isNew ? (await db.status({ signal })).partitions.length : null;
     await forEachLimited(batchesOf(toWrite(), partitionCount), pool, write);
-    if (mode === 'rewind') restored.deleted = await deleteAll(session, present, { call, signal });
-  } catch (error) {
-    throw explainRefusal(explainViolation(error));
+    if (mode === 'rewind') restored.deleted = await deleteAll(session, present, { call, signal, failures });
   } finally {
     spinner.end();
   }
-  return restored;
+  return failures.count === 0 ? restored : { ...restored, failed: failures.count };
 }
 
 function restoreActionFor(
@@ -193,31 +201,27 @@ function abortedAfter(signal: AbortSignal, ms: number): AbortSignal {
 async function addMissing(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
   const { key, stored, expiresAtMs } = record;
   try {
-    if (stored.type === 'register' && stored.flags !== undefined) {
+    if (stored.type !== 'register') {
+      const result = await applyStored(session, record, { ...context, existing: 'keep' });
+      if (result !== 'timeout') return result;
+      // Below cluster version 0.7, a value takes several writes.
+      if (context.writer.isStepwise)
+        throw new CliError(
+          `timeout: ${visible(key)} may be only partly restored. To complete it, restore with --mode rewind and ` +
+            'that key as --prefix',
+          exitCode.timeout,
+        );
+      throw timedOut();
+    }
+    if (stored.flags !== undefined) {
       const { timeout, valid } = await createTogether(session, [{ key, ...stored, expiresAtMs }], context.call);
       if (timeout) throw timedOut();
       return valid ? 'written' : 'kept';
     }
-    if (stored.type === 'register') {
-      const options = withExpiresAt(context.call, expiresAtMs);
-      const { timeout, outcome } = session.checkOrigin(await session.db.swap(key, stored.value, null, options));
-      if (timeout) throw timedOut();
-      return outcome === 'applied' ? 'written' : 'kept';
-    }
-    const type = await cliType(stored.type);
-    const { valid, view } = session.checkOrigin(await type.read(session.db, key, context.call));
-    if (!valid) throw timedOut();
-    if (view !== null) return 'kept';
-    if (stored.type === 'counter' || stored.type === 'boundedCounter')
-      return await addCounter(session, record, context.call);
-    const result = await applyStored(session, record, context);
-    if (result === 'timeout')
-      throw new CliError(
-        `timeout: ${visible(key)} may be only partly restored. To complete it, restore with --mode rewind and ` +
-          'that key as --prefix',
-        exitCode.timeout,
-      );
-    return result;
+    const options = withExpiresAt(context.call, expiresAtMs);
+    const { timeout, outcome } = session.checkOrigin(await session.db.swap(key, stored.value, null, options));
+    if (timeout) throw timedOut();
+    return outcome === 'applied' ? 'written' : 'kept';
   } catch (error) {
     // This includes a key that another client has just created, which is newer than the backup.
     if (isWrongType(error)) return 'kept';
@@ -225,38 +229,13 @@ async function addMissing(session: ClientSession, record: ExportedKey, context: 
   }
 }
 
-/**
- * Creates a counter. If another client, such as a second restore, created it since the check, undoes the increment.
- * Otherwise the two totals would add up.
- */
-async function addCounter(
-  session: ClientSession,
-  { key, stored, expiresAtMs }: ExportedKey,
-  call: ApplyOptions,
-): Promise<Fate> {
-  const options = withExpiresAt(call, expiresAtMs);
-  const type = await cliType(stored.type as 'counter');
-  let total = 0n;
-  for (const change of type.changesTo(stored, null)) {
-    const amount = 'amount' in change ? change.amount : 0n;
-    const { valid, view } = session.checkOrigin(await type.update(session.db, { key, change }, options));
-    if (!valid) throw timedOut();
-    const isFirst = total === 0n;
-    total += amount;
-    if (!isFirst || view?.type !== 'counter' || view.total === amount) continue;
-    for (const back of type.changesTo({ ...stored, total: view.total - amount } as typeof stored, view))
-      session.checkOrigin(await type.update(session.db, { key, change: back }, options));
-    return 'kept';
-  }
-  return 'written';
-}
-
 async function overwriteKey(session: ClientSession, record: ExportedKey, context: ApplyContext): Promise<Fate> {
-  const result = await applyStored(session, record, context).catch(async (error: unknown) => {
+  const write = (): Promise<Applied> => applyStored(session, record, { ...context, existing: 'reset' });
+  const result = await write().catch(async (error: unknown) => {
     if (!isWrongType(error)) throw error;
     // The key has changed its type since the backup.
     await deleteKey(session, record.key, context.call);
-    return applyStored(session, record, context);
+    return write();
   });
   if (result === 'timeout') throw timedOut();
   return result;
@@ -266,13 +245,19 @@ async function overwriteKey(session: ClientSession, record: ExportedKey, context
 async function deleteAll(
   session: ClientSession,
   present: Present,
-  { call, signal }: { readonly call: ApplyOptions; readonly signal: AbortSignal },
+  {
+    call,
+    signal,
+    failures,
+  }: { readonly call: ApplyOptions; readonly signal: AbortSignal; readonly failures: Failures },
 ): Promise<number> {
   let deleted = 0;
   await forEachLimited(present, { limit: keysMax, signal }, async ([key, state]) => {
     if (lockKeySkipReason(key) !== null) return;
-    if ((await deleteKey(session, key, call)).timeout) throw timedOut();
-    if (state !== null) deleted++;
+    await failures.tolerate(key, async () => {
+      if ((await deleteKey(session, key, call)).timeout) throw timedOut();
+      if (state !== null) deleted++;
+    });
   });
   return deleted;
 }

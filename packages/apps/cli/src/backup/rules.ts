@@ -1,8 +1,6 @@
 import type { Client } from '@skerry/client';
 import { coverText } from '@skerry/delivery';
-import { isInForce, isRuleRefusal, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
-import { CliError, exitCode } from '@skerry/processes';
-import { isTypedError } from '../base/typed-error.ts';
+import { isInForce, RuleMatcher, type ChangeRule } from '@skerry/delivery-records';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { visible } from '../output/format.ts';
 import { RuleRefusal } from '../session/direct-write.ts';
@@ -29,10 +27,4 @@ export async function requireUncovered(
 
 export function readRules(db: Client, { blocking, timeoutMs, signal }: ApplyOptions): Promise<ChangeRule[]> {
   return db.changeRules({ blocking, signal, ...(timeoutMs !== undefined && { timeoutMs }) });
-}
-
-/** A write can still be refused if a rule was set meanwhile, or a freeze has begun. */
-export function explainRefusal(error: unknown): unknown {
-  if (!isTypedError(error) || !isRuleRefusal(error.code)) return error;
-  return new CliError(`${error.code}: ${visible(error.detail)}\nThe restore is incomplete`, exitCode.incomplete);
 }

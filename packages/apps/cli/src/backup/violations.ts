@@ -8,7 +8,7 @@ import type { BackupKey } from './read.ts';
 
 const listedMax = 20;
 const batchBytesMax = 4 * 1_024 * 1_024;
-const skipAdvice = 'add --skip-schema, which needs the right to operate';
+export const skipAdvice = 'add --skip-schema, which needs the right to operate';
 
 /** Refuses a restore that the cluster's schemas would stop halfway. `keys` are those that it is about to write. */
 export async function requireValid(db: Client, keys: AsyncIterable<BackupKey>, call: ApplyOptions): Promise<void> {
@@ -25,13 +25,6 @@ export async function requireValid(db: Client, keys: AsyncIterable<BackupKey>, c
     `To restore it anyway, ${skipAdvice}`,
   ];
   throw new CliError(lines.join('\n'), exitCode.refused);
-}
-
-/** A write can still be refused if a schema was set meanwhile, or if the token may not validate its key. */
-export function explainViolation(error: unknown): unknown {
-  if (!isTypedError(error) || error.code !== 'SCHEMA_VIOLATION') return error;
-  const advice = `The restore is incomplete. To complete it, ${skipAdvice}`;
-  return new CliError(`${error.code}: ${visible(error.detail)}\n${advice}`, exitCode.incomplete);
 }
 
 async function* validationBatches(keys: AsyncIterable<BackupKey>): AsyncGenerator<BackupKey[]> {

@@ -259,6 +259,9 @@ The backup is verified first, so a corrupt or truncated file changes nothing. Lo
 attached to a lease are skipped. To resume an interrupted restore, run the same command again. A backup from a pipe is
 copied to a temporary file first.
 
+Each value appears whole or not at all. Values that merges have grown beyond the limits need the right to operate. A key
+that cannot be restored is named, and the command exits with code 4 after all other keys.
+
 Keys keep their deadlines. A saved value whose deadline has passed is skipped and counted, and a rewind deletes its key.
 
 A restore that would violate the cluster's schemas, protections or freezes changes nothing. Missing apply records, schemas,
@@ -346,7 +349,13 @@ async function restoreFrom(
   }
   if (!withAccess && access.length > 0)
     terminal.err(`The backup also has ${accessText(access)}. To restore them, use --with-access\n`);
-  return failed === 0 && accessResult.isComplete ? exitCode.valid : exitCode.incomplete;
+  if (restored.failed !== undefined)
+    terminal.err(
+      `The restore is incomplete: ${countOf(restored.failed, 'key')} failed. Fix the causes above, and run it again with --mode ${mode}\n`,
+    );
+  return failed === 0 && restored.failed === undefined && accessResult.isComplete
+    ? exitCode.valid
+    : exitCode.incomplete;
 }
 
 function modeOf({ mode, as }: RestoreFlags): RestoreMode {
@@ -447,12 +456,13 @@ function accessText(access: readonly BackupAccess[]): string {
     .join(', ');
 }
 
-function restoredText({ written, kept, deleted, held, expired }: RestoreCounts, mode: RestoreMode): string {
+function restoredText({ written, kept, deleted, held, expired, failed }: RestoreCounts, mode: RestoreMode): string {
   const others = [
     ...(kept === 0 ? [] : [`${kept} ${mode === 'merge' ? 'already existed' : 'unchanged'}`]),
     ...(deleted === 0 ? [] : [`${deleted} deleted (not in the backup${expired === 0 ? '' : ', or expired'})`]),
     ...(held === 0 ? [] : [`${held} skipped (attached to a lease)`]),
     ...(expired === 0 ? [] : [`${expired} skipped (expired)`]),
+    ...(failed === undefined ? [] : [`${failed} failed`]),
   ];
   return `restored ${[countOf(written, 'key'), ...others].join('; ')}\n`;
 }

@@ -3,8 +3,9 @@ import type { WriteOptions } from '../cluster/call-options.ts';
 import { readClusterClock } from '../cluster/cluster-clock.ts';
 import { deleteKey } from '../cluster/conditional-writes.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
-import { removeIfExpired, withExpiresAt } from '../cluster/deadline-writes.ts';
+import { withExpiresAt } from '../cluster/deadline-writes.ts';
 import type { ConflictRecord, ViewResult } from '../cluster/results.ts';
+import { ValueWriter } from '../files/value-writer.ts';
 import { shownType } from '../output/shown.ts';
 import type { Change } from '../types/change.ts';
 import { cliType } from '../types/registry.ts';
@@ -53,23 +54,25 @@ export async function restore(
 
 async function restoreChanges(
   session: ClientSession,
-  { key, expiresAtMs, changes: [first, ...rest] }: Target & { readonly changes: readonly Change[] },
+  { key, expiresAtMs, changes }: Target & { readonly changes: readonly Change[] },
   call: WriteOptions,
 ): Promise<ViewResult | 'expired'> {
   const { db, checkOrigin } = session;
+  const [first] = changes;
   if (first === undefined) throw new Error('a restoration without a change');
   const type = await cliType(first.type);
-  if (expiresAtMs === undefined && rest.length === 0)
-    return checkOrigin(await type.update(db, { key, change: first }, call));
-  const current = checkOrigin(await type.read(db, key, call));
-  if (!current.valid) return current;
-  const deadlineMs = restoredDeadline(expiresAtMs, current.view === null ? null : current);
-  let result = current;
-  for (const change of [first, ...rest]) {
-    result = checkOrigin(await type.update(db, { key, change }, withExpiresAt(call, deadlineMs)));
-    if (!result.valid) return result;
+  const writer = new ValueWriter(session, call);
+  // A write is refused if the key was created, deleted or has expired since it was read.
+  for (;;) {
+    const current = checkOrigin(await (type.readStored ?? type.read)(db, key, call));
+    if (!current.valid) return current;
+    const { view: base } = current;
+    const deadlineMs = restoredDeadline(expiresAtMs, base === null ? null : current);
+    // A multi-value register that is full evicts its oldest value for a single new one, as for any other write.
+    if (first.type === 'multiRegister' && changes.length === 1)
+      return checkOrigin(await type.update(db, { key, change: first }, withExpiresAt(call, deadlineMs)));
+    const mode = base === null ? 'create' : 'update';
+    const end = await writer.write({ key, type, changes, mode, base, expiresAtMs: deadlineMs });
+    if (end === 'expired' || end.outcome !== 'refused') return end;
   }
-  const end = deadlineMs === undefined ? 'written' : await removeIfExpired(session, key, call);
-  if (end === 'timeout') return { ...result, valid: false, timeout: true };
-  return end === 'expired' ? end : result;
 }

@@ -1,92 +1,87 @@
-import { forEachLimited } from '@skerry/base';
-import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
+import type { RestoreMode } from '@skerry/protocol';
+import { isTypedError } from '../base/typed-error.ts';
 import type { ClientSession } from '../cluster/client-session.ts';
-import { removeIfExpired, withExpiresAt } from '../cluster/deadline-writes.ts';
-import type { Change } from '../types/change.ts';
-import type { ExportedKey } from '../types/records.ts';
+import { withExpiresAt } from '../cluster/deadline-writes.ts';
+import type { ViewResult } from '../cluster/results.ts';
+import type { ExportedKey, ExportedValue } from '../types/records.ts';
 import { cliType } from '../types/registry.ts';
-import { ByteSemaphore } from './byte-semaphore.ts';
+import type { AnyType } from '../types/type.ts';
+import type { ApplyOptions, ValueWriter } from './value-writer.ts';
 
-/** The options shared by all calls of one import. */
-export type ApplyOptions = ReadOptions & WriteOptions;
-
-/**
- * The maximum number of set elements in flight in one import. Together with as many keys, it stays below a client's
- * limit on open requests.
- */
-const elementsMax = 512;
-
-/** Creates the limiter that all keys of one import share. */
-export function elementGate(): ByteSemaphore {
-  return new ByteSemaphore(elementsMax);
-}
+export type { ApplyOptions };
 
 export interface ApplyContext {
   readonly call: ApplyOptions;
-  readonly elements: ByteSemaphore;
-  readonly signal: AbortSignal;
+  readonly writer: ValueWriter;
 }
 
 /**
- * Writes an exported value to its key. For a mergeable type, writes only the difference, so that an import can be
- * repeated and concurrent additions survive. A document merges the changes that it lacks. Every write carries the
- * deadline, so an interruption leaves nothing permanent. The result is `expired` if the deadline passed midway.
+ * What happens to an existing value of a merging type.
+ * - `keep`: nothing.
+ * - `update`: it receives the difference, so that an import can be repeated and concurrent additions survive. A document
+ *   merges the changes that it lacks.
+ * - `reset`: the same, except that a value of another type and a differing document are replaced.
  */
+export type Existing = 'keep' | 'update' | 'reset';
+
+export type Applied = 'written' | 'kept' | 'expired' | 'timeout';
+
+/** Writes an exported value to its key, with its deadline. A register is always overwritten. */
 export async function applyStored(
   session: ClientSession,
   { key, stored, expiresAtMs }: ExportedKey,
-  context: ApplyContext,
-): Promise<'written' | 'expired' | 'timeout'> {
+  { call, writer, existing }: ApplyContext & { readonly existing: Existing },
+): Promise<Applied> {
   const { db, checkOrigin } = session;
-  const { call } = context;
-  const options = withExpiresAt(call, expiresAtMs);
   if (stored.type === 'register') {
     const { value, flags } = stored;
     // Only a transaction can write flags, and it always needs a quorum.
     const { consistent: _, ...txnOptions } = call;
     const result =
       flags === undefined
-        ? db.set(key, value, options)
+        ? db.set(key, value, withExpiresAt(call, expiresAtMs))
         : db.txn({ then: [withExpiresAt({ set: key, value, flags }, expiresAtMs)] }, txnOptions);
     return checkOrigin(await result).valid ? 'written' : 'timeout';
   }
   const type = await cliType(stored.type);
-  const current = checkOrigin(await type.read(db, key, call));
-  if (!current.valid) return 'timeout';
-  let { view } = current;
-  // The deadline changes first. If the old one passed after the read, only the difference would remain of the value.
-  if (view !== null && current.expiresAtMs !== expiresAtMs) {
-    const { valid, outcome } = checkOrigin(await db.expireAt(key, expiresAtMs ?? null, call));
-    if (outcome === 'refused') view = null;
-    else if (!valid) return 'timeout';
+  // A write is refused if the key was created, deleted or has expired since it was read.
+  for (;;) {
+    const start = existing === 'keep' ? creation : await startOf(session, { key, stored, type }, { call, existing });
+    if (start === 'timeout') return start;
+    const { mode, view: base } = start;
+    const changes = type.changesTo(stored, base);
+    const keepsDeadline = start.expiresAtMs === expiresAtMs;
+    if (mode === 'update' && changes.length === 0 && keepsDeadline) return 'written';
+    const deadline = expiresAtMs ?? (keepsDeadline ? undefined : null);
+    const end = await writer.write({ key, type, changes, mode, base, expiresAtMs: deadline });
+    if (end === 'expired') return end;
+    if (end.outcome !== 'refused') return end.valid ? 'written' : 'timeout';
+    if (existing === 'keep') return 'kept';
   }
-  const changes = type.changesTo(stored, view);
-  const update = async (change: Change): Promise<boolean> =>
-    checkOrigin(await type.update(db, { key, change }, options)).valid;
-  // An empty set is created by adding and removing one element, in that order. The changes of any other set concern
-  // different elements, so they can run concurrently.
-  const run = stored.type === 'set' && stored.elements.length > 0 ? updateConcurrently : updateInOrder;
-  if (!(await run(changes, update, context))) return 'timeout';
-  const isOneWrite = view === null && changes.length === 1;
-  return expiresAtMs === undefined || isOneWrite ? 'written' : removeIfExpired(session, key, call);
 }
 
-/** Resolves to false if the write timed out. */
-type Update = (change: Change) => Promise<boolean>;
-
-async function updateInOrder(changes: readonly Change[], update: Update): Promise<boolean> {
-  for (const change of changes) if (!(await update(change))) return false;
-  return true;
+/** How a value is written, and what of the current value remains. */
+interface Start extends Pick<ViewResult, 'view' | 'expiresAtMs'> {
+  readonly mode: RestoreMode;
 }
 
-async function updateConcurrently(
-  changes: readonly Change[],
-  update: Update,
-  { elements, signal }: ApplyContext,
-): Promise<boolean> {
-  let isDone = true;
-  await forEachLimited(changes, { limit: elementsMax, signal }, async (change) => {
-    if (isDone) isDone = (await elements.run(1, () => update(change))) && isDone;
-  });
-  return isDone;
+const creation: Start = { mode: 'create', view: null };
+const replacement: Start = { mode: 'replace', view: null };
+
+async function startOf(
+  { db, checkOrigin }: ClientSession,
+  { key, stored, type }: { readonly key: string; readonly stored: ExportedValue; readonly type: AnyType },
+  { call, existing }: { readonly call: ApplyOptions; readonly existing: Existing },
+): Promise<Start | 'timeout'> {
+  try {
+    const current = checkOrigin(await (type.readStored ?? type.read)(db, key, call));
+    if (!current.valid) return 'timeout';
+    if (current.view === null) return creation;
+    // Changes cannot take anything out of a document's history.
+    const isReplaced = existing === 'reset' && stored.type === 'document';
+    return isReplaced && type.changesTo(stored, current.view).length > 0 ? replacement : { ...current, mode: 'update' };
+  } catch (error) {
+    if (existing === 'reset' && isTypedError(error) && error.code === 'WRONG_TYPE') return replacement;
+    throw error;
+  }
 }

@@ -6,7 +6,7 @@ import { readClusterClock, type ClusterClock } from '../cluster/cluster-clock.ts
 import { countOf } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
 import { storedBytes, type ExportedKey } from '../types/records.ts';
-import { applyStored, elementGate, type ApplyOptions } from './apply-record.ts';
+import { applyStored, type ApplyOptions } from './apply-record.ts';
 import { CorruptDataError } from './decompress.ts';
 import type { EntryOptions } from './entry-encoding.ts';
 import { keysIn } from './import-source.ts';
@@ -15,6 +15,7 @@ import { lockKeySkipReason } from './lock-keys.ts';
 import { joinChecker } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { type TransferReport } from './report.ts';
+import { ValueWriter } from './value-writer.ts';
 
 export interface FileImport extends EntryOptions {
   readonly call: ApplyOptions;
@@ -43,7 +44,7 @@ export async function importFile(
   const over = new AbortController();
   /** The last write in flight for each key. Writes of one key are chained, so that the later line wins. */
   const underWay = new Map<string, Promise<void>>();
-  const context = { call, elements: elementGate(), signal: terminal.interrupted };
+  const context = { call, writer: new ValueWriter(session, call), existing: 'update' } as const;
   let clock: Promise<ClusterClock> | undefined;
   const hasExpired = async ({ expiresAtMs }: ExportedKey): Promise<boolean> =>
     expiresAtMs !== undefined && (await (clock ??= readClusterClock(session.db, call))).hasPassed(expiresAtMs);
@@ -64,11 +65,11 @@ export async function importFile(
       const refusal = refusalOf(error);
       if (refusal === null) {
         over.abort();
-        // These types take several writes, of which some may have succeeded.
+        // These types may take several writes, of which some may have succeeded.
         if (mayHaveApplied(error) || stored.type === 'set' || stored.type === 'multiRegister') copy.mayHaveWritten(key);
         throw error;
       }
-      copy.skip({ name: key, ...refusal });
+      copy.skipKey({ name: key, ...refusal });
     }
   };
   const checkJoin = joinChecker(prefix, terminal);

@@ -1,3 +1,4 @@
+import { constants } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import { utf8Decode, utf8Encode, withoutMark } from '@skerry/base';
 import { peek } from './decompress.ts';
@@ -17,8 +18,14 @@ export class LineError extends Error {
   }
 }
 
-/** Far larger than the largest value in base64. It keeps a file without newlines from filling memory. */
-const lineBytesMax = 64 * 1_024 * 1_024;
+/**
+ * The limit of the first line keeps a file without newlines from filling memory. A later line may hold a value that merges
+ * have grown to any size, so it may be as long as the string from which it was written.
+ */
+export const lineBytesMax: { readonly first: number; readonly later: number } = {
+  first: 64 * 1_024 * 1_024,
+  later: constants.MAX_STRING_LENGTH,
+};
 const lineFeed = 10;
 
 /**
@@ -50,7 +57,8 @@ export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
     }
     parts.push(chunk.subarray(from));
     length += chunk.length - from;
-    if (length > lineBytesMax) throw new LineError(number + 1, `the line is longer than ${lineBytesMax} bytes`);
+    const bytesMax = number === 0 ? lineBytesMax.first : lineBytesMax.later;
+    if (length > bytesMax) throw new LineError(number + 1, `the line is longer than ${bytesMax} bytes`);
   }
   if (length > 0) yield* ended();
 }

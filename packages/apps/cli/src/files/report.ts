@@ -18,6 +18,7 @@ export class TransferReport {
   readonly #written: string[] = [];
   /** The keys whose write failed without a known outcome. */
   readonly #uncertain: string[] = [];
+  readonly #refused: string[] = [];
   readonly #namesMax: number;
   /** The number of files that `--sync` removed, or null without that flag. */
   removed: number | null = null;
@@ -49,6 +50,12 @@ export class TransferReport {
 
   skip(skipped: Skipped): void {
     this.#skipped.push(skipped);
+  }
+
+  /** Like `skip`, for a key that the cluster refused. The summary names the first of these keys. */
+  skipKey(skipped: Skipped): void {
+    this.skip(skipped);
+    this.#refused.push(skipped.name);
   }
 
   /** Records an item that was excluded on purpose. Unlike `skip`, it does not affect the exit code. */
@@ -85,7 +92,9 @@ export class TransferReport {
     } else {
       terminal.err(verbose ? listed('skipped', skipped) : counted('skipped', skipped));
       terminal.err(verbose ? listed('left out', this.#leftOut) : counted('left out', this.#leftOut));
-      if (!verbose && skipped.length > 0) terminal.err('use -v to list them\n');
+      const refused = this.#refused.toSorted();
+      if (!verbose && refused.length > 0) terminal.err(`not imported:${this.#names(refused, refused.length, false)}\n`);
+      if (!verbose && skipped.length > refused.length) terminal.err('use -v to list them\n');
       const leftOut = this.#leftOut.length === 0 ? '' : `; left out ${this.#leftOut.length}`;
       const removal = removed === null ? '' : `; removed ${countOf(removed, 'file')}`;
       terminal.out(
@@ -99,17 +108,19 @@ export class TransferReport {
   printUnfinished(terminal: Terminal, { verbose }: { readonly verbose: boolean }): void {
     this.#printWarnings(terminal);
     terminal.err(verbose ? listed('skipped', this.#skipped) : counted('skipped', this.#skipped));
-    const names = (keys: readonly string[], count: number): string => {
-      const shown = keys.slice(0, this.#namesMax).map(visible);
-      const rest = count > shown.length ? ` and ${count - shown.length} more (use -v to list all)` : '';
-      return verbose ? shown.map((key) => `\n  ${key}`).join('') : ` ${shown.join(', ')}${rest}`;
-    };
+    const names = (keys: readonly string[], count: number): string => this.#names(keys, count, verbose);
     const { keys } = this;
     const unknown = this.#uncertain.length;
     if (keys > 0)
       terminal.err(`The import is incomplete. It imported ${countOf(keys, 'key')}:${names(this.#written, keys)}\n`);
     if (unknown > 0)
       terminal.err(`${countOf(unknown, 'key')} may have been written:${names(this.#uncertain, unknown)}\n`);
+  }
+
+  #names(keys: readonly string[], count: number, verbose: boolean): string {
+    const shown = keys.slice(0, this.#namesMax).map(visible);
+    const rest = count > shown.length ? ` and ${count - shown.length} more (use -v to list all)` : '';
+    return verbose ? shown.map((key) => `\n  ${key}`).join('') : ` ${shown.join(', ')}${rest}`;
   }
 
   #printWarnings(terminal: Terminal): void {

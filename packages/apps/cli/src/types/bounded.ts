@@ -3,7 +3,8 @@ import { Command } from 'commander';
 import type { Shown } from '../output/shown.ts';
 import { withBypass } from '../session/call-flags.ts';
 import { withConnection, withDeadline, withWaitRegions } from '../session/command.ts';
-import type { CliTypeOf, TypeContext } from './type.ts';
+import { amountsOf } from './amounts.ts';
+import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, parseAmount, readCommand, viewResult } from './typed.ts';
 
 export const bounded: CliTypeOf<'boundedCounter'> = {
@@ -14,14 +15,17 @@ export const bounded: CliTypeOf<'boundedCounter'> = {
   changesTo(stored, now) {
     const difference = stored.total - (now?.type === 'counter' ? now.total : 0n);
     if (difference === 0n) return [];
-    const action = difference > 0n ? 'add' : 'take';
-    return [{ type: 'boundedCounter', action, amount: difference > 0n ? difference : -difference }];
+    return difference > 0n ? changesOf('add', difference) : changesOf('take', -difference);
   },
   restore(loser) {
     const total = loser.type === 'counter' ? loser.total : 0n;
-    return total === 0n ? 'its remaining amount was 0' : [{ type: 'boundedCounter', action: 'add', amount: total }];
+    return total === 0n ? 'its remaining amount was 0' : changesOf('add', total);
   },
 };
+
+function changesOf(action: 'add' | 'take', total: bigint): ChangeOf<'boundedCounter'>[] {
+  return amountsOf(total).map((amount) => ({ type: 'boundedCounter', action, amount }));
+}
 
 function shown({ total, regions }: Left): Shown {
   const shares = regions.map(({ region, left }) => ({ region, left: left.toString() }));

@@ -25,8 +25,8 @@ export type Change =
       }[keyof ChangesOf<Type>];
     }[Exclude<TypedValueType, 'document'>]
   | { readonly type: 'document'; readonly edit: DocumentEdit; readonly initial?: Readonly<Record<string, unknown>> }
-  /** Automerge changes that were made elsewhere. */
-  | { readonly type: 'document'; readonly changes: Uint8Array };
+  /** Automerge changes that were made elsewhere. `operations` counts them, if they are a whole document. */
+  | { readonly type: 'document'; readonly changes: Uint8Array; readonly operations?: number };
 
 /** Changes the draft in place. */
 export type DocumentEdit = (draft: Record<string, unknown>, text: TextEdits) => void;

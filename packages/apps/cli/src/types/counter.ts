@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { Shown } from '../output/shown.ts';
+import { amountsOf } from './amounts.ts';
 import type { ChangeOf, CliTypeOf, TypeContext } from './type.ts';
 import { onUpdate, parseAmount, readCommand, viewResult, withUpdateFlags } from './typed.ts';
 
@@ -20,7 +21,7 @@ export const counter: CliTypeOf<'counter'> = {
   restore(loser) {
     const total = loser.type === 'counter' ? loser.total : 0n;
     if (total === 0n) return 'it was a reset, and the ledger does not record which additions it removed';
-    return [{ type: 'counter', action: 'add', amount: total }];
+    return additionsOf(total);
   },
 };
 
@@ -28,24 +29,9 @@ function shown(total: bigint): Shown {
   return { type: 'counter', total };
 }
 
-const additionMax = BigInt(Number.MAX_SAFE_INTEGER);
-/**
- * The maximum number of additions for one counter. A larger difference cannot result from counting, so it is sent
- * unsplit, and refused.
- */
-const additionsMax = 1_000n;
-
-/**
- * Splits a difference into additions, because a total can exceed the limit of one addition. Adding 0 creates a missing
- * counter.
- */
+/** Adding 0 creates a missing counter. */
 function additionsOf(difference: bigint): ChangeOf<'counter'>[] {
-  const part = difference < 0n ? -additionMax : additionMax;
-  const whole = difference / part;
-  const amounts = whole > additionsMax ? [difference] : Array<bigint>(Number(whole)).fill(part);
-  const rest = difference % part;
-  if (whole === 0n || (whole <= additionsMax && rest !== 0n)) amounts.push(rest);
-  return amounts.map((amount) => ({ type: 'counter', action: 'add', amount }));
+  return amountsOf(difference).map((amount) => ({ type: 'counter', action: 'add', amount }));
 }
 
 function command(context: TypeContext): Command {

@@ -23,8 +23,8 @@ export type ExportedValue =
     }[keyof Views]
   /** `flags` are Consul's flags, in decimal. They are absent if they are 0. */
   | { readonly type: 'register'; readonly value: Uint8Array; readonly flags?: string }
-  /** Automerge changes, with the history that lets them merge. */
-  | { readonly type: 'document'; readonly changes: Uint8Array };
+  /** Automerge changes, with the history that lets them merge. With `operations`, they need not be loaded to be counted. */
+  | { readonly type: 'document'; readonly changes: Uint8Array; readonly operations?: number };
 
 export interface ExportedKey {
   readonly key: string;
@@ -42,6 +42,12 @@ export type ExportLine =
 
 /** The version of the line format, not of the values. An export in any other format is refused. */
 const format = 1;
+
+/**
+ * An import loads a document to count its operations. An export gives that count only for a larger document, which may not
+ * fit in memory, because releases up to 0.6 refuse the field.
+ */
+const loadedOperationsMax = 100_000;
 
 /** A line with a field named "flags" would be taken for Consul's format, whose values are base64. */
 const flagsField = 'consulFlags';
@@ -62,7 +68,7 @@ export function storedOf({ value, view, flags }: ListPage['entries'][number]): E
   if (value !== null) return storedRegister(value, flags);
   if (view === undefined) return null;
   if (view.type !== 'document') return { ...view, type: shownType(view) } as ExportedValue;
-  return { type: 'document', changes: Buffer.concat(view.chunks) };
+  return { type: 'document', changes: Buffer.concat(view.chunks), operations: view.operations };
 }
 
 /** The total size of the value's byte strings. */
@@ -89,7 +95,10 @@ export function formatLine(line: ExportLine): string {
 }
 
 function fieldsOf(stored: ExportedValue): object {
-  if (stored.type === 'document') return { changesBase64: base64(stored.changes) };
+  if (stored.type === 'document') {
+    const { changes, operations = 0 } = stored;
+    return { changesBase64: base64(changes), ...(operations > loadedOperationsMax && { operations }) };
+  }
   if (stored.type === 'register') return { ...fieldOf('value', stored.value), [flagsField]: stored.flags };
   const fields = Object.entries<unknown>(stored).filter(([name]) => isKept(kindsOf(stored.type)[name]));
   return Object.assign({}, ...fields.map(([name, field]) => fieldOf(name, field))) as object;
@@ -167,7 +176,10 @@ type Fields = Map<string, unknown>;
 function storedFrom(type: unknown, fields: Fields): ExportedValue {
   if (!isType(type))
     throw new Error(`unknown type ${JSON.stringify(type)}; the types are ${Object.keys(valueTypes).join(', ')}`);
-  if (type === 'document') return { type, changes: decodeBase64(take(fields, 'changesBase64'), 'changesBase64') };
+  if (type === 'document') {
+    const changes = decodeBase64(take(fields, 'changesBase64'), 'changesBase64');
+    return { type, changes, ...(fields.has('operations') && { operations: toCount(take(fields, 'operations')) }) };
+  }
   if (type === 'register')
     return storedRegister(
       takeBytes(fields, 'value'),
@@ -239,6 +251,11 @@ export function decodeBase64(value: unknown, name: string): Uint8Array {
 export function fromBase64(value: unknown): Uint8Array | null {
   const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : null;
   return bytes?.toString('base64') === value ? bytes : null;
+}
+
+function toCount(value: unknown): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
+  throw new Error('"operations" must be an integer of at least 0');
 }
 
 function toTotal(value: unknown): bigint {

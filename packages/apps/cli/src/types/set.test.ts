@@ -11,8 +11,8 @@ test('the changes between two large sets take a constant number of reads per ele
     );
   const changes = set.changesTo({ type: 'set', elements: counted(1) }, { type: 'set', elements: counted(0) });
   expect(changes).toEqual([
-    { type: 'set', action: 'add', element: Buffer.from(`e${count}`) },
     { type: 'set', action: 'remove', element: Buffer.from('e0') },
+    { type: 'set', action: 'add', element: Buffer.from(`e${count}`) },
   ]);
   expect(reads).toBeLessThan(10 * count);
 });

@@ -20,7 +20,8 @@ export const set: CliTypeOf<'set'> = {
     // An empty set is created by adding an element and removing it again.
     if (now?.type !== 'set' && elements.length === 0) return [add(Buffer.of()), remove(Buffer.of())];
     const had = now?.type === 'set' ? now.elements : [];
-    return [...without(elements, had).map(add), ...without(had, elements).map(remove)];
+    // Removals come first, because they may make room for the additions.
+    return [...without(had, elements).map(remove), ...without(elements, had).map(add)];
   },
   restore(loser) {
     const elements = loser.type === 'set' ? loser.elements : [];

@@ -1,4 +1,4 @@
-import type { Client } from '@skerry/client';
+import type { Client, ValueChange } from '@skerry/client';
 import type { Command } from 'commander';
 import type { ReadOptions, WriteOptions } from '../cluster/call-options.ts';
 import type { ViewResult } from '../cluster/results.ts';
@@ -14,6 +14,8 @@ type StoredOf<Type extends TypedValueType> = Extract<ExportedValue, { readonly t
 export interface CliType<OneChange, OneStored> {
   command(context: CliContext): Command;
   read(client: Client, key: string, options: ReadOptions): Promise<ViewResult>;
+  /** Replaces `read` in imports and restores, if reading is costly. */
+  readonly readStored?: (client: Client, key: string, options: ReadOptions) => Promise<ViewResult>;
   update(
     client: Client,
     { key, change }: { readonly key: string; readonly change: OneChange },
@@ -21,6 +23,8 @@ export interface CliType<OneChange, OneStored> {
   ): Promise<ViewResult>;
   /** Returns the changes that turn the current value `now` (null if the key does not exist) into the exported value. */
   changesTo(stored: OneStored, now: Shown | null): readonly OneChange[];
+  /** Converts one of those changes for the protocol, if its form differs there. Returns null if `now` already has it. */
+  toValueChange?(change: OneChange, now: Shown | null): ValueChange | null | Promise<ValueChange | null>;
   /** Returns the changes that reinstate the loser of a merge, or a string that explains why that is impossible. */
   restore(loser: Shown): readonly OneChange[] | string;
 }
