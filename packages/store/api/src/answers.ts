@@ -107,7 +107,7 @@ export type Answer =
         readonly expiresAtMs?: number;
         /**
          * The value that a `read` found or an `update` left, in which case `value` is null. Absent if the key does not exist, and after
-         * the update of a type that can be large, such as a set.
+         * the update of a type that can be large (see `hasSmallView`).
          */
         readonly view?: ValueView;
       }[];

@@ -1,4 +1,5 @@
 import type { TxnOperation } from './operations.ts';
+import type { ValueType } from './value-types.ts';
 
 /** A step of a transaction that changes nothing. */
 export type ReadStep = Extract<TxnOperation, { readonly kind: 'get' | 'read' }>;
@@ -12,6 +13,11 @@ export function isReadStep<Step extends { readonly kind: string }>(step: Step): 
 
 export function isTypedStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, TypedStep> {
   return step.kind === 'read' || step.kind === 'update';
+}
+
+/** True if the result of a step that updates this type has a view. The other types can be large, and need a `read` step. */
+export function hasSmallView(type: ValueType): boolean {
+  return type === 'counter' || type === 'flag' || type === 'boundedCounter';
 }
 
 export function hasTypedSteps(

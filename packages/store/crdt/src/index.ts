@@ -55,7 +55,7 @@ export {
   type MergeResult,
   type Value,
 } from './value.ts';
-export type { DiscardReason, DotAlias, WriterRegion, IncrementSum } from './type-description.ts';
+export type { DiscardReason, DotAlias, WriterRegion, IncrementSum, StepContext } from './type-description.ts';
 export type { RegisterState } from './types/register.ts';
 export { valueTypes, type Part, type PartView, type TypedRequest, type ValueType } from './types/registry.ts';
 export { decodeOperation, encodeOperation, isRegisterOperation } from './operation-codec.ts';
@@ -71,6 +71,7 @@ export {
   removedWrites,
   withOwnBytes,
   writesContent,
+  mergesByContent,
   forCollectedKey,
   type Operation,
   type OperationBody,

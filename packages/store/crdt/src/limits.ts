@@ -34,6 +34,15 @@ export const defaultLimits: ValueLimits = {
   documentOperationsMax: 100_000,
 };
 
+/** The limits under which no write is refused. `siblingsMax` stays, because it evicts values instead. */
+export const noLimits: ValueLimits = {
+  ...(Object.fromEntries(Object.keys(defaultLimits).map((limit) => [limit, Infinity])) as Record<
+    keyof ValueLimits,
+    number
+  >),
+  siblingsMax: defaultLimits.siblingsMax,
+};
+
 const limitUnits: Readonly<Record<keyof ValueLimits, string>> = {
   valueBytesMax: 'bytes',
   siblingsMax: 'concurrent values',

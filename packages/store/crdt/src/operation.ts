@@ -31,6 +31,11 @@ export function writesContent(body: OperationBody): body is ContentWrite {
   return body.type !== 'delete' && body.type !== 'deadline';
 }
 
+/** False for a write or delete of a register, which any later write replaces. All other operations count whatever follows them. */
+export function mergesByContent({ body }: Operation): boolean {
+  return body.type === 'delete' ? body.parts.some(({ type }) => type !== 'register') : body.type !== 'register';
+}
+
 /** A write in the form in which it is replicated. `prepareOperation` creates it from the state that the writer saw. */
 export interface Operation {
   /** The write's unique ID: its writer and that writer's sequence number. */

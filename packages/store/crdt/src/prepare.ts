@@ -2,10 +2,10 @@ import type { ByteReader, ByteWriter } from '@skerry/base';
 import { prepareDelete } from './delete.ts';
 import { lacksDependency } from './document-frames.ts';
 import type { Dot } from './dot.ts';
-import { defaultLimits, type ValueLimits } from './limits.ts';
+import { defaultLimits, noLimits, type ValueLimits } from './limits.ts';
 import type { ContentWrite, Operation, OperationBody } from './operation.ts';
 import type { Stamp } from './stamp.ts';
-import type { WriterRegion, Writer } from './type-description.ts';
+import type { StepContext, WriterRegion, Writer } from './type-description.ts';
 import { crdtOf, typeByRequestCode, type TypedRequest, type ValueType } from './types/registry.ts';
 import { mergeValues, partOf, valueType, visiblePart, type Value } from './value.ts';
 import { deadlineOfDelete, deadlineOfUpdate, prepareDeadline } from './expiry/changes.ts';
@@ -60,7 +60,7 @@ export interface WriteIdentity {
 export function prepareOperation(
   state: Value | null,
   request: WriteRequest,
-  identity: WriteIdentity,
+  identity: WriteIdentity & StepContext,
 ): Operation | null {
   if (state !== null && request.type !== 'delete' && isExpired(state, identity.timeMs ?? 0))
     return request.type === 'deadline' ? null : prepareOverExpired(state, request, identity);
@@ -78,6 +78,8 @@ function prepareBody(state: Value | null, request: WriteRequest, identity: Write
   const write = request.type === 'deadline' ? null : prepareContent(state, request, identity);
   // An update that changes no content, such as the removal of an absent element, still sets its deadline.
   if (write !== null || part === null || request.expiresAtMs === undefined) return write;
+  // A decided step can find a value of another type, which keeps its own deadline.
+  if (request.type !== 'deadline' && request.type !== part.type) return null;
   return prepareDeadline(part, request.expiresAtMs, dot);
 }
 
@@ -95,10 +97,16 @@ function prepareOverExpired(state: Value, request: ContentRequest, identity: Wri
   return write && { dot, stamp, body: { ...write, clears } };
 }
 
-function prepareContent(state: Value | null, request: ContentRequest, identity: WriteIdentity): ContentWrite | null {
+function prepareContent(
+  state: Value | null,
+  request: ContentRequest,
+  identity: WriteIdentity & StepContext,
+): ContentWrite | null {
   const actual = valueType(state);
-  if (actual !== null && actual !== request.type) throw new WrongTypeError(request.type, actual);
-  const writer = identity.limits === undefined ? { limits: defaultLimits, ...identity } : (identity as Writer);
+  if (actual !== null && actual !== request.type && identity.isDecided !== true)
+    throw new WrongTypeError(request.type, actual);
+  const limits = identity.isDecided === true ? noLimits : (identity.limits ?? defaultLimits);
+  const writer = limits === identity.limits ? (identity as Writer) : { ...identity, limits };
   const part = partOf(state, request.type);
   const write = crdtOf(request).prepare(part, request, writer);
   if (write === null || write.type === 'register') return write;

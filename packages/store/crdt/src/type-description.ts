@@ -71,11 +71,19 @@ export interface DotRenamer {
 }
 
 /** The identity and limits with which a write is prepared. */
-export interface Writer {
+export interface Writer extends StepContext {
   readonly dot: Dot;
   readonly limits: ValueLimits;
   /** Present for a consistent write, whose `dot.replica` is then the ID of the region's log. */
   readonly home?: WriterRegion;
+}
+
+/** What a write must know if it is a step of a transaction. */
+export interface StepContext {
+  /** A later step takes from the bounded counter, so this write gives nothing to other regions. */
+  readonly holdsShare?: boolean;
+  /** The transaction has committed, so neither a limit nor the key's type refuses the write. */
+  readonly isDecided?: boolean;
 }
 
 /** The region that makes a consistent write, and its view of the other regions' logs. */

@@ -1,9 +1,9 @@
-import { registerValue } from '@skerry/crdt';
 import type { ReplicaLimits } from '../replica-api.ts';
-import type { TxnOperation, WriteOperation } from '@skerry/api';
+import { contentBytes, isReadStep, isTypedStep, type TxnOperation, type WriteOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { isReadOnly, txnCommands, type TxnCommand } from '../state/commands/txn.ts';
 import type { StateMachine } from '../state/state-machine.ts';
+import { viewOf } from '../state/values/view.ts';
 import { limitExceededMessage, type Refusal } from '../validation/validate.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 
@@ -21,19 +21,22 @@ export function refusalOfReads(
   const sizeOf = (key: string): number => {
     const known = sizes.get(key);
     if (known !== undefined) return known;
-    const size = registerValue(state.read(key)?.value ?? null)?.length ?? 0;
+    const view = viewOf(state.read(key)?.value ?? null);
+    const size = view?.type === 'register' ? view.value.length : contentBytes(view);
     sizes.set(key, size);
     return size;
   };
   const bytesOf = (operations: readonly TxnOperation[]): number => {
-    const reads = operations.filter(({ kind }) => kind === 'get');
-    // So few reads cannot exceed the limit, even with values of the maximum size.
-    if (reads.length * valueBytesMax <= txnReadBytesMax) return 0;
+    const reads = operations.filter(isReadStep);
+    // So few reads cannot exceed the limit, even with registers of the maximum size. A merged value can be larger.
+    if (!reads.some(isTypedStep) && reads.length * valueBytesMax <= txnReadBytesMax) return 0;
     // A read returns the transaction's own write, which a small request can read hundreds of times.
     const written = new Map<string, number>();
+    const added = new Map<string, number>();
     let sum = 0;
     for (const one of operations) {
-      if (one.kind === 'get') sum += written.get(one.key) ?? sizeOf(one.key);
+      if (isReadStep(one)) sum += (written.get(one.key) ?? sizeOf(one.key)) + (added.get(one.key) ?? 0);
+      else if (one.kind === 'update') added.set(one.key, (added.get(one.key) ?? 0) + contentBytes(one.change));
       else written.set(one.key, one.kind === 'set' ? one.value.length : 0);
     }
     return sum;

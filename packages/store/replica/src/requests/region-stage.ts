@@ -1,5 +1,5 @@
 import { assertPresent, type RegionId } from '@skerry/base';
-import { ticketText, type Answer, type ClientRequest } from '@skerry/api';
+import { isReadStep, ticketText, type Answer, type ClientRequest } from '@skerry/api';
 import { consistentKeysOf } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
@@ -12,7 +12,7 @@ import { timedOutRead, writeAnswer } from '../writes/answers.ts';
 import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
 import { noVoterText, type VoterView } from '../voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
-import { isRemoval } from './second-step.ts';
+import { isRemovalStep, isRemoval } from './second-step.ts';
 
 type Operation = ClientRequest['operation'];
 
@@ -263,8 +263,8 @@ function replicationOf(operation: Operation, answer: Answer): RoundPurpose | nul
     case 'txn': {
       if (operation.kind !== 'txn' || answer.outcome !== 'applied') return null;
       const branch = answer.succeeded ? operation.then : operation.otherwise;
-      if (branch.some(({ kind }) => kind === 'delete')) return 'everything';
-      return branch.some(({ kind }) => kind !== 'get') ? 'transaction' : null;
+      if (branch.some(isRemovalStep)) return 'everything';
+      return branch.every(isReadStep) ? null : 'transaction';
     }
     case 'receipt':
       // A superseded write is represented by its winner, which may be in the log of any region.

@@ -1,4 +1,4 @@
-import type { ClientRequest, WriteId } from '@skerry/api';
+import type { ClientRequest, TxnOperation, WriteId } from '@skerry/api';
 import { prepareRemoteRemoval } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
@@ -22,7 +22,12 @@ interface RemoteRemovalStep {
 /** True for the writes that remove only what their region has seen. */
 export function isRemoval(operation: Operation): operation is RemovalOperation {
   if (operation.kind !== 'update') return operation.kind === 'delete' || operation.kind === 'purge';
-  return 'action' in operation.change && ['remove', 'disable', 'reset'].includes(operation.change.action);
+  return isRemovalStep(operation);
+}
+
+export function isRemovalStep(step: TxnOperation): boolean {
+  if (step.kind !== 'update') return step.kind === 'delete';
+  return 'action' in step.change && ['remove', 'disable', 'reset'].includes(step.change.action);
 }
 
 /**

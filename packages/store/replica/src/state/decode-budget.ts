@@ -1,4 +1,4 @@
-import type { ProgramStep, TxnOperation } from '@skerry/api';
+import { isReadStep, type ProgramStep, type TxnOperation } from '@skerry/api';
 import { ByteReader } from '@skerry/base';
 import { decodeCommand, decodePromote, promotesRegister, type Command } from './command.ts';
 import { singlePutKeyOf, needsScan, singleKeysOf } from './program/shape.ts';
@@ -64,7 +64,7 @@ function programCost(steps: readonly ProgramStep[], records: KeyRecords): number
 }
 
 function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number {
-  return branch.reduce((sum, { kind, key }) => sum + (kind === 'get' ? records.storedBytes(key) : 0), 0);
+  return branch.reduce((sum, step) => sum + (isReadStep(step) ? records.storedBytes(step.key) : 0), 0);
 }
 
 /**
@@ -79,7 +79,9 @@ export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefi
   if (kind === 'update' || kind === 'setDeadline' || kind === 'restore' || kind === 'delete' || kind === 'txn') {
     const decoded = decodeCommand(new ByteReader(command));
     if (decoded.kind === 'txn')
-      return [...decoded.then, ...decoded.otherwise].flatMap((one) => (one.kind === 'delete' ? [one.key] : []));
+      return [...decoded.then, ...decoded.otherwise].flatMap((one) =>
+        one.kind === 'get' || one.kind === 'set' ? [] : [one.key],
+      );
     return 'key' in decoded ? [decoded.key] : noKeys;
   }
   // A `promote` command commits a quorum-less write, which needs no decoding if it sets a register.

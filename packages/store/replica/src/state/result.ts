@@ -1,6 +1,12 @@
 import { ByteReader, ByteWriter } from '@skerry/base';
 import type { Dot, Stamp, Value } from '@skerry/crdt';
-import { programResultBytes, type FailedCondition, type ReplicaErrorCode } from '@skerry/api';
+import {
+  contentBytes,
+  programResultBytes,
+  type FailedCondition,
+  type ReplicaErrorCode,
+  type ValueView,
+} from '@skerry/api';
 import {
   bool,
   bytes,
@@ -8,6 +14,7 @@ import {
   deadline,
   dot,
   list,
+  marked,
   oneOf,
   optional,
   record,
@@ -20,6 +27,7 @@ import {
 import { failureLayout } from './command-id.ts';
 import type { LeaseOrder } from './leases/lease-order.ts';
 import { programResultFields, type ProgramResult } from './program/layout.ts';
+import { viewLayout } from './transactions/contents-layout.ts';
 
 /**
  * The result of a command. It is kept by client and sequence until the client acknowledges it, so that a retry gets the
@@ -34,7 +42,13 @@ export type CommandResult =
       readonly stamp: Stamp | null;
       readonly expiresAtMs?: number;
     }
-  | { readonly kind: 'txn'; readonly succeeded: boolean; readonly results: readonly TxnResult[] }
+  /** `short` lists the bounded counters whose share did not cover the takes, if there are any. */
+  | {
+      readonly kind: 'txn';
+      readonly succeeded: boolean;
+      readonly results: readonly TxnResult[];
+      readonly short?: readonly string[];
+    }
   | ProgramResult
   | { readonly kind: 'lease'; readonly ttlMs: number }
   /** The result for a keyless lease, with the partition's revision after the command. */
@@ -63,7 +77,8 @@ export type CommandResult =
   | { readonly kind: 'keyReused' }
   /** A fence was committed before the write. */
   | { readonly kind: 'notApplied' }
-  | { readonly kind: 'error'; readonly code: CommandErrorCode }
+  /** `detail` describes the step of a transaction that failed. It needs cluster version 0.7. */
+  | { readonly kind: 'error'; readonly code: CommandErrorCode; readonly detail?: string }
   /** A quorum-less write was promoted (committed through Raft). Its receipt has the details. */
   | { readonly kind: 'promoted'; readonly stamp: Stamp | null; readonly dot: Dot };
 
@@ -107,6 +122,8 @@ export interface TxnResult {
   readonly value: Uint8Array | null;
   readonly stamp: Stamp | null;
   readonly expiresAtMs?: number;
+  /** Only a step that names its type has one. */
+  readonly view?: ValueView;
 }
 
 export type CommandErrorCode = Extract<
@@ -134,6 +151,7 @@ export const errorCodes: readonly CommandErrorCode[] = [
 
 export const txnResultLayout: Field<TxnResult> = record<TxnResult>({
   key: text,
+  view: marked(2, viewLayout),
   expiresAtMs: deadline,
   stamp: optional(stamp),
   value: optional(bytes),
@@ -145,13 +163,14 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
   txn: [
     2,
     {
+      short: marked(2, list(text)),
       succeeded: bool,
       results: list(txnResultLayout),
     },
   ],
   lease: [3, { ttlMs: count }],
   notApplied: [4, {}],
-  error: [5, { code: oneOf('error code', errorCodes) }],
+  error: [5, { detail: marked(0x40, text), code: oneOf('error code', errorCodes) }],
   promoted: [6, { stamp: optional(stamp), dot }],
   updated: [7, { stamp, expiresAtMs: deadline, value: optional(keyValue) }],
   declined: [8, { stamp: optional(stamp), value: optional(keyValue) }],
@@ -175,13 +194,17 @@ export function encodeResult(result: CommandResult): Uint8Array {
 /** The size of the values that a transaction read. A program is a transaction of the etcd or Consul API. */
 export function readValueBytes(result: CommandResult): number {
   if (result.kind === 'program') return programResultBytes(result);
-  return result.kind === 'txn' ? result.results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;
+  return result.kind === 'txn' ? txnResultBytes(result.results) : 0;
+}
+
+export function txnResultBytes(results: readonly TxnResult[]): number {
+  return results.reduce((sum, { value, view }) => sum + (value?.length ?? 0) + contentBytes(view), 0);
 }
 
 /** True for results whose size is bounded by a few dozen bytes. */
 export function isSmallResult(result: CommandResult): boolean {
   const { kind } = result;
-  if (kind === 'conditionFailed') return false;
+  if (kind === 'conditionFailed' || (kind === 'error' && result.detail !== undefined)) return false;
   if (kind === 'program') return programResultBytes(result) <= 32;
   return kind !== 'refused' && kind !== 'rejected' && kind !== 'txn' && kind !== 'updated' && kind !== 'declined';
 }

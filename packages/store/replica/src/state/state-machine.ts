@@ -112,9 +112,13 @@ export class StateMachine implements Machine {
     this.receipts = new Receipts(this.keys, store, this.header.receipts);
     this.duplicates = new DuplicateWrites(this.keys, store, this);
     const parts = { keys: this.keys, store, header: this.header, region, partition, owns };
-    this.values = new Values({ ...parts, leases: this.leases });
-    this.regions = new Regions({ ...parts, values: this.values });
     this.crossPartition = new CrossPartitionState(this.keys, store);
+    this.values = new Values({
+      ...parts,
+      leases: this.leases,
+      isReserved: (key) => this.crossPartition.isReserved(key),
+    });
+    this.regions = new Regions({ ...parts, values: this.values });
   }
 
   /** True if no cross-partition transaction, local or from another region, is in progress in this partition. */

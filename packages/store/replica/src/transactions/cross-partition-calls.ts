@@ -1,3 +1,4 @@
+import { isReadStep } from '@skerry/api';
 import type { PartitionId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
 import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/features.ts';
@@ -214,8 +215,7 @@ export class CrossPartitionCalls {
       const { sessions, crossPartition } = (this.#partitions[id] as Participant).state;
       const { client, sequence } = idAt(txn, id);
       if (sessions.find(client)?.done.has(sequence) === true) return true;
-      if (crossPartition.prepared.has(attemptKey(txn)))
-        return partOf(txn, id)[branch].every(({ kind }) => kind === 'get');
+      if (crossPartition.prepared.has(attemptKey(txn))) return partOf(txn, id)[branch].every(isReadStep);
       // Either this replica lags, or it has applied its part and the session has expired since. A read covers both.
       return now.monoMs - withheld.sinceMs > options.timing.forwardRetryMs && this.#isConfirmedByRead(withheld, id);
     });
@@ -225,7 +225,7 @@ export class CrossPartitionCalls {
     if (!confirmingReads.has(id)) {
       confirmingReads.set(id, 'asked');
       const { compares, then, otherwise } = partOf(call.txn, id);
-      const written = (outcome.succeeded ? then : otherwise).find(({ kind }) => kind !== 'get');
+      const written = (outcome.succeeded ? then : otherwise).find((step) => !isReadStep(step));
       const { key } = written ?? ([...compares, ...then, ...otherwise][0] as { key: string });
       this.#places.readKey(key, {
         isOpen: () => call.waiter.open,

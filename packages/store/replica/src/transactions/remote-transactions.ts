@@ -248,6 +248,11 @@ function mayLackParts(
 function withAllPartsRequired({ name, writes }: TxnWriteSet): TxnWriteSet {
   return {
     name,
-    writes: writes.map(({ key, stamp }) => ({ key, deleted: false, stamp: { ...stamp, wallMs: stampWallMsMax } })),
+    writes: writes.map(({ key, marker, stamp }) => ({
+      key,
+      marker,
+      deleted: false,
+      stamp: { ...stamp, wallMs: stampWallMsMax },
+    })),
   };
 }

@@ -1,4 +1,4 @@
-import type { ClientRequest } from '@skerry/api';
+import { hasTypedSteps, type ClientRequest } from '@skerry/api';
 import { isAtLeast } from '../state/cluster-version.ts';
 import type { Versions } from '../versions/versions.ts';
 import { hasDeadlines } from './deadlines.ts';
@@ -9,6 +9,8 @@ type Operation = ClientRequest['operation'];
 /** The part of the operation that needs cluster version 0.7, as a phrase; null if there is none. */
 export function featureOfVersion7(operation: Operation): string | null {
   if (operation.kind === 'update' && operation.change.type === 'map') return 'a map';
+  if (operation.kind === 'txn' && hasTypedSteps(operation))
+    return 'a transaction with steps other than get, set and delete';
   return hasDeadlines(operation) ? 'a deadline' : null;
 }
 

@@ -12,6 +12,7 @@ import {
 } from './refusals.ts';
 import type { ReplicaLimits } from '../replica-api.ts';
 import { refusalOfPendingKeys } from './pending-keys.ts';
+import { refusalOfUpdateSteps } from './txn-steps.ts';
 import { refusalOfProgram } from './program.ts';
 import { refusalOfRestore } from './restore.ts';
 import { needsQuorum } from '@skerry/crdt';
@@ -234,7 +235,7 @@ function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: Re
     if (one.kind === 'version' && one.version !== null && !isVersion(one.version))
       return { code: 'BAD_REQUEST', detail: 'invalid version' };
   }
-  return null;
+  return refusalOfUpdateSteps(operation, (change) => refusalOfChange(change, limits));
 }
 
 function refusalOfChange(change: ValueChange, limits: ReplicaLimits): Refusal | null {

@@ -5,10 +5,13 @@ import type {
   KeyAnswer,
   ProgramOperation,
   ReplicaErrorCode,
+  TxnOperation,
   ValueType,
   ValueView,
   WriteOperation,
 } from '@skerry/api';
+import { hasSmallView } from '@skerry/api';
+import { isTake } from '../state/transactions/takes.ts';
 import { resultKeyOf } from '../state/result.ts';
 import type { KeyedAnswer } from '../replica-api.ts';
 import { viewOf, deadlineField } from '../state/values/view.ts';
@@ -109,7 +112,11 @@ export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperatio
       if (operation.kind !== 'txn') return true;
       const branch = result.succeeded ? operation.then : operation.otherwise;
       const read = new Set(branch.filter(({ kind }) => kind === 'get').map(({ key }) => key));
-      return result.results.some(({ key, value }) => value !== null && !read.has(key));
+      return (
+        result.results.some(({ key, value, view }, i) =>
+          view === undefined ? value !== null && !read.has(key) : !returnsView(branch[i], key, view),
+        ) || result.short?.some((key) => !operation.then.some((step) => step.key === key && isTake(step))) === true
+      );
     }
     // The server removes the entries that the caller may not see.
     case 'program':
@@ -123,6 +130,11 @@ export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperatio
     default:
       return false;
   }
+}
+
+function returnsView(step: TxnOperation | undefined, key: string, { type }: ValueView): boolean {
+  if (step?.key !== key) return false;
+  return step.kind === 'update' ? step.change.type === type && hasSmallView(type) : step.kind === 'read';
 }
 
 /**
@@ -181,18 +193,19 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
         return errorAnswer('TICKET_UNKNOWN', 'the outcome was already reported and is no longer stored');
       if (operation === 'resolve' && result.code === 'SESSION_EXPIRED')
         return errorAnswer('TICKET_UNKNOWN', 'the session has expired');
-      return errorAnswer(result.code, errorDetails[result.code]);
+      return errorAnswer(result.code, result.detail ?? errorDetailOf(operation, result.code));
   }
 }
 
-function txnAnswer({ succeeded, results: all }: Extract<WriteOutcome, { kind: 'txn' }>): Answer {
-  const results = all.map(({ key, value, stamp, expiresAtMs }) => ({
+function txnAnswer({ succeeded, results: all, short }: Extract<WriteOutcome, { kind: 'txn' }>): Answer {
+  const results = all.map(({ key, value, stamp, expiresAtMs, view }) => ({
     key,
     value,
     version: versionOf(stamp),
     ...deadlineField(expiresAtMs),
+    ...(view && { view }),
   }));
-  return { kind: 'txn', timeout: false, outcome: 'applied', succeeded, results };
+  return { kind: 'txn', timeout: false, outcome: 'applied', succeeded, results, ...(short && { short }) };
 }
 
 function compactAnswer({ verdict, revision }: Extract<WriteOutcome, { kind: 'compact' }>): Answer {
@@ -209,6 +222,11 @@ function programAnswer({ revision, term, results, failures }: Extract<WriteOutco
 
 function keyAnswer(stamp: Stamp | null, outcome: 'applied' | 'refused', value: Uint8Array | null = null): KeyAnswer {
   return { kind: 'key', valid: outcome === 'applied', timeout: false, value, version: versionOf(stamp), outcome };
+}
+
+function errorDetailOf(operation: WriteKind, code: keyof typeof errorDetails): string {
+  if (operation !== 'txn' || code !== 'WRONG_TYPE') return errorDetails[code];
+  return `${errorDetails[code]}; get and set need a register, so use a step of that type, such as { read: key, type: 'counter' }`;
 }
 
 const errorDetails = {

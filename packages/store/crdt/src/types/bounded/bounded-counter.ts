@@ -175,6 +175,19 @@ function regionAccounts(state: BoundedCounterState | null, { dot, home }: Writer
   };
 }
 
+/**
+ * A decided take finds less than it reserved if another region has deleted the counter since. The missing amount went with the
+ * delete, so the take removes only what is left, and null means that nothing is.
+ */
+function amountOf(
+  { action, amount }: Extract<BoundedCounterRequest, { readonly amount: number }>,
+  left: bigint,
+  { isDecided }: Writer,
+): bigint | null {
+  if (action !== 'take' || isDecided !== true || left >= amount) return BigInt(amount);
+  return left > 0n ? left : null;
+}
+
 /** Returns null if the account does not change. The share of a permanently lost region is dropped. */
 function prepare(
   state: BoundedCounterState | null,
@@ -187,13 +200,15 @@ function prepare(
   let next = credited;
   let isUserChange = false;
   if (request.action !== 'settle') {
-    const amount = BigInt(request.amount);
+    const amount = amountOf(request, left, writer);
+    if (amount === null) return null;
     isUserChange = request.action === 'add' || (request.action === 'take' && left >= amount);
     if (request.action === 'add') next = { ...credited, left: left + amount };
     else if (isUserChange) next = take(credited, amount);
     else if (left < amount) next = recordDemand(credited, others, amount);
   }
-  next = transferToOthers(dropImpossibleDemand(next, others), others);
+  next = dropImpossibleDemand(next, others);
+  if (writer.holdsShare !== true) next = transferToOthers(next, others);
   // Write even an empty new account, because other regions can transfer only to an account that exists.
   const mustOpen = isNew && others.length > 0;
   if (next === mine && !isUserChange && !mustOpen) return null;

@@ -1,16 +1,15 @@
 import { assert, type PartitionId } from '@skerry/base';
-import type { TxnOperation } from '@skerry/api';
+import { isReadStep, type TxnOperation } from '@skerry/api';
 import type { Stamp } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
 import { remoteTxnFeature, recordFeature, crossPartitionTxnFeature } from '../features.ts';
-import { leaseMark } from '../legacy/lease-mark.ts';
-import { deleteKey, type ChangeDefinitions, type Machine } from '../machine.ts';
-import { NativeTxn } from '../program/native.ts';
+import { deleteKey, storedValueAt, type ChangeDefinitions, type Machine } from '../machine.ts';
 import { list } from '../record.ts';
-import type { CommandResult, TxnResult } from '../result.ts';
+import type { CommandResult } from '../result.ts';
 import type { Session } from '../sessions.ts';
 import {
   attemptId,
+  branchOf,
   ending,
   nameLayout,
   participantsOf,
@@ -18,20 +17,22 @@ import {
   partOf,
   preparationFields,
   resultsOf,
+  shortKeysOf,
   attemptKey,
   locksOfTxn,
   type Ending,
   type Preparation,
   type TxnAttemptName,
   type CrossPartitionTxn,
-  type Vote,
   writeSetOf,
 } from '../transactions/cross-partition-txn.ts';
-import type { ReleaseHeldWrite, CrossPartitionOperation } from '../transactions/txn-layout.ts';
+import type { CrossPartitionOperation } from '../transactions/txn-layout.ts';
 import type { WriteResult } from '../values/values.ts';
 import { writeSetLayout, type TxnWriteSet } from '../regions/write-set.ts';
-import { isAtLeast } from '../cluster-version.ts';
-import { expiredAttempt, haveOneTime, validityOf } from '../transactions/one-time.ts';
+import { reservedKeysOf } from '../transactions/cross-partition-state.ts';
+import { applySteps, requestShares } from '../transactions/steps.ts';
+import { stampOfSet, stepsOf, voteOf } from '../transactions/votes.ts';
+import { expiredAttempt, haveOneTime } from '../transactions/one-time.ts';
 import { deadlineMsOf } from '../values/write-request.ts';
 
 /**
@@ -165,9 +166,9 @@ function applyDecision(machine: Machine, { id, name, end }: EndFields, writeSet:
     // home partition resends it. A closing split cannot wait, since re-seeding needs a region with the same hash
     // ranges. The writes then go into the new region log, which is applied again after the re-seeding.
     if (header.reseeding !== null && header.split.stage !== 'closes') return;
-    recordWriteSet(machine, one.preparation.txn, { end, whole: writeSet });
+    recordWriteSet(machine, writeSet);
     applyBranch(machine, one.preparation, end);
-    machine.crossPartition.release(attemptKey(name));
+    releasePart(machine, one.preparation);
   }
   recordAttemptEnded(machine, id);
   outcome.ended.push(name);
@@ -224,9 +225,11 @@ function endAsNotApplied(machine: Machine, txn: CrossPartitionTxn, session: Sess
 function decide(machine: Machine, { txn, votes }: Preparation, session: Session): void {
   const { id, home, plan } = txn;
   // `holds` is true if a participant's comparisons succeeded.
-  const succeeded = votes.every((vote) => vote.holds);
-  const branch = succeeded ? 'then' : 'otherwise';
-  const refusal = votes.map((vote) => vote[branch].refusal).find((code) => code !== null) ?? null;
+  const holds = votes.every((vote) => vote.holds);
+  const short = holds ? shortKeysOf({ txn, votes }) : [];
+  const chosen = short.length > 0 ? 'short' : holds ? 'then' : 'otherwise';
+  const branch = branchOf(chosen);
+  const { refusal = null, detail } = votes.find((vote) => vote[branch].refusal !== null)?.[branch] ?? {};
   if (refusal === 'MOVED' || votes.some((vote) => vote.then.refusal === 'MOVED')) {
     recordAttemptEnded(machine, attemptId(txn));
     return abort(machine, txn, participantsOf(txn));
@@ -237,18 +240,23 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   }
   const evaluatedResult: CommandResult =
     refusal === null
-      ? { kind: 'txn', succeeded, results: resultsOf(txn, votes, branch) }
-      : { kind: 'error', code: refusal };
+      ? {
+          kind: 'txn',
+          succeeded: chosen === 'then',
+          results: resultsOf(txn, votes, branch),
+          ...(short.length > 0 && { short }),
+        }
+      : { kind: 'error', code: refusal, ...(detail !== undefined && { detail }) };
   const result =
     id.idempotency === undefined ? evaluatedResult : machine.idempotency.runOnce(id.idempotency, () => evaluatedResult);
-  const end = refusal === null && result === evaluatedResult ? branch : 'neither';
+  const end = refusal === null && result === evaluatedResult ? chosen : 'neither';
   machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
   machine.outcome.results.push({ id, result });
   const isReplicatedAtomically = end !== 'neither' && machine.header.features.has(remoteTxnFeature);
-  const writeSet = isReplicatedAtomically ? writeSetOf(txn, votes, end) : undefined;
-  recordWriteSet(machine, txn, { end, whole: writeSet });
+  const writeSet = isReplicatedAtomically ? writeSetOf(txn, votes, branch) : undefined;
+  recordWriteSet(machine, writeSet);
   applyBranch(machine, { txn, votes }, end);
-  machine.crossPartition.release(attemptKey(txn));
+  releasePart(machine, { txn, votes });
   const left = participantsOf(txn).filter((one) => one !== home);
   machine.crossPartition.decide({ name: { id, home, plan }, end, left, whole: writeSet });
 }
@@ -257,14 +265,12 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
  * Aborts the transaction and schedules the notification of `holders`, which may still hold locks. If a decision is
  * already recorded, they receive that instead.
  */
-function abort(
-  { crossPartition: all }: Machine,
-  { id, home, plan }: TxnAttemptName,
-  holders: readonly PartitionId[],
-): void {
+function abort(machine: Machine, { id, home, plan }: TxnAttemptName, holders: readonly PartitionId[]): void {
+  const all = machine.crossPartition;
   const text = attemptKey({ id, home, plan });
   if (all.decisions.has(text)) return;
-  all.release(text);
+  const prepared = all.prepared.get(text);
+  if (prepared !== undefined) releasePart(machine, prepared.preparation);
   all.decide({ name: { id, home, plan }, end: 'neither', left: holders.filter((one) => one !== home) });
 }
 
@@ -272,85 +278,55 @@ function hasEnded(session: Session, { sequence }: CommandId): boolean {
   return session.revived || session.done.has(sequence) || sequence < session.answeredBelow;
 }
 
-function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
-  const { compares, then, otherwise } = partOf(txn, machine.partition);
-  const stamp = machine.values.nextStamp();
-  if ([...compares, ...then, ...otherwise].some(({ key }) => !machine.owns(key))) {
-    const moved = { refusal: 'MOVED', results: [] } as const;
-    return { partition: machine.partition, holds: false, then: moved, otherwise: moved, stamp };
-  }
-  // Advance the clock, so that writes between the vote and the commit get later timestamps.
-  machine.header.clock = stamp;
-  const branchOf = (name: 'then' | 'otherwise', all: readonly CrossPartitionOperation[]): Vote['then'] => {
-    const branch = all.filter((operation) => operation.kind !== 'letIn');
-    // The locks keep other local writes off these keys until the branch is applied, so its results are already known.
-    const evaluated = new NativeTxn(machine, { compares: [], then: branch, otherwise: [] });
-    const results = evaluated.resultsWith((put) => stampOfSet(machine, put.namedLease, stamp));
-    const isTooLarge = bytesOf([...votes.flatMap((vote) => vote[name].results), ...results]) > txn.readBytesMax;
-    const refusal = evaluated.refusal ?? (isTooLarge ? 'TXN_TOO_LARGE' : null);
-    // Drop the results of a refused branch. No client receives them, and they would be copied into the log of each
-    // later participant.
-    return { refusal, results: refusal === null ? results : [] };
-  };
-  return {
-    partition: machine.partition,
-    validity: validityOf(machine, txn),
-    holds:
-      new NativeTxn(machine, { compares, then: [], otherwise: [] }).succeeded &&
-      then.every((one) => hasArrived(machine, one)),
-    then: branchOf('then', then),
-    otherwise: branchOf('otherwise', otherwise),
-    stamp,
-  };
-}
-
-/**
- * False for a `letIn` operation, which releases a held-back write of another region, if that write has not arrived yet.
- * Another region's transaction is applied only once every partition has its part.
- */
-function hasArrived({ regions }: Machine, operation: CrossPartitionOperation): boolean {
-  return operation.kind !== 'letIn' || regions.arrivals.hasWrite(operation.name, operation, operation.isLate);
-}
-
-function bytesOf(results: readonly TxnResult[]): number {
-  return results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
-}
-
-function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): Stamp {
-  if (lease === null || isAtLeast(header.clusterVersion, 4)) return stamp;
-  return { ...stamp, replica: leaseMark(header.origin, { key: null }) };
-}
-
 /** If this partition writes for the transaction, adds the full write set to its region-log entry. */
-function recordWriteSet(
-  { partition: localPartition, values }: Machine,
-  txn: CrossPartitionTxn,
-  { end, whole: writeSet }: { readonly end: Ending; readonly whole: TxnWriteSet | undefined },
-): void {
-  if (writeSet === undefined || end === 'neither') return;
-  if (partOf(txn, localPartition)[end].some(({ kind }) => kind !== 'get')) values.own.markAsTxnPart(writeSet);
+function recordWriteSet({ owns, values }: Machine, writeSet: TxnWriteSet | undefined): void {
+  if (writeSet?.writes.some(({ key }) => owns(key)) === true) values.own.markAsTxnPart(writeSet);
 }
 
-/**
- * Applies this partition's part of the chosen branch. If the branch writes a key several times, only the last write is
- * applied.
- */
+/** Applies this partition's part of the chosen branch. */
 function applyBranch(machine: Machine, { txn, votes }: Preparation, end: Ending): void {
   const vote = votes.find((one) => one.partition === machine.partition);
   if (end === 'neither' || vote === undefined) return;
-  if (machine.values.expiry.hasUnpublished) machine.values.publishExpiriesOf(txn[end]);
+  const branch = branchOf(end);
+  if (machine.values.expiry.hasUnpublished) machine.values.publishExpiriesOf(txn[branch]);
   machine.values.history.note = txn.id.note ?? null;
-  machine.outcome.txnParts.push({ txn, branch: end });
-  const lastWrites: Map<string, Exclude<TxnOperation, { kind: 'get' }> | ReleaseHeldWrite> = new Map();
-  for (const operation of partOf(txn, machine.partition)[end])
-    if (operation.kind !== 'get') lastWrites.set(operation.key, operation);
+  machine.outcome.txnParts.push({ txn, branch });
+  const part = partOf(txn, machine.partition);
+  const { draft, stamp } = vote;
+  if (draft === undefined) applyLastWrites(machine, part[branch], stamp);
+  else {
+    const { results } = vote[branch];
+    applySteps(machine, stepsOf(part[branch]), { stamp, timeMs: draft.timeMs, effects: draft[branch], results });
+    if (end === 'short') requestShares(machine, stepsOf(part.then), draft.short);
+  }
+  for (const recording of machine.recordings) {
+    const keys = new Set(part[branch].flatMap((step) => (isReadStep(step) ? [] : step.key)));
+    recording.recordCommit(attemptKey(txn), machine.header.applied, [...keys]);
+  }
+}
+
+/** Unlocks this partition's keys, and makes the transfers of shares that the reservation has delayed. */
+function releasePart(machine: Machine, { txn, votes }: Preparation): void {
+  const { crossPartition, values } = machine;
+  const prepared = crossPartition.prepared.get(attemptKey(txn));
+  crossPartition.release(attemptKey(txn));
+  const marker = votes.find((one) => one.partition === machine.partition)?.draft?.marker ?? null;
+  if (marker !== null) values.settle(marker);
+  for (const key of prepared === undefined ? [] : reservedKeysOf(prepared)) {
+    const value = storedValueAt(machine, key);
+    if (value !== null) values.applyFollowUp(key, value);
+  }
+}
+
+/** Applies a branch without typed steps. If it writes a key several times, only the last write is applied. */
+function applyLastWrites(machine: Machine, operations: readonly CrossPartitionOperation[], stamp: Stamp): void {
+  const lastWrites = new Map(operations.filter((one) => !isReadStep(one)).map((one) => [one.key, one]));
   for (const operation of lastWrites.values()) {
     if (operation.kind === 'letIn') machine.regions.arrivals.release(operation.name);
     else if (operation.kind === 'delete') deleteKey(machine, operation.key);
-    else applyPreparedSet(machine, operation, stampOfSet(machine, operation.lease ?? null, vote.stamp));
+    else if (operation.kind === 'set')
+      applyPreparedSet(machine, operation, stampOfSet(machine, operation.lease ?? null, stamp));
   }
-  for (const recording of machine.recordings)
-    recording.recordCommit(attemptKey(txn), machine.header.applied, [...lastWrites.keys()]);
 }
 
 function applyPreparedSet(

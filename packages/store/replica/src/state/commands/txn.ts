@@ -1,9 +1,12 @@
-import type { Compare, TxnOperation } from '@skerry/api';
+import { hasTypedSteps, isReadStep, type Compare, type TxnOperation } from '@skerry/api';
 import { commandId, type CommandId } from '../command-id.ts';
-import type { WriteDefinitions } from '../machine.ts';
+import type { Machine, WriteDefinitions } from '../machine.ts';
+import { compareHolds } from '../program/conditions.ts';
 import { NativeTxn } from '../program/native.ts';
 import { list } from '../record.ts';
-import { readValueBytes, type UnstoredResult } from '../result.ts';
+import { readValueBytes, type CommandResult, type UnstoredResult } from '../result.ts';
+import { Draft } from '../transactions/draft.ts';
+import { applySteps, requestShares } from '../transactions/steps.ts';
 import { compareLayout, operationLayout } from '../transactions/txn-layout.ts';
 
 export interface TxnCommand {
@@ -19,7 +22,7 @@ const storedResultBytesMax = 64 * 1_024;
 
 /** True if neither branch of the transaction writes. */
 export function isReadOnly({ then, otherwise }: Pick<TxnCommand, 'then' | 'otherwise'>): boolean {
-  return [...then, ...otherwise].every(({ kind }) => kind === 'get');
+  return [...then, ...otherwise].every(isReadStep);
 }
 
 export const txnCommands: WriteDefinitions<TxnCommand> = {
@@ -32,11 +35,29 @@ export const txnCommands: WriteDefinitions<TxnCommand> = {
       otherwise: list(operationLayout),
     },
     answer(machine, command) {
-      const txn = new NativeTxn(machine, command);
-      if (txn.refusal !== null) return { kind: 'error', code: txn.refusal };
-      const result = { kind: 'txn', succeeded: txn.succeeded, results: txn.commit() } as const;
-      if (!isReadOnly(command) || readValueBytes(result) <= storedResultBytesMax) return result;
+      const result = hasTypedSteps(command) ? runTyped(machine, command) : runOnRegisters(machine, command);
+      if (result.kind !== 'txn' || !isReadOnly(command) || readValueBytes(result) <= storedResultBytesMax)
+        return result;
       return { ...result, isPassing: true } satisfies UnstoredResult;
     },
   },
 };
+
+function runOnRegisters(machine: Machine, command: TxnCommand): CommandResult {
+  const txn = new NativeTxn(machine, command);
+  if (txn.refusal !== null) return { kind: 'error', code: txn.refusal };
+  return { kind: 'txn', succeeded: txn.succeeded, results: txn.commit() };
+}
+
+function runTyped(machine: Machine, { compares, then, otherwise }: TxnCommand): CommandResult {
+  const { stamp, timeMs } = machine.values.nextIdentity();
+  const options = { stamp, timeMs, isVote: false };
+  const first = compares.every((one) => compareHolds(machine, one)) ? new Draft(machine, then, options) : null;
+  const short = first?.short ?? [];
+  const succeeded = first !== null && short.length === 0;
+  const { failure, effects, results } = succeeded ? first : new Draft(machine, otherwise, options);
+  if (failure !== null) return { kind: 'error', ...failure };
+  applySteps(machine, succeeded ? then : otherwise, { stamp, timeMs, effects, results });
+  requestShares(machine, then, short);
+  return { kind: 'txn', succeeded, results, ...(short.length > 0 && { short }) };
+}

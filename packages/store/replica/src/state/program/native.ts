@@ -1,4 +1,5 @@
-import type { Compare, StepFailureReason, TxnOperation } from '@skerry/api';
+import { isTypedStep, type Compare, type StepFailureReason, type TxnOperation } from '@skerry/api';
+import { assert } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
 import { registerAt, type Machine } from '../machine.ts';
 import type { CommandErrorCode, TxnResult } from '../result.ts';
@@ -13,7 +14,7 @@ interface Txn {
   readonly otherwise: readonly TxnOperation[];
 }
 
-/** A native transaction, translated to a program of one branch and evaluated. Nothing is written until {@link commit}. */
+/** A native transaction without typed steps, translated to a program of one branch and evaluated. Nothing is written until {@link commit}. */
 export class NativeTxn {
   readonly succeeded: boolean;
   /** Why the chosen branch cannot be applied; null if it can. */
@@ -61,6 +62,7 @@ export class NativeTxn {
 }
 
 function stepOf(operation: TxnOperation): Step {
+  assert(!isTypedStep(operation), 'typed steps are tried as a draft');
   switch (operation.kind) {
     case 'get':
       return operation;

@@ -141,8 +141,8 @@ export class Arrivals {
 
   /**
    * True if this partition has the transaction's write of the key, and no earlier held-back entry blocks it. If the
-   * entry is not held back, the key's timestamp decides, because anti-entropy or a later write may have taken the
-   * entry's place.
+   * entry is not held back, anti-entropy may have taken its place. So may a later write of a register, and the key's
+   * timestamp then decides.
    *
    * With `isLate`, a missing key also satisfies a delete. The caller sets it only after a delay, because until then the
    * deleted value may still be in flight.
@@ -151,6 +151,7 @@ export class Arrivals {
     const held = this.#byTxnName.get(name);
     if (held !== undefined) return this.#isAtFront(held);
     const { values, header } = this.#parts;
+    if (written.marker !== undefined) return header.context.has(written.marker);
     const current = values.read(written.key)?.value ?? null;
     if (isLate && written.deleted && (current === null || isTombstone(current))) return true;
     return isAtLeastAsNew(current === null ? header.collected : valueStamp(current), written);
@@ -235,7 +236,7 @@ export class Arrivals {
   #decode(at: EntryPosition, bytes: Uint8Array): RegionEntry {
     const { header, owns } = this.#parts;
     const entry = decodeRegionEntry(bytes);
-    return header.split.modulus === 0 ? entry : ownPartOf(entry, at, owns);
+    return header.split.modulus === 0 ? entry : ownPartOf(entry, at, { owns, header });
   }
 
   #oldestHeld(origin: ReplicaId): HeldEntry | undefined {

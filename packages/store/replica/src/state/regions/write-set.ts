@@ -1,9 +1,14 @@
-import { compareStamps, type Stamp } from '@skerry/crdt';
-import { bool, list, record, stamp, text, type Field } from '../record.ts';
+import { compareStamps, type Dot, type Stamp } from '@skerry/crdt';
+import { bool, dot, list, marked, record, stamp, text, type Field, type Fields } from '../record.ts';
 
 /** One write of a cross-partition transaction. */
 export interface TxnWrite {
   readonly key: string;
+  /**
+   * Present if the write merges, so that no later timestamp can stand in for it. A partition has the write once this dot is in
+   * its causal context. It needs cluster version 0.7.
+   */
+  readonly marker?: Dot | undefined;
   readonly deleted: boolean;
   /**
    * The timestamp that was reserved when the key was locked. The stored value has it, or a later one if another region
@@ -22,8 +27,9 @@ export interface TxnWriteSet {
   readonly writes: readonly TxnWrite[];
 }
 
-export const txnWriteFields: { readonly [Name in keyof TxnWrite]: Field<TxnWrite[Name]> } = {
+export const txnWriteFields: Fields<TxnWrite> = {
   key: text,
+  marker: marked(2, dot),
   deleted: bool,
   stamp,
 };

@@ -14,6 +14,7 @@ import {
   type Preparation,
   type TxnAttemptName,
 } from './cross-partition-txn.ts';
+import { isTake } from './takes.ts';
 import { trailingWriteSet, type TxnWriteSet } from '../regions/write-set.ts';
 
 /** This partition's prepared part of a two-phase commit, which holds its locks until the transaction ends. */
@@ -88,6 +89,8 @@ export class CrossPartitionState {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #heldLocks: Locks = new Locks();
+  /** The bounded counters from which a prepared part takes. Its write lock makes it the only such part. */
+  readonly #reservedKeys: Set<string> = new Set();
   /** The waiting commands in arrival order. */
   #waiting: { readonly number: number; readonly one: WaitingCommand }[] = [];
   readonly #waitingNames: Set<string> = new Set();
@@ -128,6 +131,10 @@ export class CrossPartitionState {
     return this.#heldLocks.conflictsWith(wanted) || this.#awaitedLocks.conflictsWith(wanted);
   }
 
+  isReserved(key: string): boolean {
+    return this.#reservedKeys.has(key);
+  }
+
   /** The keys that are locked or waited for. A write to any of them must wait. */
   lockedKeys(): string[] {
     return [...this.#heldLocks.keys(), ...this.#awaitedLocks.keys()];
@@ -157,6 +164,7 @@ export class CrossPartitionState {
     if (one === undefined) return;
     this.prepared.delete(text);
     this.#heldLocks.remove(one.touch);
+    for (const key of reservedKeysOf(one)) this.#reservedKeys.delete(key);
     this.#store.deferDelete(this.#key('l', text));
     this.#hasReleased = true;
     this.#changeCount++;
@@ -205,6 +213,7 @@ export class CrossPartitionState {
   #addPrepared(one: PreparedPart): void {
     this.prepared.set(attemptKey(one.preparation.txn), one);
     this.#heldLocks.add(one.touch);
+    for (const key of reservedKeysOf(one)) this.#reservedKeys.add(key);
   }
 
   #enqueue(number: number, one: WaitingCommand): void {
@@ -224,6 +233,11 @@ export class CrossPartitionState {
       value: layout.read(new ByteReader(value.slice())),
     }));
   }
+}
+
+export function reservedKeysOf({ preparation, touch }: PreparedPart): string[] {
+  const taken = new Set(preparation.txn.then.filter(isTake).map(({ key }) => key));
+  return touch.writes.filter((key) => taken.has(key));
 }
 
 function encode<T>(layout: Field<T>, value: T): Uint8Array {

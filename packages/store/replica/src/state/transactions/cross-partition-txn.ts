@@ -1,24 +1,27 @@
 import { clientId, hashText, partitionId, type PartitionId } from '@skerry/base';
-import type { Compare } from '@skerry/api';
-import type { Stamp } from '@skerry/crdt';
+import { isReadStep, type Compare } from '@skerry/api';
+import type { Dot, Stamp } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { lockOfLease, type LockSet } from './locks.ts';
 import {
   bool,
   count,
+  dot,
   list,
   oneOf,
   optional,
   record,
   stamp,
   marked,
+  text,
   uint48,
   type Field,
   type Fields,
 } from '../record.ts';
 import { errorCodes, txnResultLayout, type CommandErrorCode, type TxnResult } from '../result.ts';
 import { compareLayout, crossPartitionOperationLayout, type CrossPartitionOperation } from './txn-layout.ts';
+import { stampOfStep, stepEffects, type StepEffect } from './steps.ts';
 import type { TxnWriteSet, TxnWrite } from '../regions/write-set.ts';
 
 /**
@@ -52,6 +55,8 @@ export type TxnAttemptName = Pick<CrossPartitionTxn, 'id' | 'home' | 'plan'>;
  */
 export interface Vote {
   readonly partition: PartitionId;
+  /** Present if the participant has tried its steps as a `Draft`. It needs cluster version 0.7. */
+  readonly draft?: DraftVote | undefined;
   /** Present if the participant read values that have a deadline. */
   readonly validity?: Validity | undefined;
   readonly holds: boolean;
@@ -61,25 +66,46 @@ export interface Vote {
   readonly stamp: Stamp;
 }
 
+export interface DraftVote {
+  /** The time that decided which values had expired. */
+  readonly timeMs: number;
+  /** The keys whose share does not cover the takes of `then`. */
+  readonly short: readonly string[];
+  /** Null unless some step merges. See `markers.ts`. */
+  readonly marker: Dot | null;
+  /** The effect of each step of the branch in this partition. */
+  readonly then: readonly StepEffect[];
+  readonly otherwise: readonly StepEffect[];
+}
+
 /** The times, from `fromMs` to below `untilMs`, at which a participant would have found the same values expired. */
 export interface Validity {
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-interface BranchVote {
+export interface BranchVote {
   /**
    * The reason why the branch cannot be applied, or null. `MOVED` means that a split has moved some of its keys to
    * another partition.
    */
   readonly refusal: CommandErrorCode | 'MOVED' | null;
+  /** Describes the refusal of a `Draft`. */
+  readonly detail?: string | undefined;
   /** The results of the branch's operations in this partition, in order. */
   readonly results: readonly TxnResult[];
 }
 
-/** The branch to apply. `neither` means that the transaction was refused or aborted. */
-export const endings = ['then', 'otherwise', 'neither'] as const;
+/**
+ * The branch to apply. `neither` means that the transaction was refused or aborted. `short` means `otherwise`, because a share did
+ * not cover the takes although the comparisons succeeded.
+ */
+export const endings = ['then', 'otherwise', 'neither', 'short'] as const;
 export type Ending = (typeof endings)[number];
+
+export function branchOf(end: Exclude<Ending, 'neither'>): 'then' | 'otherwise' {
+  return end === 'then' ? 'then' : 'otherwise';
+}
 
 export const partition: Field<PartitionId> = {
   write: (w, value) => w.varint(value),
@@ -88,11 +114,17 @@ export const partition: Field<PartitionId> = {
 export const ending: Field<Ending> = oneOf('ending', endings);
 
 const branchVote: Field<BranchVote> = record<BranchVote>({
+  detail: marked(2, text),
   refusal: optional(oneOf('error code', [...errorCodes, 'MOVED'] as const)),
   results: list(txnResultLayout),
 });
+const effects = list(oneOf('effect', stepEffects));
 const voteLayout: Field<Vote> = record<Vote>({
   partition,
+  draft: marked(
+    3,
+    record<DraftVote>({ timeMs: uint48, short: list(text), marker: optional(dot), then: effects, otherwise: effects }),
+  ),
   validity: marked(2, record<Validity>({ fromMs: uint48, untilMs: uint48 })),
   holds: bool,
   then: branchVote,
@@ -171,11 +203,9 @@ export function partOf(
  */
 export function locksOfTxn(part: Pick<CrossPartitionTxn, 'compares' | 'then' | 'otherwise'>): LockSet {
   const operations = [...part.then, ...part.otherwise];
-  const writes = new Set(operations.flatMap(({ kind, key }) => (kind === 'get' ? [] : [key])));
+  const writes = new Set(operations.flatMap((step) => (isReadStep(step) ? [] : [step.key])));
   const reads = new Set(
-    [...part.compares, ...operations.filter(({ kind }) => kind === 'get')]
-      .map(({ key }) => key)
-      .filter((key) => !writes.has(key)),
+    [...part.compares, ...operations.filter(isReadStep)].map(({ key }) => key).filter((key) => !writes.has(key)),
   );
   for (const one of operations) if (one.kind === 'set' && one.lease !== undefined) reads.add(lockOfLease(one.lease));
   return { writes: [...writes], reads: [...reads] };
@@ -193,6 +223,12 @@ export function resultsOf(
   return places.slice(first, first + length).flatMap((place) => resultsByPartition.get(place)?.next().value ?? []);
 }
 
+/** The keys whose share does not cover the takes, in the order of their first steps. */
+export function shortKeysOf({ txn, votes }: Preparation): string[] {
+  const short = new Set(votes.flatMap(({ draft }) => draft?.short ?? []));
+  return txn.then.map(({ key }) => key).filter((key) => short.delete(key));
+}
+
 /**
  * The write set that other regions must apply atomically, or undefined if the branch writes to at most one partition.
  */
@@ -201,17 +237,25 @@ export function writeSetOf(
   votes: readonly Vote[],
   branch: 'then' | 'otherwise',
 ): TxnWriteSet | undefined {
-  const { compares, then, places } = txn;
-  const first = compares.length + (branch === 'then' ? 0 : then.length);
-  const stamps = new Map(votes.map(({ partition: at, stamp: given }) => [at, given] as const));
+  const first = txn.compares.length + (branch === 'then' ? 0 : txn.then.length);
+  const participants = new Map(votes.map((vote) => [vote.partition, { vote, stepCount: 0 }]));
   const writes: Map<string, TxnWrite> = new Map();
   const written: Set<PartitionId> = new Set();
-  for (const [i, { kind, key }] of txn[branch].entries()) {
-    const at = places[first + i] as PartitionId;
-    const reservedStamp = stamps.get(at);
-    if ((kind !== 'set' && kind !== 'delete') || reservedStamp === undefined) continue;
+  for (const [i, step] of txn[branch].entries()) {
+    const participant = participants.get(txn.places[first + i] as PartitionId);
+    if (participant === undefined) continue;
+    const { key, kind } = step;
+    const { partition: at, draft, stamp: reserved } = participant.vote;
+    const index = participant.stepCount++;
+    const effect = draft?.[branch][index] ?? (kind === 'set' || kind === 'delete' ? 'replaces' : 'none');
+    if (effect === 'none') continue;
     written.add(at);
-    writes.set(key, { key, deleted: kind === 'delete', stamp: reservedStamp });
+    writes.set(key, {
+      key,
+      marker: effect === 'merges' ? (draft?.marker ?? undefined) : writes.get(key)?.marker,
+      deleted: kind === 'delete',
+      stamp: draft === undefined ? reserved : stampOfStep(reserved, index),
+    });
   }
   return written.size < 2 ? undefined : { name: attemptKey(txn), writes: [...writes.values()] };
 }
@@ -221,8 +265,8 @@ export type TxnWrites = readonly { readonly key: string; readonly partition: Par
 
 export function writesOf(txn: CrossPartitionTxn, branch: 'then' | 'otherwise'): TxnWrites {
   const first = txn.compares.length + (branch === 'then' ? 0 : txn.then.length);
-  return txn[branch].flatMap(({ kind, key }, i) =>
-    kind === 'get' ? [] : { key, partition: txn.places[first + i] as PartitionId },
+  return txn[branch].flatMap((step, i) =>
+    isReadStep(step) ? [] : { key: step.key, partition: txn.places[first + i] as PartitionId },
   );
 }
 

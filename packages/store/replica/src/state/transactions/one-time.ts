@@ -1,3 +1,4 @@
+import { isTypedStep } from '@skerry/api';
 import { deadlineOf, neverMs } from '@skerry/crdt';
 import { storedValueAt, type Machine } from '../machine.ts';
 import type { CommandResult } from '../result.ts';
@@ -10,7 +11,7 @@ import { attemptId, partOf, type CrossPartitionTxn, type Validity, type Preparat
 
 export function validityOf(machine: Machine, txn: CrossPartitionTxn): Validity | undefined {
   const { compares, then, otherwise } = partOf(txn, machine.partition);
-  const reads = [...compares, ...[...then, ...otherwise].filter(({ kind }) => kind === 'get')];
+  const reads = [...compares, ...[...then, ...otherwise].filter((step) => step.kind === 'get' || isTypedStep(step))];
   const deadlines = reads.flatMap(({ key }) => deadlineOf(storedValueAt(machine, key)) ?? []);
   if (deadlines.length === 0) return undefined;
   const { timeMs } = machine.values.expiry;

@@ -15,6 +15,7 @@ import {
   type Field,
 } from '../record.ts';
 import { txnWriteFields, type TxnWrite } from '../regions/write-set.ts';
+import { changeLayout, valueTypeLayout } from './contents-layout.ts';
 
 const version: Field<string> = {
   write: (w, value) => w.text(value),
@@ -54,6 +55,9 @@ const operations: Alternatives<TxnOperation> = {
   get: [0, { key: text }],
   set: [1, { key: text, value: bytes, expiry, flags: flags as Field<string>, lease: undefinable(text) }],
   delete: [2, { key: text }],
+  // These two need cluster version 0.7.
+  read: [4, { key: text, type: valueTypeLayout }],
+  update: [5, { key: text, expiry, change: changeLayout }],
 };
 
 export const operationLayout: Field<TxnOperation> = union<TxnOperation>('operation', operations);

@@ -95,6 +95,8 @@ interface ApplyContext {
 
 interface ValuesParts extends MachineParts {
   readonly leases: Leases;
+  /** True while a transaction that takes from the key awaits its decision. */
+  readonly isReserved: (key: string) => boolean;
 }
 
 /**
@@ -236,10 +238,12 @@ export class Values {
   }
 
   /** A consistent write whose operation is already prepared, with {@link OwnLog.nextDot}. */
-  writePrepared(key: string, op: Operation): void {
+  writePrepared(key: string, op: Operation, lease: string | null = null): void {
+    const current = this.read(key);
     this.own.useDot();
-    this.own.add(key, op);
-    this.#apply(key, op, { current: this.read(key) });
+    const isLeased = op.body.type === 'register' && this.#endsWithLease(lease, current);
+    this.own.add(key, op, isLeased);
+    this.#apply(key, op, { current, lease, isLeased });
   }
 
   /** The identity with which the next consistent write is prepared. */
@@ -370,7 +374,8 @@ export class Values {
   /** Makes the follow-up write, if any, that the value's type requires after a write from another region. */
   applyFollowUp(key: string, value: Value): void {
     const request = this.#parts.header.reseeding === null ? reactionTo(value) : null;
-    if (request !== null) this.write(key, request, null);
+    // The write could give away the reserved share. It is made when the transaction ends.
+    if (request !== null && !this.#parts.isReserved(key)) this.write(key, request, null);
   }
 
   /** Marks a dot as seen without sending an effect to other regions. */

@@ -1,0 +1,105 @@
+import { hasTypedSteps, type TxnOperation } from '@skerry/api';
+import { valueType, type Stamp } from '@skerry/crdt';
+import { isAtLeast } from '../cluster-version.ts';
+import { leaseMark } from '../legacy/lease-mark.ts';
+import { storedValueAt, type Machine } from '../machine.ts';
+import { compareHolds } from '../program/conditions.ts';
+import { NativeTxn } from '../program/native.ts';
+import { txnResultBytes } from '../result.ts';
+import { partOf, type BranchVote, type Preparation, type Vote } from './cross-partition-txn.ts';
+import { Draft } from './draft.ts';
+import { nextMarker } from './markers.ts';
+import { validityOf } from './one-time.ts';
+import { stampOfStep } from './steps.ts';
+import type { CrossPartitionOperation } from './txn-layout.ts';
+
+type Branches<T> = Readonly<Record<'then' | 'otherwise', T>>;
+type TriedBranches = Pick<Vote, 'draft' | 'then' | 'otherwise'>;
+
+/** Evaluates this partition's part of a cross-partition transaction, and reserves its timestamps. */
+export function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
+  const { compares, then, otherwise } = partOf(txn, machine.partition);
+  const stamp = machine.values.nextStamp();
+  if ([...compares, ...then, ...otherwise].some(({ key }) => !machine.owns(key))) {
+    const moved = { refusal: 'MOVED', results: [] } as const;
+    return { partition: machine.partition, holds: false, then: moved, otherwise: moved, stamp };
+  }
+  const steps = { then: stepsOf(then), otherwise: stepsOf(otherwise) };
+  const isDraft = hasTypedSteps(txn) || deletesMergingValue(machine, [...steps.then, ...steps.otherwise]);
+  // Advance the clock, so that writes between the vote and the commit get later timestamps.
+  machine.header.clock = isDraft ? stampOfStep(stamp, Math.max(then.length, otherwise.length)) : stamp;
+  // The locks keep other local writes off these keys until the branch is applied, so its results are already known.
+  const tried = isDraft ? tryAsDrafts(machine, steps, stamp) : tryOnRegisters(machine, steps, stamp);
+  const withinLimit = (name: keyof Branches<unknown>): BranchVote => {
+    const { refusal, results } = tried[name];
+    const bytes = txnResultBytes([...votes.flatMap((vote) => vote[name].results), ...results]);
+    // Drop the results of a refused branch. No client receives them, and they would be copied into the log of each
+    // later participant.
+    if (refusal !== null) return { ...tried[name], results: [] };
+    return bytes > txn.readBytesMax ? { refusal: 'TXN_TOO_LARGE', results: [] } : tried[name];
+  };
+  return {
+    partition: machine.partition,
+    draft: tried.draft,
+    validity: validityOf(machine, txn),
+    holds: compares.every((one) => compareHolds(machine, one)) && then.every((one) => hasArrived(machine, one)),
+    then: withinLimit('then'),
+    otherwise: withinLimit('otherwise'),
+    stamp,
+  };
+}
+
+export function stepsOf(operations: readonly CrossPartitionOperation[]): TxnOperation[] {
+  return operations.filter((operation) => operation.kind !== 'letIn');
+}
+
+/** Such a delete merges too, so other regions need a marker for it. */
+function deletesMergingValue(machine: Machine, steps: readonly TxnOperation[]): boolean {
+  return (
+    isAtLeast(machine.header.clusterVersion, 7) &&
+    steps.some(
+      ({ kind, key }) => kind === 'delete' && (valueType(storedValueAt(machine, key)) ?? 'register') !== 'register',
+    )
+  );
+}
+
+function tryOnRegisters(machine: Machine, steps: Branches<TxnOperation[]>, stamp: Stamp): TriedBranches {
+  const tryBranch = (branch: readonly TxnOperation[]): BranchVote => {
+    const evaluated = new NativeTxn(machine, { compares: [], then: branch, otherwise: [] });
+    return {
+      refusal: evaluated.refusal,
+      results: evaluated.resultsWith((put) => stampOfSet(machine, put.namedLease, stamp)),
+    };
+  };
+  return { then: tryBranch(steps.then), otherwise: tryBranch(steps.otherwise) };
+}
+
+function tryAsDrafts(machine: Machine, steps: Branches<TxnOperation[]>, stamp: Stamp): TriedBranches {
+  const { timeMs } = machine.values.expiry;
+  const then = new Draft(machine, steps.then, { stamp, timeMs, isVote: true });
+  const otherwise = new Draft(machine, steps.otherwise, { stamp, timeMs, isVote: true });
+  const marker = [...then.effects, ...otherwise.effects].includes('merges') ? nextMarker(machine) : null;
+  const voteOn = ({ failure, results }: Draft): BranchVote => ({
+    refusal: failure?.code ?? null,
+    detail: failure?.detail,
+    results,
+  });
+  return {
+    draft: { timeMs, short: then.short, marker, then: then.effects, otherwise: otherwise.effects },
+    then: voteOn(then),
+    otherwise: voteOn(otherwise),
+  };
+}
+
+/**
+ * False for a `letIn` operation, which releases a held-back write of another region, if that write has not arrived yet.
+ * Another region's transaction is applied only once every partition has its part.
+ */
+function hasArrived({ regions }: Machine, operation: CrossPartitionOperation): boolean {
+  return operation.kind !== 'letIn' || regions.arrivals.hasWrite(operation.name, operation, operation.isLate);
+}
+
+export function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): Stamp {
+  if (lease === null || isAtLeast(header.clusterVersion, 4)) return stamp;
+  return { ...stamp, replica: leaseMark(header.origin, { key: null }) };
+}
