@@ -1,18 +1,17 @@
-import { expiresAtMsMax, expiresInMsMax } from '@skerry/api';
 import { z } from 'zod';
+import {
+  encoding,
+  expiring,
+  key,
+  stepProblem,
+  typedSteps,
+  type Encoded,
+  type Expiring,
+  type HttpTypedStep,
+} from './http-txn-steps.ts';
+import { httpViewSchema, type HttpView } from './http-values.ts';
 
 /* Bodies of transactions and leases over HTTP. Conditions and operations have the shapes that the client library takes. */
-
-interface Encoded {
-  /** The encoding of `value`. The default is text. */
-  readonly encoding?: 'base64' | 'text';
-}
-
-/** At most one of the fields can be set. Null means no deadline. */
-interface Expiring {
-  readonly expiresInMs?: number | null;
-  readonly expiresAtMs?: number | null;
-}
 
 export type HttpCondition =
   | ({ readonly key: string; readonly value: string | null } & Encoded)
@@ -21,7 +20,8 @@ export type HttpCondition =
 export type HttpTxnOperation =
   | { readonly get: string }
   | ({ readonly set: string; readonly value: string; readonly lease?: string } & Encoded & Expiring)
-  | { readonly delete: string };
+  | { readonly delete: string }
+  | HttpTypedStep;
 
 export interface HttpTxnBody {
   readonly if?: readonly HttpCondition[];
@@ -36,6 +36,8 @@ export interface HttpTxnResult {
   readonly value: string | null;
   readonly encoding?: 'base64';
   readonly version: string | null;
+  /** The value that a `read` step found or an update left. An update of a set or a map omits it. */
+  readonly view?: HttpView;
   /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
   readonly expiresAtMs?: number;
 }
@@ -45,6 +47,8 @@ export interface HttpTxnResponse {
   readonly succeeded: boolean;
   /** One for each operation of the branch that ran. */
   readonly results: readonly HttpTxnResult[];
+  /** Present if `else` ran because this region's share of these bounded counters did not cover the takes. */
+  readonly short?: readonly string[];
   readonly behind?: true;
   readonly replicatedTo?: readonly string[];
   readonly region: string;
@@ -70,8 +74,6 @@ export interface HttpLeaseResponse {
 export const leaseHandlePattern: RegExp = /^([A-Za-z0-9._-]{1,64})~([A-Za-z0-9_-]+)$/;
 export const leaseTtlMsMax: number = 366 * 24 * 3_600_000;
 
-const key = z.string().min(1);
-const encoding = z.enum(['base64', 'text']).exactOptional();
 const lease = z.string().regex(leaseHandlePattern, 'must be the lease that POST /v1/leases returned');
 const condition = z.union(
   [
@@ -88,15 +90,12 @@ const operation = z.union(
       value: z.string(),
       encoding,
       lease: lease.exactOptional(),
-      expiresInMs: z.int().min(1).max(expiresInMsMax).nullable().exactOptional(),
-      expiresAtMs: z.int().min(1).max(expiresAtMsMax).nullable().exactOptional(),
+      ...expiring,
     }),
     z.strictObject({ delete: key }),
+    ...typedSteps,
   ],
-  {
-    error:
-      'must be {"get": key}, {"set": key, "value": text} or {"delete": key}; a set can have "expiresInMs" or "expiresAtMs"',
-  },
+  { error: ({ input }) => stepProblem(input) },
 );
 
 export const httpTxnBodySchema: z.ZodType<HttpTxnBody> = z.strictObject({
@@ -110,11 +109,13 @@ export const httpTxnResultSchema: z.ZodType<HttpTxnResult> = z.strictObject({
   value: z.string().nullable(),
   encoding: z.literal('base64').exactOptional(),
   version: z.string().nullable(),
+  view: httpViewSchema.exactOptional(),
   expiresAtMs: z.int().exactOptional(),
 });
 export const httpTxnResponseSchema: z.ZodType<HttpTxnResponse> = z.strictObject({
   succeeded: z.boolean(),
   results: z.array(httpTxnResultSchema),
+  short: z.array(z.string()).exactOptional(),
   behind: z.literal(true).exactOptional(),
   replicatedTo: z.array(z.string()).exactOptional(),
   region: z.string(),

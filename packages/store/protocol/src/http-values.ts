@@ -80,7 +80,7 @@ export interface HttpRegionsResponse {
 
 const base64 = z.literal('base64').exactOptional();
 const encoding = z.enum(['base64', 'text']).exactOptional();
-const kinds: { readonly [Kind in keyof JsonKinds]: z.ZodType<JsonKinds[Kind]> } = {
+export const kinds: { readonly [Kind in keyof JsonKinds]: z.ZodType<JsonKinds[Kind]> } = {
   bytes: z.string(),
   byteStrings: z.array(z.string()),
   chunk: z.string(),

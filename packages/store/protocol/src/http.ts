@@ -36,6 +36,7 @@ export interface HttpKeyResponse {
   /** For the ticket of a transaction, as in the transaction's own response. */
   readonly succeeded?: boolean;
   readonly results?: readonly HttpTxnResult[];
+  readonly short?: readonly string[];
   /** The region that served the request. Every response also has it in the `Skerry-Region` header. */
   readonly region: string;
 }
@@ -154,6 +155,7 @@ const keyResponse = z.strictObject({
   replicatedTo,
   succeeded: z.boolean().exactOptional(),
   results: z.array(httpTxnResultSchema).exactOptional(),
+  short: z.array(z.string()).exactOptional(),
   region: z.string(),
 });
 export const httpKeyResponseSchema: z.ZodType<HttpKeyResponse> = keyResponse;

@@ -118,6 +118,7 @@ export {
   type HttpTxnResponse,
   type HttpTxnResult,
 } from './http-transactions.ts';
+export { updatedTypes, type Expiring } from './http-txn-steps.ts';
 export type { HttpChange, HttpHistoryResponse, HttpRollbackResponse } from './http-history.ts';
 export {
   httpSchemaBodySchema,

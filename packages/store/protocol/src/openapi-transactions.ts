@@ -44,7 +44,7 @@ export const transactionPaths: JsonObject = {
     post: {
       ...operation(
         'runTransaction',
-        'Atomically run the operations in then if all conditions hold, and otherwise those in else.',
+        'Atomically run the steps in then if all conditions hold and the shares cover their takes, and otherwise those in else.',
         [blocking, timeout, regions, skipSchema, bypass, idempotencyKey, session],
         { 200: { description: 'The branch that ran, and its results.', content: json('TxnResponse') } },
       ),

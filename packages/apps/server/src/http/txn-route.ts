@@ -1,6 +1,9 @@
+import { assertPresent } from '@skerry/base';
 import {
   httpTxnBodySchema,
   looksLikeTimestamp,
+  updatedTypes,
+  type Expiring,
   type Expiry,
   type HttpCondition,
   type HttpTxnOperation,
@@ -16,6 +19,7 @@ import { sendLongList } from './long-list.ts';
 import { timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
 import { HttpError } from './problem.ts';
+import { changeOf } from './value-routes.ts';
 
 export async function runTransaction(dispatcher: HttpDispatcher, reply: FastifyReply): Promise<FastifyReply> {
   const { request } = reply;
@@ -50,14 +54,25 @@ function compareOf(condition: HttpCondition): Compare {
 function operationOf(dispatcher: HttpDispatcher, operation: HttpTxnOperation): TxnOperation {
   if ('get' in operation) return { kind: 'get', key: operation.get };
   if ('delete' in operation) return { kind: 'delete', key: operation.delete };
+  if ('read' in operation) return { kind: 'read', key: operation.read, type: operation.type };
+  const expiry = expiryOfStep(operation as Expiring);
+  if (!('set' in operation)) return { ...updateOf({ context: null, ...operation }), ...(expiry && { expiry }) };
   const { set: key, value, encoding, lease } = operation;
   const attached = lease === undefined ? {} : { lease: leaseFor(dispatcher, key, lease) };
-  return { kind: 'set', key, value: bytesOf('value', value, encoding), ...attached, ...expiryOfStep(operation) };
+  // A set replaces the deadline anyway, and cluster version 0.6 accepts it only without the field.
+  const deadline = expiry?.kind !== 'never' && expiry && { expiry };
+  return { kind: 'set', key, value: bytesOf('value', value, encoding), ...attached, ...deadline };
 }
 
-function expiryOfStep({ expiresInMs, expiresAtMs }: Extract<HttpTxnOperation, { set: string }>): {
-  readonly expiry?: Expiry;
-} {
+function updateOf(step: Readonly<Record<string, unknown>>): Extract<TxnOperation, { kind: 'update' }> {
+  const [field, type] = assertPresent(
+    Object.entries(updatedTypes).find(([name]) => name in step),
+    'the type of a step',
+  );
+  return { kind: 'update', key: step[field] as string, change: changeOf(type, step) };
+}
+
+function expiryOfStep({ expiresInMs, expiresAtMs }: Expiring): Expiry | undefined {
   if (expiresInMs !== undefined && expiresAtMs !== undefined)
     throw new HttpError('BAD_REQUEST', 'expiresInMs: cannot be combined with expiresAtMs');
   if (expiresInMs != null && looksLikeTimestamp(expiresInMs))
@@ -65,6 +80,7 @@ function expiryOfStep({ expiresInMs, expiresAtMs }: Extract<HttpTxnOperation, { 
       'BAD_REQUEST',
       `expiresInMs: ${expiresInMs} looks like a timestamp, not a duration; use expiresAtMs`,
     );
-  if (expiresInMs != null) return { expiry: { kind: 'in', ms: expiresInMs } };
-  return expiresAtMs == null ? {} : { expiry: { kind: 'at', ms: expiresAtMs } };
+  if (expiresInMs != null) return { kind: 'in', ms: expiresInMs };
+  if (expiresAtMs != null) return { kind: 'at', ms: expiresAtMs };
+  return expiresInMs === null || expiresAtMs === null ? { kind: 'never' } : undefined;
 }

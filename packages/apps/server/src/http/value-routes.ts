@@ -76,7 +76,7 @@ async function changeValue(
 }
 
 /** Converts a body that matches `httpBodySchema` to a change. */
-function changeOf(type: ValueType, body: Readonly<Record<string, unknown>>): ValueChange {
+export function changeOf(type: ValueType, body: Readonly<Record<string, unknown>>): ValueChange {
   if ('enabled' in body) return { type, action: body['enabled'] === true ? 'enable' : 'disable' } as ValueChange;
   const changes: Readonly<Record<string, Readonly<Record<string, keyof FieldKinds>>>> = valueTypes[type].changes;
   const action = Object.keys(changes).find((name) => name === '' || name in body) ?? '';
