@@ -2,12 +2,12 @@ import type { TxnOperation } from './operations.ts';
 import type { ValueType } from './value-types.ts';
 
 /** A step of a transaction that changes nothing. */
-export type ReadStep = Extract<TxnOperation, { readonly kind: 'get' | 'read' }>;
+export type TxnReadStep = Extract<TxnOperation, { readonly kind: 'get' | 'read' }>;
 
 /** A step that names the type of its value. It needs cluster version 0.7. */
 export type TypedStep = Extract<TxnOperation, { readonly kind: 'read' | 'update' }>;
 
-export function isReadStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, ReadStep> {
+export function isReadStep<Step extends { readonly kind: string }>(step: Step): step is Extract<Step, TxnReadStep> {
   return step.kind === 'get' || step.kind === 'read';
 }
 

@@ -1,4 +1,4 @@
-import { hasSmallView, isReadStep, type ReadStep, type TxnOperation, type ValueView } from '@skerry/api';
+import { hasSmallView, isReadStep, type TxnReadStep, type TxnOperation, type ValueView } from '@skerry/api';
 import {
   applyOperation,
   CausalContext,
@@ -85,7 +85,7 @@ export class Draft implements TriedSteps {
     return value === null || isTombstone(value) ? null : value;
   }
 
-  #checkType(step: ReadStep): StepEffect {
+  #checkType(step: TxnReadStep): StepEffect {
     const wanted = step.kind === 'get' ? 'register' : step.type;
     const actual = valueType(this.#visible(step.key)) ?? wanted;
     if (actual !== wanted) throw new WrongTypeError(wanted, actual);

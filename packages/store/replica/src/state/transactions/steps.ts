@@ -1,4 +1,4 @@
-import { isReadStep, type ReadStep, type TxnOperation } from '@skerry/api';
+import { isReadStep, type TxnReadStep, type TxnOperation } from '@skerry/api';
 import { assertPresent } from '@skerry/base';
 import {
   compareStamps,
@@ -23,7 +23,7 @@ import { lastTakesOf, shareNeededBy } from './takes.ts';
  * when the partition voted.
  */
 
-export type WriteStep = Exclude<TxnOperation, ReadStep>;
+export type WriteStep = Exclude<TxnOperation, TxnReadStep>;
 
 /** How a step changes its key: not at all, by a write that any later timestamp replaces, or by one that merges. */
 export const stepEffects = ['none', 'replaces', 'merges'] as const;
