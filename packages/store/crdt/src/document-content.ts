@@ -3,6 +3,14 @@ import { isWellFormed } from '@skerry/base';
 /** The property names and list indexes that lead from a document's root to one of its values. */
 export type DocumentPath = readonly (string | number)[];
 
+/** Edits within the strings of a document. Unlike an assignment, these edits merge with concurrent edits. */
+export interface TextEdits {
+  /** In the string at `path` (keys and indexes), replaces `deleteCount` UTF-16 code units at `at` with `insert`. */
+  readonly splice: (path: readonly (string | number)[], at: number, deleteCount: number, insert: string) => void;
+  /** Sets the string at `path` to `text`, changing only the parts that differ. */
+  readonly update: (path: readonly (string | number)[], text: string) => void;
+}
+
 /**
  * Automerge and JSON parsers traverse documents recursively, and overflow the stack at somewhat more than 1,000 levels.
  */
@@ -91,7 +99,7 @@ const placeholder = 1;
 export function withFloatPlaceholders(value: unknown): unknown {
   if (typeof value === 'number') return needsFloat(value) ? placeholder : value;
   if (Array.isArray(value)) return value.map(withFloatPlaceholders);
-  if (typeof value !== 'object' || value === null || !isMap(value)) return value;
+  if (!isMap(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, withFloatPlaceholders(child)]));
 }
 
@@ -100,8 +108,9 @@ const storableKinds: ReadonlySet<string> = new Set(['Date', 'Object', 'Uint8Arra
 /** Automerge marks its own values (counters, typed numbers) with global symbols that have this prefix. */
 const automergeSymbolPrefix = '_am_';
 
-function isMap(value: object): boolean {
-  if (kindOf(value) !== 'Object') return false;
+/** True for an object that a document stores field by field. */
+export function isMap(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== 'object' || value === null || kindOf(value) !== 'Object') return false;
   return !Object.getOwnPropertySymbols(value).some(
     (mark) => Symbol.keyFor(mark)?.startsWith(automergeSymbolPrefix) === true,
   );
@@ -110,6 +119,6 @@ function isMap(value: object): boolean {
 /**
  * The built-in tag, such as `Map`, `RegExp` or `Uint8Array`. A class instance is an `Object`, so its fields are stored.
  */
-function kindOf(value: object): string {
+export function kindOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

@@ -20,7 +20,8 @@ import { fillContainer } from './document-initial.ts';
  * numbers exactly, and create empty containers identically on every client (see {@link DeterministicContainers}).
  * The write of an empty list or object is deferred until the draft is next used, and includes the contents at that
  * time. Otherwise `(draft.lines ??= []).push('bread')` would lose its item, because it pushes to the assigned array and
- * Automerge stores a copy. Call the returned function at the end of the edit, to flush the last deferred write.
+ * Automerge stores a copy. Call the returned function at the end of the edit, to flush the last deferred write, and
+ * then {@link removeGuards}.
  */
 export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, draft: object): () => void {
   let deferredWrite: (() => void) | null = null;
@@ -170,6 +171,11 @@ const draftMethods = [
   'text',
   'updateText',
 ] as const satisfies readonly (keyof DocumentHandle)[];
+
+/** The wrappers are own properties of the handle, which hide the methods of its class. */
+export function removeGuards(handle: DocumentHandle): void {
+  for (const name of draftMethods) delete (handle as Partial<DocumentHandle>)[name];
+}
 
 function flushBeforeEachCall(handle: DocumentHandle, flush: () => void): void {
   const methods = handle as unknown as Record<string, (...args: readonly unknown[]) => unknown>;

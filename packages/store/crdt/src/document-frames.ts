@@ -1,5 +1,6 @@
 /* Reads the headers of Automerge's binary format, without Automerge. */
 import { ByteReader, DecodeError, toHex } from '@skerry/base';
+import { inflateStart } from './inflate.ts';
 
 export interface Frame {
   readonly type: number;
@@ -10,8 +11,14 @@ export interface Frame {
 
 export const savedDocumentType = 0;
 const plainChangeType = 1;
+const compressedChangeType = 2;
+const magic = 0x85_6f_4a_83;
 const hashBytes = 32;
-const checksumBytes = 4;
+/** Hashes and actors do not compress, so a header exceeds its compressed change by at most its few other fields. */
+const headerSlackBytes = 256;
+const actionColumn = 0x42;
+/** The contents of the action column for a single operation that creates a map, a list or a text. */
+const containerActions: ReadonlySet<string> = new Set(['7f00', '7f02', '7f04']);
 
 /**
  * Splits `bytes` into Automerge chunks: magic (4 bytes), checksum (4), type (1), length (LEB128), contents. Throws if
@@ -22,7 +29,7 @@ export function framesOf(bytes: Uint8Array): Frame[] {
   const r = new ByteReader(bytes);
   do {
     const start = r.offset;
-    r.raw(8);
+    if (checksumOfHash(r.raw(8)) !== magic) throw new DecodeError('the bytes are not in the format of Automerge');
     const type = r.u8();
     const contents = r.bytes();
     frames.push({ type, contents, bytes: bytes.subarray(start, r.offset) });
@@ -30,38 +37,81 @@ export function framesOf(bytes: Uint8Array): Frame[] {
   return frames;
 }
 
-/** The checksum of a change is the start of its hash. */
-export function checksumOf({ bytes }: Frame): string {
-  return toHex(bytes.subarray(4, 4 + checksumBytes));
+export function isChange({ type }: Frame): boolean {
+  return type === plainChangeType || type === compressedChangeType;
 }
 
-/**
- * True if `changes` certainly depend on a change that neither they nor `chunks` contain. A saved document does not list
- * the hashes of its changes, so it may contain any.
- */
-export function lacksDependency(changes: Uint8Array, chunks: readonly Uint8Array[]): boolean {
-  try {
-    const missing = new Set(framesOf(changes).flatMap(dependenciesOf));
-    for (const chunk of [changes, ...chunks]) {
-      if (missing.size === 0) break;
-      for (const frame of framesOf(chunk)) {
-        if (frame.type === savedDocumentType) return false;
-        missing.delete(checksumOf(frame));
-      }
-    }
-    return missing.size > 0;
-  } catch (error) {
-    // Replicas store chunks without validating them.
-    if (error instanceof DecodeError) return false;
-    throw error;
-  }
+/** The checksum of a change is the start of its hash, even if the change is compressed. */
+export function checksumOf({ bytes }: Frame): number {
+  return checksumOfHash(bytes.subarray(4, 8));
 }
 
-/** The checksums of the changes that an uncompressed change depends on. */
-function dependenciesOf({ type, contents }: Frame): string[] {
-  if (type !== plainChangeType) return [];
+/** `hash` is in bytes, or in hex. */
+export function checksumOfHash(hash: Uint8Array | string): number {
+  if (typeof hash === 'string') return Number.parseInt(hash.slice(0, 8), 16);
+  return hash.subarray(0, 4).reduce((sum, byte) => sum * 256 + byte, 0);
+}
+
+/** The hashes of the changes that a change depends on. */
+export function dependenciesOf(change: Frame): Uint8Array[] {
+  const count = readerOf(change, 8).varint();
+  return readHashes(readerOf(change, 8 + count * hashBytes));
+}
+
+/** The rest of a change's header. */
+export interface ChangeOrigin {
+  /** In hex, as are `earlierActors`. */
+  readonly actor: string;
+  /** The actors that must have written before: those whose operations it refers to, and its own unless this is its first change. */
+  readonly earlierActors: readonly string[];
+  /** True for a change like those of `DeterministicContainers`, which do not depend on the latest changes. */
+  readonly isContainer: boolean;
+}
+
+export function originOf(change: Frame): ChangeOrigin {
+  const r = readerOf(change, Infinity);
+  readHashes(r);
+  const actor = toHex(r.bytes());
+  const isFirst = r.varint() === 1;
+  // The number of the first operation, the time, which may be negative, and the message.
+  r.varint();
+  while (r.u8() >= 0x80);
+  r.bytes();
+  const others = readActors(r);
+  const columns = Array.from({ length: r.count(2) }, () => ({ id: r.varint(), length: r.varint() }));
+  const at = columns.findIndex(({ id }) => id === actionColumn);
+  const start = columns.slice(0, at).reduce((sum, { length }) => sum + length, 0);
+  const isSingle = isFirst && columns[at]?.length === 2 && start + 2 <= r.remaining;
+  const isContainer = isSingle && containerActions.has(toHex(r.skip(start).raw(2)));
+  return { actor, earlierActors: isFirst ? others : [actor, ...others], isContainer };
+}
+
+/** A saved document lists all of its actors, but only the hashes of its latest changes. */
+export function savedHeaderOf({ contents }: Frame): { readonly actors: string[]; readonly heads: Uint8Array[] } {
   const r = new ByteReader(contents);
-  const checksums: string[] = [];
-  for (let left = r.varint(); left > 0; left--) checksums.push(toHex(r.raw(hashBytes).subarray(0, checksumBytes)));
-  return checksums;
+  return { actors: readActors(r), heads: readHashes(r) };
+}
+
+function readerOf({ type, contents }: Frame, bytesMax: number): ByteReader {
+  if (type === plainChangeType) return new ByteReader(contents);
+  return new ByteReader(inflateStart(contents, Math.min(bytesMax, contents.length + headerSlackBytes)));
+}
+
+function readHashes(r: ByteReader): Uint8Array[] {
+  return Array.from({ length: r.count(hashBytes) }, () => r.raw(hashBytes));
+}
+
+function readActors(r: ByteReader): string[] {
+  return Array.from({ length: r.count() }, () => toHex(r.bytes()));
+}
+
+/** Automerge chunks are length-prefixed, so their concatenation is valid Automerge data. */
+export function concatChunks(parts: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let at = 0;
+  for (const part of parts) {
+    bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
 }

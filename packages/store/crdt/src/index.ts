@@ -85,7 +85,6 @@ export {
   needsQuorum,
   prepareOperation,
   reactionTo,
-  editsEndedDocument,
   WrongTypeError,
   type UpdateRequest,
   type WriteIdentity,
@@ -102,8 +101,11 @@ export {
   setHas,
   setValues,
 } from './views.ts';
-export { documentDepthMax } from './document-content.ts';
-export { loadDocumentEngine, type DocumentEdit, type DocumentEngine, type TextEdits } from './document-engine.ts';
+export { editsCollectedDocument, editsMissingDocument } from './ended-documents.ts';
+export type { DocumentConflict } from './document-conflicts.ts';
+export type { DocumentBytes, LoadedDocument } from './loaded-document.ts';
+export { documentDepthMax, documentPathText, type TextEdits } from './document-content.ts';
+export { loadDocumentEngine, type DocumentEdit, type DocumentEngine } from './document-engine.ts';
 export { digestAccumulator, valueDigest } from './digest.ts';
 export type { Digest } from './digest-hash.ts';
 export { withoutSeen } from './without-seen.ts';

@@ -1,6 +1,5 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import { prepareDelete } from './delete.ts';
-import { lacksDependency } from './document-frames.ts';
 import type { Dot } from './dot.ts';
 import { defaultLimits, noLimits, type ValueLimits } from './limits.ts';
 import type { ContentWrite, Operation, OperationBody } from './operation.ts';
@@ -121,21 +120,6 @@ export function encodeRequest(w: ByteWriter, request: UpdateRequest): void {
 export function decodeRequest(r: ByteReader): UpdateRequest {
   const code = r.u8();
   return typeByRequestCode(code).decodeRequest(r, code) as UpdateRequest;
-}
-
-/**
- * True if `changes` were built on a document that has since been deleted or has expired. Where no document has ended,
- * their dependencies may still arrive, and Automerge applies them then.
- */
-export function editsEndedDocument(state: Value | null, changes: Uint8Array, timeMs: number): boolean {
-  const part = partOf(state, 'document');
-  if (state === null || part === null) return false;
-  if (isExpired(state, timeMs)) return lacksDependency(changes, []);
-  if (part.deletedAt === null) return false;
-  return lacksDependency(
-    changes,
-    Array.from(part.writes.entries.values(), ({ payload }) => payload.bytes),
-  );
 }
 
 /** True if the write must be refused and return the current value, because it would take more than is available. */

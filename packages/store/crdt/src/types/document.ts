@@ -1,5 +1,6 @@
-import { DecodeError } from '@skerry/base';
+import { DecodeError, type ByteReader } from '@skerry/base';
 import { CausalContext } from '../context.ts';
+import { checksumBytes, indexOfCompaction, lacksDependency, type ChangeIndex } from '../document-dependencies.ts';
 import type { DotEntry, EntryIndex } from '../dot-entries.ts';
 import {
   compactStore,
@@ -38,6 +39,8 @@ export interface DocumentChunk {
    * dot.
    */
   readonly generations: readonly Dot[];
+  /** A compaction has it from cluster version 0.7. */
+  readonly index?: ChangeIndex;
 }
 
 /**
@@ -70,21 +73,37 @@ export type DocumentRequest =
       readonly operations: number;
       /** The dots of the chunks that `bytes` was made from (see `documentChunks`). */
       readonly context: CausalContext;
+      /** Set by the replica, and not encoded. From cluster version 0.7, a compaction is indexed, and no limit refuses it. */
+      readonly isAtLeast07?: boolean;
     };
 
 const chunkCodec: PayloadCodec<DocumentChunk> = {
   encode(w, chunk) {
     w.bytes(chunk.bytes).varint(chunk.operations);
+    // An empty list of generations, which is otherwise invalid, announces the index.
+    if (chunk.index !== undefined) w.varint(0).bool(chunk.index.isComplete).bytes(chunk.index.checksums);
     encodeDots(w, chunk.generations);
   },
   decode(r) {
     const bytes = r.bytes();
     const operations = r.varint();
+    const index = r.skipU8(0) ? { index: decodeIndex(r) } : null;
     const generations = decodeDots(r);
     if (generations.length === 0) throw new DecodeError('a document chunk has no generation');
-    return { bytes, operations, generations };
+    return { bytes, operations, generations, ...index };
   },
 };
+
+function decodeIndex(r: ByteReader): ChangeIndex {
+  const isComplete = r.bool();
+  const checksums = r.bytes();
+  if (checksums.length % checksumBytes !== 0) throw new DecodeError('the index of a document chunk is truncated');
+  return { checksums, isComplete };
+}
+
+function withOwnBytes({ bytes, index, ...rest }: DocumentChunk): DocumentChunk {
+  return { bytes: bytes.slice(), ...rest, ...(index && { index: { ...index, checksums: index.checksums.slice() } }) };
+}
 
 export interface DeletedDocument {
   readonly type: 'document';
@@ -152,7 +171,7 @@ export const document: TypeDescription<
     if (writes.entries.size === 0 || !chunk.generations.some((dot) => endedGenerations.has(dot))) return null;
     return { type: 'document', observed: [to], generations: endedGenerations.has(from) ? [to] : [] };
   },
-  withOwnBytes: (write) => ({ ...write, chunk: { ...write.chunk, bytes: write.chunk.bytes.slice() } }),
+  withOwnBytes: (write) => ({ ...write, chunk: withOwnBytes(write.chunk) }),
   withoutDeleted,
   encodeWrite(w, { chunk, replaces }) {
     chunkCodec.encode(w, chunk);
@@ -209,7 +228,7 @@ export const document: TypeDescription<
 
 /**
  * Turns `request` into an operation. Returns null for a compaction whose chunks no longer exist.
- * @throws LimitError if the document would have too many bytes, chunks (it then needs a compaction) or operations.
+ * @throws LimitError if a change would give the document too many bytes, chunks (it then needs a compaction) or operations.
  */
 function prepare(
   state: DocumentState | null,
@@ -223,6 +242,14 @@ function prepare(
       ? []
       : sortedEntries(state.writes).filter(({ dot }) => compactedDots.has(dot));
   if (request.action === 'compact' && replaced.length === 0) return null;
+  const { bytes, operations } = request;
+  const chunk = { bytes, operations, generations: totals.count === 0 ? [dot] : totals.generations() };
+  const replaces = replaced.map((entry) => entry.dot);
+  if (request.action === 'compact' && request.isAtLeast07 === true) {
+    // A concurrent compaction may have replaced some of the chunks that this one contains, so all chunks are indexed.
+    const index = indexOfCompaction(request, chunksOf(state));
+    return { type: 'document', chunk: index === undefined ? chunk : { ...chunk, index }, replaces };
+  }
   const removed = replaced.reduce(
     (sum, { payload }) => ({
       bytes: sum.bytes + payload.bytes.length,
@@ -230,12 +257,31 @@ function prepare(
     }),
     { bytes: 0, operations: 0 },
   );
-  checkLimit(limits, 'valueBytesMax', totals.bytes - removed.bytes + request.bytes.length);
-  checkLimit(limits, 'documentOperationsMax', totals.operations - removed.operations + request.operations);
+  checkLimit(limits, 'valueBytesMax', totals.bytes - removed.bytes + bytes.length);
+  checkLimit(limits, 'documentOperationsMax', totals.operations - removed.operations + operations);
   checkLimit(limits, 'documentChunksMax', totals.count - replaced.length + 1);
-  const generations = totals.count === 0 ? [dot] : totals.generations();
-  const { bytes, operations } = request;
-  return { type: 'document', chunk: { bytes, operations, generations }, replaces: replaced.map((entry) => entry.dot) };
+  return { type: 'document', chunk, replaces };
+}
+
+function chunksOf(state: DocumentState | null): DocumentChunk[] {
+  return Array.from(state?.writes.entries.values() ?? [], ({ payload }) => payload);
+}
+
+/** True if `changes` depend on changes that the document lacks, so that no read would show them. */
+export function lacksBase(state: DocumentState | null, changes: Uint8Array): boolean {
+  return lacksDependency(changes, chunksOf(state), state !== null && !state.endedGenerations.isEmpty);
+}
+
+/**
+ * True if a late `chunk` belongs to a predecessor of the live document, whose tombstone has been collected. The context
+ * of the live document may cover that generation, so {@link withoutDeleted} would keep the chunk.
+ */
+export function isOfCollectedDocument(chunk: DocumentChunk, { state, applied }: Receiver<DocumentState>): boolean {
+  if (state === null || state.writes.entries.size === 0) return false;
+  if (chunk.generations.some((dot) => state.endedGenerations.has(dot))) return false;
+  const living = CausalContext.of(generationsOf(state));
+  const isGone = chunk.generations.some((dot) => applied.has(dot) && !living.has(dot));
+  return isGone && lacksDependency(chunk.bytes, chunksOf(state), true);
 }
 
 /** The totals and generations of all live chunks. */

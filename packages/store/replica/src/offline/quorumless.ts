@@ -33,7 +33,8 @@ import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/values/view.ts';
 import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
-import { refusalOfDeadline, refusalOfEdit } from '../state/commands/writes.ts';
+import { refusalOfEdit, withCompactionRules } from '../state/commands/document-writes.ts';
+import { refusalOfDeadline } from '../state/commands/writes.ts';
 import type { CommandResult } from '../state/result.ts';
 
 /** The components of a partition that a quorum-less write passes through. */
@@ -145,7 +146,7 @@ export class QuorumlessWrites {
   ): HeldWrite | Extract<Answer, { kind: 'error' }> | null {
     const { node } = this.#turn.options;
     const localView = partition.views.latestView(operation.key);
-    const request = requestOf(operation);
+    const request = requestOf(operation, partition);
     if (request === null) return { kind: 'error', code: 'BAD_REQUEST', detail: 'invalid causal context' };
     const stamp = this.#clock.next(this.#turn.clocks.wallMs());
     const { slices } = this.#turn;
@@ -268,7 +269,7 @@ function refusalOf({ views, state }: QuorumlessPartition, operation: QuorumlessO
   if (operation.kind === 'expire') return refusalOfDeadline(state, key, views.shown(views.latestView(key)));
   if (operation.kind !== 'update' || operation.change.type !== 'document' || operation.change.action !== 'change')
     return null;
-  return refusalOfEdit(state, operation.change.bytes, { value: views.latestView(key), timeMs: views.timeMs });
+  return refusalOfEdit(state.header, operation.change.bytes, { value: views.latestView(key), timeMs: views.timeMs });
 }
 
 /** True if promotion would reject the write. The client must learn that now, and retry in a new session. */
@@ -354,7 +355,7 @@ function acceptedAnswer(partition: QuorumlessPartition, { write }: HeldWrite): E
 }
 
 /** Returns null if the operation has an invalid causal context. */
-function requestOf(operation: QuorumlessOperation): WriteRequest | null {
+function requestOf(operation: QuorumlessOperation, { state }: QuorumlessPartition): WriteRequest | null {
   switch (operation.kind) {
     case 'set':
       return { type: 'register', value: operation.value, expiresAtMs: deadlineMsOf(operation.expiry) };
@@ -364,7 +365,7 @@ function requestOf(operation: QuorumlessOperation): WriteRequest | null {
       return { type: 'deadline', expiresAtMs: deadlineMsOf(operation.expiry) };
     case 'update': {
       const request = updateRequestOf(operation.change);
-      return request && { ...request, expiresAtMs: deadlineMsOf(operation.expiry) };
+      return request && { ...withCompactionRules(state.header, request), expiresAtMs: deadlineMsOf(operation.expiry) };
     }
   }
 }

@@ -1,14 +1,6 @@
 import { equalBytes } from '@skerry/base';
-import {
-  decodeRequest,
-  editsEndedDocument,
-  encodeRequest,
-  registerValue,
-  valueType,
-  type UpdateRequest,
-  type Value,
-} from '@skerry/crdt';
-import { isAtLeast } from '../cluster-version.ts';
+import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest, type Value } from '@skerry/crdt';
+import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { deleteKey, valueAt, registerAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bytes, optional, text, deadline, uint48, list } from '../record.ts';
@@ -106,11 +98,11 @@ export const writeCommands: WriteDefinitions<WriteCommand> = {
     answer(machine, { key, request, expiresAtMs }) {
       if (request.type === 'document' && request.action === 'change') {
         const value = machine.values.read(key)?.value ?? null;
-        const refusal = refusalOfEdit(machine, request.bytes, { value, timeMs: machine.values.expiry.timeMs });
+        const refusal = refusalOfEdit(machine.header, request.bytes, { value, timeMs: machine.values.expiry.timeMs });
         if (refusal !== null) return refusal;
       }
       const isDeclined = machine.values.declines(key, request);
-      const resolved = machine.duplicates.resolveContext(request);
+      const resolved = machine.duplicates.resolveContext(withCompactionRules(machine.header, request));
       const written = machine.values.write(
         key,
         expiresAtMs === undefined ? resolved : { ...resolved, expiresAtMs },
@@ -170,18 +162,6 @@ export function refusalOfDeadline({ values }: Machine, key: string, value: Value
 
 function reject(detail: string): Rejection {
   return { kind: 'rejected', code: 'BAD_REQUEST', detail };
-}
-
-/** Refuses Automerge changes whose document is gone. They would be acknowledged, but no read would ever show them (I12). */
-export function refusalOfEdit(
-  { header }: Machine,
-  changes: Uint8Array,
-  { value, timeMs }: { readonly value: Value | null; readonly timeMs: number },
-): Rejection | null {
-  if (!isAtLeast(header.clusterVersion, 7) || !editsEndedDocument(value, changes, timeMs)) return null;
-  const detail =
-    'the change was built on a document that has since expired or been deleted; repeat the edit to start from the current state';
-  return { kind: 'rejected', code: 'NOT_FOUND', detail };
 }
 
 function toCommandResult(written: WriteResult): CommandResult {

@@ -5,6 +5,7 @@ import {
   compactValue,
   compareStamps,
   adjustForPromotion,
+  editsCollectedDocument,
   equalStamps,
   isOrphan,
   isRefused,
@@ -276,7 +277,22 @@ export class Values {
     if (op.body.type === 'deadline') return this.#promoteDeadline(key, { ...op, stamp: given });
     // If the key has a record, a register write is decided by timestamps and by whether it saw that record.
     const wasRemoved = this.#parts.header.takenAway.has(key, op) && !(isRegister(op) && this.read(key) !== null);
-    return wasRemoved ? this.#promoteRemoved(write, given) : this.mergePending(write, given, finalStamp);
+    if (wasRemoved) return this.#promoteRemoved(write, given);
+    const current = op.body.type === 'document' ? this.read(key) : null;
+    if (current === null || !this.#editsCollectedDocument(op, current))
+      return this.mergePending(write, given, finalStamp);
+    this.settle(op.dot);
+    this.conflicts.recordLostWrite(op, { key, reason: 'documentDeleted', winnerStamp: valueStamp(current.value) });
+    return { state: 'superseded', stamp: valueVersion(current.value), reason: null };
+  }
+
+  #editsCollectedDocument(op: Operation, { value }: KeyRecord): boolean {
+    const { clusterVersion, context } = this.#parts.header;
+    return (
+      op.body.type === 'document' &&
+      isAtLeast(clusterVersion, 7) &&
+      editsCollectedDocument(op, { value, seen: context })
+    );
   }
 
   /** A change of a deadline holds no value, so the conflict ledger has nothing to keep if it comes too late. */
@@ -413,7 +429,8 @@ export class Values {
       else if (
         usesCausalContext &&
         current !== null &&
-        isOrphan(remainder, { value: current.value, seen: header.context })
+        (isOrphan(remainder, { value: current.value, seen: header.context }) ||
+          this.#editsCollectedDocument(remainder, current))
       ) {
         header.context.add(op.dot);
         this.conflicts.recordLostWrite(op, { key, reason: 'documentDeleted', winnerStamp: valueStamp(current.value) });
