@@ -8,17 +8,11 @@ import {
   type ValueView,
 } from '@skerry/api';
 
-/** True if the operation, or a step of it, reads or updates a map. */
+/** True if the operation reads or updates a map. */
 export function concernsMap(operation: Operation | ControlOperation): boolean {
-  return operation.kind === 'txn' ? [...operation.then, ...operation.otherwise].some(namesMap) : namesMap(operation);
-}
-
-function namesMap(step: {
-  readonly kind: string;
-  readonly type?: unknown;
-  readonly change?: { type: string };
-}): boolean {
-  return (step.change?.type ?? step.type) === 'map';
+  return operation.kind === 'read'
+    ? operation.type === 'map'
+    : operation.kind === 'update' && operation.change.type === 'map';
 }
 
 /** Returns the response as a client of 0.6 or earlier can read it: each map is a register that holds its JSON. */

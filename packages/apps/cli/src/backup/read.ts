@@ -71,7 +71,7 @@ export type BackupItem =
   | { readonly kind: 'changeRule'; readonly rule: ChangeRule }
   | { readonly kind: 'conflict' };
 
-type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string };
+type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string; readonly type?: string };
 
 /** The supported format versions: single-part and multi-part backups. */
 const formats: readonly unknown[] = [1, 2];
@@ -204,14 +204,18 @@ function headOf(fields: Record<string, unknown>): BackupHeader | string {
 }
 
 function keyOf({ key, version, lease, expiresAtMs, ...entry }: KeyLine, bytes: number): BackupKey | null {
-  const stored = entry.view === undefined ? registerOf(entry) : storedOf(entry.view);
+  const stored = entry.view === undefined ? registerOrMapOf(entry) : storedOf(entry.view);
   if (stored === null) return null;
   // A value with a deadline has no lease. Its line names one only so that earlier releases skip it.
   return { key, stored, expiresAtMs, version, lease: expiresAtMs === undefined ? (lease ?? null) : null, bytes };
 }
 
-function registerOf({ value, encoding, flags }: Pick<KeyLine, 'value' | 'encoding' | 'flags'>): ExportedValue | null {
-  return value === null ? null : storedRegister(Buffer.from(value, encoding ?? 'utf8'), flags);
+/** A map has the line of a register that holds its JSON, and a `type`. */
+function registerOrMapOf({ value, encoding, flags, type }: Omit<KeyLine, 'key' | 'version'>): ExportedValue | null {
+  if (value === null) return null;
+  const bytes = Buffer.from(value, encoding ?? 'utf8');
+  if (type === undefined) return storedRegister(bytes, flags);
+  return type === 'map' ? { type, fields: bytes } : null;
 }
 
 /** Decoders by field kind. Fields of other kinds are dropped, because they only describe how a value came about. */

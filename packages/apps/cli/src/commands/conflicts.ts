@@ -9,7 +9,7 @@ import { restorationOf, restore } from '../conflicts/restore.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
 import { formatJson, shorten, visible, type Column } from '../output/format.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
-import { shownJsonOrError, shownOf, type Shown } from '../output/shown.ts';
+import { shownJsonOrError, shownOf, typeLabel, type Shown } from '../output/shown.ts';
 import {
   withSkipSchema,
   withWriteFlags,
@@ -143,7 +143,8 @@ function restoreCommand(context: CliContext): Command {
       'after',
       `
 The effect depends on the discarded write: a value is set, a delete is repeated, a multi-value register gains the value,
-set elements and counter amounts are added, a flag is enabled or disabled, and a document change is merged.
+set elements and counter amounts are added, a flag is enabled or disabled, fields of a map are set, and a document
+change is merged.
 A value returns with its deadline, unless that has passed. A change to an existing value never makes it expire earlier.`,
     );
   return onLongSession<WriteFlags & { as?: string }>(
@@ -199,7 +200,7 @@ function explainRestoreError(
 ): unknown {
   if (!isTypedError(error)) return error;
   if (error.code === 'WRONG_TYPE') {
-    const why = `${key} is no longer a ${record.loser?.type ?? 'register'}`;
+    const why = `${key} is no longer a ${record.loser === null ? 'register' : typeLabel(record.loser)}`;
     return new CliError(
       `${id} cannot be restored: ${why}. Use --as OTHERKEY to restore it to another key`,
       exitCode.refused,

@@ -7,7 +7,7 @@ import { expiryColumn, type Expiring } from '../output/expiry.ts';
 import { jsonValue, shorten, type Column } from '../output/format.ts';
 import { keyArgument, keyLine } from '../output/key-text.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
-import { shownJsonOrError, shownOf, shownText } from '../output/shown.ts';
+import { shownJsonOrError, shownOf, shownText, typeLabel } from '../output/shown.ts';
 import { isLocal, withLocal, type LocalFlags } from '../session/call-flags.ts';
 import {
   callOptions,
@@ -107,7 +107,7 @@ async function* rowsOf(entries: AsyncIterable<ListEntry>): AsyncGenerator<Row> {
     const { key, value, view, version, expiresAtMs } = entry;
     yield {
       key,
-      type: view?.type ?? 'register',
+      type: view === undefined ? 'register' : typeLabel(view),
       bytes: value?.length ?? null,
       text: await preview(entry),
       version,

@@ -3,7 +3,7 @@ import { exitCode } from '@skerry/processes';
 import { watchUntilAborted } from '../cluster/client-session.ts';
 import { expiryJson, expiryText, removalText } from '../output/expiry.ts';
 import { formatJson, jsonValue, shorten, visible } from '../output/format.ts';
-import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../output/shown.ts';
+import { shownJsonOrError, shownOf, shownTextOrError, typeLabel, type Shown } from '../output/shown.ts';
 import { onSession, parseCount, withConnection, type CliContext } from '../session/command.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 
@@ -83,5 +83,6 @@ Examples:
 /** Formats a value, preceded by its type unless it is a register. */
 async function describe(shown: Shown): Promise<string> {
   const text = shorten(await shownTextOrError(shown), previewLengthMax);
-  return shown.type === 'register' ? text : `${shown.type} ${text}`;
+  const type = typeLabel(shown);
+  return type === 'register' ? text : `${type} ${text}`;
 }

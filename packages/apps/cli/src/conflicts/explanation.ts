@@ -1,6 +1,6 @@
 import type { ConflictRecord } from '../cluster/results.ts';
 import { encryptedValueText } from '../output/encrypted-values.ts';
-import { shownTextOrError, type Shown } from '../output/shown.ts';
+import { shownTextOrError, typeLabel, type Shown } from '../output/shown.ts';
 
 /** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */
 export interface ConflictExplanation {
@@ -37,7 +37,7 @@ export async function valueText(key: string, shown: Shown): Promise<string> {
 }
 
 function encryptedText(key: string, shown: Shown): string | null {
-  const text = shown.type === 'register' ? encryptedValueText(key, shown.value) : null;
+  const text = shown.type === 'register' && shown.map === undefined ? encryptedValueText(key, shown.value) : null;
   return text === null ? null : `(${text})`;
 }
 
@@ -55,20 +55,21 @@ async function winnerText({ key, reason, winner, winnerRegion }: ConflictRecord)
 }
 
 async function sideText(key: string, shown: Shown): Promise<string> {
-  return `the ${typeNames[shown.type]} ${encryptedText(key, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
+  return `the ${typeNames[typeLabel(shown)]} ${encryptedText(key, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
 }
 
-function quoted({ type }: Shown, text: string): string {
-  return type === 'register' ? JSON.stringify(text) : text;
+function quoted(shown: Shown, text: string): string {
+  return typeLabel(shown) === 'register' ? JSON.stringify(text) : text;
 }
 
-const typeNames: Readonly<Record<Shown['type'], string>> = {
+const typeNames: Readonly<Record<ReturnType<typeof typeLabel>, string>> = {
   register: 'value',
   multiRegister: 'concurrent value',
   counter: 'counter',
   set: 'set',
   flag: 'flag',
   document: 'document',
+  map: 'fields',
 };
 
 function written(wallMs: number | undefined, region: string | null): string {

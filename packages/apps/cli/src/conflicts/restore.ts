@@ -20,8 +20,7 @@ export type Restoration =
 export async function restorationOf({ loser }: ConflictRecord): Promise<Restoration> {
   if (loser === null) return { kind: 'delete' };
   const type = shownType(loser);
-  if (loser.type === 'register' || type === 'register')
-    return loser.type === 'register' ? { kind: 'set', value: loser.value } : { kind: 'delete' };
+  if (type === 'register') return loser.type === 'register' ? { kind: 'set', value: loser.value } : { kind: 'delete' };
   const changes = (await cliType(type)).restore(loser);
   return typeof changes === 'string' ? { kind: 'impossible', why: changes } : { kind: 'changes', changes };
 }

@@ -1,5 +1,6 @@
-import { readText, utf8Decode } from '@skerry/base';
+import { readText, utf8Decode, withoutMark } from '@skerry/base';
 import { CliError } from '@skerry/processes';
+import { jsonProblem } from '@skerry/protocol';
 import { parseJson } from '../base/json.ts';
 import { lineOf, storedRegister, type ExportedKey } from '../types/records.ts';
 import { decompressed, peek } from './decompress.ts';
@@ -95,7 +96,7 @@ async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerat
   try {
     for await (const source of linesOf(input)) {
       last = source.number;
-      const parsed = inLine(source, () => parseJson(source.text));
+      const parsed = inLine(source, () => parseLine(source.text));
       const json = allowsEmpty && isBareEntry(parsed) ? { ...parsed, value: parsed.value ?? '' } : parsed;
       if (isBareEntry(json) && encoding === undefined) evidence.add(json);
       if (isBareEntry(json) && lacksValue(json, options))
@@ -115,6 +116,15 @@ async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerat
   }
   if (last === 0) throw new CliError('nothing to import: the input is empty. Check that the export succeeded');
   if (isOpen) throw new LineError(last, 'the export is truncated here: its end marker is missing');
+}
+
+/** The fields of a map need the node's own parser, which keeps a field named `__proto__` and has no bigints. */
+function parseLine(text: string): unknown {
+  const json = parseJson(text);
+  if ((json as { readonly type?: unknown } | null)?.type !== 'map') return json;
+  const problem = jsonProblem(text, 1);
+  if (problem !== null) throw new Error(problem);
+  return JSON.parse(withoutMark(text));
 }
 
 /** Only etcd omits an empty value. jq prints null for an empty value of etcd or Consul. */

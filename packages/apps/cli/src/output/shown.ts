@@ -7,15 +7,20 @@ import { jsonValue, visible } from './format.ts';
 export type Shown =
   | Exclude<View<Uint8Array>, { readonly type: 'document' }>
   /** `read` loads Automerge. */
-  | ({ readonly type: 'document'; readonly read: () => Promise<unknown> } & Pick<View, 'actual'>);
+  | ({ readonly type: 'document'; readonly read: () => Promise<unknown> } & Pick<View, 'actual' | 'map'>);
 
 /** Returns the value of a listing entry or a change. A register is in `value`, and every other type is in `view`. */
 export function shownOf({ value, view }: { readonly value: Uint8Array | null; readonly view?: Shown }): Shown | null {
   return view ?? (value === null ? null : { type: 'register', value });
 }
 
-export function shownType({ type, actual }: Shown): ValueType {
-  return actual?.type ?? type;
+export function shownType({ type, actual, map }: Shown): ValueType {
+  return map === undefined ? (actual?.type ?? type) : 'map';
+}
+
+/** The type that listings and messages name. They call a bounded counter a counter. */
+export function typeLabel({ type, map }: Shown): Shown['type'] | 'map' {
+  return map === undefined ? type : 'map';
 }
 
 /**
@@ -24,6 +29,7 @@ export function shownType({ type, actual }: Shown): ValueType {
  */
 export async function shownJson(shown: Shown): Promise<object> {
   if (shown.actual !== undefined) return shown.actual;
+  if (shown.map !== undefined) return { type: 'map', fields: shown.map };
   switch (shown.type) {
     case 'register':
       return { type: shown.type, ...jsonValue(shown.value) };

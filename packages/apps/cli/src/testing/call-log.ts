@@ -2,7 +2,7 @@ import type { Client } from '@skerry/client';
 import type { VirtualCluster } from '@skerry/testing/internal';
 
 /** The methods that return a handle. A document's handle is left out, because it also waits for Automerge to load. */
-const handles: ReadonlySet<string> = new Set(['counter', 'boundedCounter', 'setOf', 'flag', 'multi', 'receipt']);
+const handles: ReadonlySet<string> = new Set(['counter', 'boundedCounter', 'setOf', 'map', 'flag', 'multi', 'receipt']);
 
 /** Records the calls that commands make, and lets the cluster's time pass while one is open. */
 export class CallLog {

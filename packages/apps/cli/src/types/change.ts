@@ -1,5 +1,5 @@
 import type { TextEdits } from '@skerry/client';
-import type { ValueType, valueTypes } from '@skerry/protocol';
+import type { JsonFields, ValueType, valueTypes } from '@skerry/protocol';
 
 export type TypedValueType = Exclude<ValueType, 'register'>;
 
@@ -9,6 +9,8 @@ interface Arguments {
   readonly integer: bigint;
   readonly amount: bigint;
   readonly contextOrNull: string | null;
+  readonly jsonObject: JsonFields;
+  readonly names: readonly string[];
 }
 type ChangesOf<Type extends Exclude<TypedValueType, 'document'>> = (typeof valueTypes)[Type]['changes'];
 

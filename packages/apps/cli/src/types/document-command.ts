@@ -8,7 +8,7 @@ import { applyJson, type JsonObject } from '../documents/apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';
 import { expiryJson, removalText } from '../output/expiry.ts';
 import { formatJson, visible } from '../output/format.ts';
-import { shownText, type Shown } from '../output/shown.ts';
+import { shownText, shownType, type Shown } from '../output/shown.ts';
 import {
   readAtMost,
   readOptions,
@@ -145,7 +145,10 @@ function watchCommand(context: TypeContext): Command {
         const { value, view, version } = event;
         if (left-- <= 0) return exitCode.valid;
         if (value !== null || (view !== undefined && view.type !== 'document'))
-          throw new CliError(`${key} is now a ${view?.type ?? 'register'}, not a document`, exitCode.refused);
+          throw new CliError(
+            `${key} is now a ${view === undefined ? 'register' : shownType(view)}, not a document`,
+            exitCode.refused,
+          );
         if (output === 'json')
           terminal.out(
             formatJson({ document: view === undefined ? null : await contentOf(view), version, ...expiryJson(event) }),

@@ -1,5 +1,13 @@
 import { isWellFormed, utf8Decode } from '@skerry/base';
-import { expiresAtMsMax, isFlags, valueTypes, type FieldKinds, type ValueType } from '@skerry/protocol';
+import {
+  expiresAtMsMax,
+  fieldsProblem,
+  isFlags,
+  parseFields,
+  valueTypes,
+  type FieldKinds,
+  type ValueType,
+} from '@skerry/protocol';
 import type { ListPage } from '../cluster/results.ts';
 import { shownType } from '../output/shown.ts';
 
@@ -9,6 +17,7 @@ interface ExportedFieldKinds {
   readonly byteStrings: readonly Uint8Array[];
   readonly decimal: bigint;
   readonly boolean: boolean;
+  readonly jsonObject: Uint8Array;
 }
 type Views = { readonly [Type in Exclude<ValueType, 'document' | 'register'>]: (typeof valueTypes)[Type]['view'] };
 
@@ -67,6 +76,7 @@ export function toFlags(value: unknown, name: string): string {
 export function storedOf({ value, view, flags }: ListPage['entries'][number]): ExportedValue | null {
   if (value !== null) return storedRegister(value, flags);
   if (view === undefined) return null;
+  if (view.type === 'register' && view.map !== undefined) return { type: 'map', fields: view.value };
   if (view.type !== 'document') return { ...view, type: shownType(view) } as ExportedValue;
   return { type: 'document', changes: Buffer.concat(view.chunks), operations: view.operations };
 }
@@ -99,6 +109,7 @@ function fieldsOf(stored: ExportedValue): object {
     const { changes, operations = 0 } = stored;
     return { changesBase64: base64(changes), ...(operations > loadedOperationsMax && { operations }) };
   }
+  if (stored.type === 'map') return { fields: parseFields(stored.fields) };
   if (stored.type === 'register') return { ...fieldOf('value', stored.value), [flagsField]: stored.flags };
   const fields = Object.entries<unknown>(stored).filter(([name]) => isKept(kindsOf(stored.type)[name]));
   return Object.assign({}, ...fields.map(([name, field]) => fieldOf(name, field))) as object;
@@ -196,6 +207,12 @@ function storedFrom(type: unknown, fields: Fields): ExportedValue {
         return [[name, takeBytes(fields, name)]];
       case 'byteStrings':
         return [[name, takeList(fields, name)]];
+      case 'jsonObject': {
+        const json = Buffer.from(JSON.stringify(take(fields, name)));
+        const problem = fieldsProblem(json);
+        if (problem !== null) throw new Error(problem);
+        return [[name, json]];
+      }
       case 'decimal':
         return [[name, toTotal(take(fields, name))]];
       case 'boolean': {

@@ -30,6 +30,12 @@ export const cliTypes: readonly CliTypeEntry[] = [
     load: async () => (await import('./set.ts')).set,
   },
   {
+    type: 'map',
+    command: 'map',
+    about: 'read and update maps, whose fields hold JSON and merge separately',
+    load: async () => (await import('./map.ts')).map,
+  },
+  {
     type: 'flag',
     command: 'flag',
     about: 'read and update boolean flags; an enable wins over a concurrent disable',

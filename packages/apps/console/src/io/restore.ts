@@ -13,6 +13,8 @@ export function whyNotRestored({ loser, reason }: Record): string | null {
     return 'This write cannot be restored: the ledger does not record which additions it reset.';
   if (loser?.type === 'set' && loser.elements.length === 0)
     return 'This write cannot be restored: the ledger does not record which elements it removed.';
+  if (loser?.map !== undefined && Object.keys(loser.map).length === 0)
+    return 'This write cannot be restored: the ledger does not record which fields it removed.';
   return loser?.type === 'document' && reason !== 'otherType'
     ? 'The console cannot restore a document change. An application can apply it again.'
     : null;
@@ -30,7 +32,7 @@ export async function restore(
   const remove = async (version: string | null): Promise<string> =>
     (await db.txn().if({ key, version }).then({ delete: key }).commit(bounded)).outcome;
   if (loser === null) return remove(current?.version ?? null);
-  if (loser.type === 'register') {
+  if (loser.type === 'register' && loser.map === undefined) {
     const options = { ...bounded, expiresAtMs: loserExpiresAtMs };
     // Compare-and-swap protects a concurrent write from being overwritten.
     return (await db.swap(key, loser.value, current?.value ?? null, options)).outcome ?? 'applied';
@@ -45,10 +47,12 @@ export async function restore(
 
 async function update(
   db: Client,
-  { key, loser }: { readonly key: string; readonly loser: Exclude<Record['loser'], { type: 'register' } | null> },
+  { key, loser }: { readonly key: string; readonly loser: NonNullable<Record['loser']> },
   bounded: UpdateOptions,
 ): Promise<string> {
   switch (loser.type) {
+    case 'register':
+      return (await db.map(key).update(loser.map ?? {}, bounded)).outcome ?? 'applied';
     case 'multiRegister':
       return all(loser.values, (value) => db.multi(key).set(value, bounded));
     case 'counter':

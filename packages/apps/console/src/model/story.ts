@@ -14,7 +14,9 @@ export interface Story {
 export function storyOf(record: Record, lineOf: (view: View<Uint8Array>) => string): Story {
   const { reason, loser, winner, loserRegion, winnerRegion } = record;
   const describe = (view: View<Uint8Array> | null, none: string): string =>
-    view === null ? none : `the ${typeNameOf(view)} “${lineOf(view).slice(0, 200)}”`;
+    view === null
+      ? none
+      : `the ${record.field === undefined ? typeNameOf(view) : 'field'} “${lineOf(view).slice(0, 200)}”`;
   return {
     lost: `${describe(loser, 'a delete')}, written in ${loserRegion ?? 'an unknown region'}`,
     to:

@@ -27,7 +27,7 @@ export function isEncryptedFile(
   key: string,
   view: View<Uint8Array> | null,
 ): view is View<Uint8Array> & { readonly type: 'register' } {
-  return view?.type === 'register' && encryptionOfValues(key, [view.value]) !== null;
+  return view?.type === 'register' && view.map === undefined && encryptionOfValues(key, [view.value]) !== null;
 }
 
 function textOf(data: Uint8Array): string {
@@ -39,8 +39,9 @@ function textOf(data: Uint8Array): string {
       : content.text;
 }
 
-/** The client presents a bounded counter as a counter, and puts its real type in `actual`. */
+/** The client presents a bounded counter as a counter, and a map as a register. */
 export function typeNameOf(view: View<Uint8Array>): string {
+  if (view.map !== undefined) return 'map';
   return view.actual?.type === 'boundedCounter' ? 'bounded counter' : typeNames[view.type];
 }
 

@@ -7,7 +7,7 @@ import {
   type StorageReader,
   type StoredPartition,
 } from '@skerry/replica';
-import { isSystemKey } from '@skerry/protocol';
+import { isSystemKey, type ListEntry } from '@skerry/protocol';
 import { accessPrefix, readRecord, schemaPrefix, type RoleRecord, type AccessAction } from '@skerry/node';
 import { prefixOfCurrent, readSchema } from '@skerry/node/delivery';
 import { conflictBody, entryBody } from '../http/bodies.ts';
@@ -81,7 +81,7 @@ export function* backupPieces(
     for (const { lease, flags, ...entry } of storedEntries(view, partition, header.prefix)) {
       if (isSystemKey(entry.key)) continue;
       add({
-        ...entryBody(entry),
+        ...keyLine(entry),
         flags,
         lease: entry.expiresAtMs === undefined ? (lease ?? undefined) : deadlineLease,
       });
@@ -102,6 +102,12 @@ export function* backupPieces(
   yield takePiece();
   add({ skerry: 'end', ...counts, sha256: checksum() });
   yield text;
+}
+
+/** Releases up to 0.6 refuse a backup with a view that they do not know, so a map is a register with a `type` that they ignore. */
+function keyLine(entry: ListEntry): object {
+  const { view, ...rest } = entry;
+  return view?.type === 'map' ? { ...entryBody({ ...rest, value: view.fields }), type: view.type } : entryBody(entry);
 }
 
 /** Earlier versions skip lines of kinds that they do not know, so a new kind needs no new format. */

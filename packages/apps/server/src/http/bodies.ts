@@ -8,6 +8,7 @@ import {
   type HttpReceiptResponse,
   type HttpTxnResponse,
   type HttpView,
+  parseFields,
   type HttpWatchEvent,
 } from '@skerry/protocol';
 import type { Answer, KeyAnswer, ListEntry, ValueView, WatchAnswer, WatchEvent } from '@skerry/replica';
@@ -172,6 +173,7 @@ export function expiryFields({ expiresAtMs, expired }: ExpiryFields = {}): Expir
 
 /** Converts a view to JSON. A document's bytes are always base64, even if they are valid UTF-8. */
 function viewBody(view: ValueView): HttpView {
+  if (view.type === 'map') return { type: view.type, fields: parseFields(view.fields) };
   const { type, ...fields } = view;
   const isText = type !== 'document';
   const body = Object.entries<unknown>(fields).flatMap(([name, field]): (readonly [string, unknown])[] => {

@@ -1,4 +1,5 @@
 import { isWellFormed, readText, TextError, utf8Encode, utf8Length } from '@skerry/base';
+import { jsonProblem } from '@skerry/protocol';
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { expiryNames } from './expiry.ts';
@@ -18,6 +19,15 @@ export function readWriteJson<T>(contentType: string | undefined, body: unknown,
     'UNKNOWN_FIELD',
     `unknown field in the body: ${name}; give a deadline in the query, as ?expiresIn=1h or ?expiresAt=TIME`,
   );
+}
+
+/**
+ * Rejects a body whose fields a map could not store exactly. It checks the text, because parsing rounds large integers.
+ * `outerLevels` counts the objects and arrays that enclose the fields.
+ */
+export function checkMapJson(body: unknown, outerLevels: number): void {
+  const problem = jsonProblem(bodyText(body, ''), outerLevels);
+  if (problem !== null) throw new HttpError('BAD_REQUEST', problem);
 }
 
 function parseJsonBody(contentType: string | undefined, body: unknown): unknown {

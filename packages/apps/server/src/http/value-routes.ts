@@ -11,7 +11,7 @@ import type { ClientLimits } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody } from './bodies.ts';
 import { expiryNames, expiryOf } from './expiry.ts';
-import { bytesOf, readWriteJson } from './json.ts';
+import { bytesOf, checkMapJson, readWriteJson } from './json.ts';
 import { pathRest, timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
 import { sendIfNotModified, sendWritten } from './replies.ts';
@@ -61,7 +61,9 @@ async function changeValue(
   const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'bypass', ...expiryNames]);
   rejectPreconditions(request);
   const { consistent = true, w } = parameters;
-  const change = changeOf(type, readWriteJson(request.headers['content-type'], request.body, httpBodySchema(type)));
+  const body = readWriteJson(request.headers['content-type'], request.body, httpBodySchema(type));
+  if (type === 'map') checkMapJson(request.body, 1);
+  const change = changeOf(type, body);
   const operation = {
     kind: 'update',
     key,
@@ -84,6 +86,8 @@ export function changeOf(type: ValueType, body: Readonly<Record<string, unknown>
   const fields = Object.entries(changes[action] ?? {}).map(([field, kind], at) => {
     const name = at === 0 && action !== '' ? action : field;
     const given = body[name];
+    if (kind === 'jsonObject') return [field, Buffer.from(JSON.stringify(given))];
+    if (kind === 'names') return [field, [given].flat()];
     if (kind === 'bytes') return [field, bytesOf(name, given as string, encoding)];
     return [field, kind === 'chunk' ? bytesOf(name, given as string, 'base64') : given];
   });

@@ -28,6 +28,7 @@ export type Binding = { readonly key: string } | { readonly prefix: string } | {
  * - A counter becomes a number, or a decimal string if it is too large for a number.
  * - A set or multi-value register becomes an array of strings.
  * - A flag becomes a boolean.
+ * - A map becomes an object.
  * - A document becomes its JSON value. An integer that a `number` would round becomes a decimal string.
  */
 export async function rawOfView(view: View<Uint8Array>): Promise<Raw> {
@@ -41,7 +42,7 @@ export async function rawOfView(view: View<Uint8Array>): Promise<Raw> {
 async function shownOf(view: View<Uint8Array>): Promise<Raw> {
   switch (view.type) {
     case 'register':
-      return { kind: 'register', bytes: view.value };
+      return view.map === undefined ? { kind: 'register', bytes: view.value } : { kind: 'plain', value: view.map };
     case 'counter': {
       const total = Number(view.total);
       return { kind: 'plain', value: Number.isSafeInteger(total) ? total : view.total.toString() };

@@ -114,6 +114,7 @@ export class Link {
   life: number | null = null;
   /** False for a node of 0.6, which cannot read a request with a deadline. */
   knowsExpiry = false;
+  knowsMaps = false;
   /** False for a node of 0.6, whose watches cannot follow pending writes. */
   knowsLocalWatch = false;
   /** False for a node of 0.6, whose transactions use only registers. */
@@ -401,6 +402,7 @@ export class Link {
       this.knowsExpiry = message.features.includes(expiryFeature);
       this.knowsLocalWatch = message.features.includes(localWatchFeature);
       this.knowsTypedSteps = message.features.includes(typedStepsFeature);
+      this.knowsMaps = message.features.includes(mapsFeature);
       this.life = lifeIn(message.features);
       this.isRegionRemoved = message.features.includes(regionRemovedFeature);
       this.#renewal ??= this.#startRenewal(renewalTimeIn(message.features));

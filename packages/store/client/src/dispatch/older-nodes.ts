@@ -1,4 +1,10 @@
-import { forNodeWithoutExpiry, hasTypedSteps, type ControlOperation, type Operation } from '@skerry/protocol';
+import {
+  concernsMap,
+  forNodeWithoutExpiry,
+  hasTypedSteps,
+  type ControlOperation,
+  type Operation,
+} from '@skerry/protocol';
 import type { Link } from '../connection/link.ts';
 
 /** Returns the operation as the link's node can read it, or the name of the part that needs a later release. */
@@ -8,5 +14,6 @@ export function operationFor(
 ): Operation | ControlOperation | string {
   if (operation.kind === 'txn' && !link.knowsTypedSteps && hasTypedSteps(operation))
     return 'a transaction that reads or updates a data type';
+  if (!link.knowsMaps && concernsMap(operation)) return 'a map';
   return link.knowsExpiry ? operation : (forNodeWithoutExpiry(operation) ?? 'a deadline');
 }

@@ -22,7 +22,7 @@ type Write = (db: Client, options: typeof patience & BypassOptions) => Promise<{
  * Returns the last error, and a function that performs a write. Changes to these types merge with concurrent changes,
  * so they need no version check.
  */
-function useChange({ databases, region, refresh }: OpenKey): readonly [string, (write: Write) => void] {
+export function useChange({ databases, region, refresh }: OpenKey): readonly [string, (write: Write) => void] {
   const [problem, setProblem] = useState('');
   const change = async (write: Write): Promise<void> => {
     try {
@@ -43,7 +43,7 @@ interface ChangeFormProps {
   readonly children: ComponentChildren;
 }
 
-function ChangeForm({ problem, onSubmit, children }: ChangeFormProps): JSX.Element {
+export function ChangeForm({ problem, onSubmit, children }: ChangeFormProps): JSX.Element {
   return (
     <form
       class="buttons"

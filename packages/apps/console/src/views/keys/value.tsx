@@ -9,6 +9,7 @@ import { EncryptedFile } from '../../parts/encrypted.tsx';
 import { Secret } from '../../parts/secret.tsx';
 import { numberText } from '../../model/text.ts';
 import { encryptedAdvice } from './editor/check.ts';
+import { MapEditor } from './map.tsx';
 import type { OpenKey } from './open-key.ts';
 import { BoundedCounterEditor, CounterEditor, FlagEditor, MultiEditor, SetEditor } from './merging.tsx';
 import { RegisterEditor } from './register.tsx';
@@ -16,7 +17,7 @@ import { RegisterEditor } from './register.tsx';
 /** Shows a key's value with the editor for its type. */
 export function Value(open: OpenKey): JSX.Element {
   const view = viewOf(open.entry);
-  if (view === null || view.type === 'register')
+  if (view === null || (view.type === 'register' && view.map === undefined))
     return encryptionOfValues(open.name, [view?.value]) === null ? (
       <RegisterEditor {...open} />
     ) : (
@@ -42,8 +43,10 @@ function EncryptedValue({ name, entry }: OpenKey): JSX.Element {
   );
 }
 
-function mergingValue(open: OpenKey, view: Exclude<View<Uint8Array>, { readonly type: 'register' }>): JSX.Element {
+function mergingValue(open: OpenKey, view: View<Uint8Array>): JSX.Element {
   switch (view.type) {
+    case 'register':
+      return <MapEditor {...open} fields={view.map ?? {}} />;
     case 'counter':
       return view.actual?.type === 'boundedCounter' ? (
         <BoundedCounterEditor {...open} total={view.total} shares={view.actual.regions} />
