@@ -260,7 +260,11 @@ export function openApiDocument(options: { readonly version: string; readonly se
             query('key', text),
             query('prefix', text),
             query('cursor', text),
-            query('consistent', { type: 'boolean', default: true }),
+            query(
+              'consistent',
+              { type: 'boolean', default: true },
+              'With false, the watch also sends the pending writes of the node, and resumes with the current state.',
+            ),
             session,
           ],
           {
