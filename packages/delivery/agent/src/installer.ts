@@ -145,8 +145,8 @@ export class Installer {
   async activate(version: PrefixVersion): Promise<void> {
     const directory = this.#directory;
     const { reloader, log, output } = this.#options;
-    const { digest, keyVersion, rollout, decrypted } = version;
-    const labels = { version: digest, keyVersion, rollout };
+    const { digest, keyVersion, rollout, pending, decrypted } = version;
+    const labels = { version: digest, keyVersion, rollout, ...(pending && { pending }) };
     output.hasSecrets ||= decrypted !== undefined;
     // The version that an earlier process left is activated without a check.
     this.#warnOfSecrets(version);
@@ -209,7 +209,8 @@ export class Installer {
 
   async #install(version: PrefixVersion): Promise<void> {
     const content = this.#valid(version);
-    const isStored = version.rollout === null;
+    // Pending writes are installed like a candidate, so that they are never recorded.
+    const isStored = version.rollout === null && version.pending !== true;
     if (isStored && (this.#options.hasBudget !== true || this.#directory.isRecorded(content)))
       return this.#directory.installStored(content, this.#originOf(version));
     await this.#directory.state.ensure();
@@ -351,9 +352,13 @@ export class Installer {
   }
 }
 
-export function describeVersion(labels: Pick<InstanceStatus, 'version' | 'keyVersion' | 'rollout'>): string {
-  const { version, keyVersion, rollout } = labels;
+export function describeVersion(
+  labels: Pick<InstanceStatus, 'version' | 'keyVersion' | 'rollout' | 'pending'>,
+): string {
+  const { version, keyVersion, rollout, pending } = labels;
   if (version === null) return 'no version';
   const name = keyVersion === null ? version : `${version} (key version ${keyVersion})`;
-  return rollout === null ? `stored version ${name}` : `candidate ${name} of rollout ${rollout}`;
+  return rollout === null
+    ? `${pending === true ? 'pending' : 'stored'} version ${name}`
+    : `candidate ${name} of rollout ${rollout}`;
 }

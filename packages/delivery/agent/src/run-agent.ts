@@ -46,6 +46,8 @@ export interface AgentOptions
   readonly reload: string | undefined;
   readonly health: string | undefined;
   readonly logCommandOutput: boolean;
+  /** False with `--local`. */
+  readonly consistent?: boolean;
   readonly metrics: MetricsAddress | null;
   /** With `--once`, how long to wait for Skerry. Otherwise null. */
   readonly onceTimeoutMs: number | null;
@@ -172,7 +174,8 @@ class Agent {
       if (onceTimeoutMs !== null) await this.#syncOnce(this.#follower, onceTimeoutMs);
       else await this.#logContact(this.#follower);
       // An agent that was waiting for the first keys has left an empty version, which is not checked again.
-      const isStillEmpty = inherited.initial?.size === 0 && this.#directory.record?.paths.length === 0;
+      const hasOnlyEmpty = this.#directory.record?.paths.length === 0 && this.#follower.status.pending !== true;
+      const isStillEmpty = inherited.initial?.size === 0 && hasOnlyEmpty;
       if (onceTimeoutMs !== null && isStillEmpty) throw new CliError(this.#noKeys(), exitCode.refused);
     } finally {
       stopMetrics();
@@ -286,6 +289,7 @@ class Agent {
       }),
       // With --cluster, the client rejects every other cluster.
       keepCluster: this.#options.cluster === null,
+      consistent: this.#options.consistent,
       decrypt: (ciphertext, value) => this.#decrypt(ciphertext, value),
       decryptFormats: formatsOf(this.#options),
       prefix,

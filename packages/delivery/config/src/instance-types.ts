@@ -46,6 +46,8 @@ export interface PrefixVersion {
   readonly keyVersion: string | null;
   /** The rollout if this is a candidate, which must not outlast the process. It is null for stored values. */
   readonly rollout: string | null;
+  /** Set if some values come from pending writes. Like a candidate, such a version must not be saved, and has no `memory`. */
+  readonly pending?: true;
   /**
    * What the instance knows about stored values: their cluster, its session token, and the versions of its keys and recent deletes. Save this
    * opaque text atomically with the values, and pass it to the next process as `memory`. It is empty for a candidate.
@@ -64,6 +66,8 @@ export interface InstanceStatus {
   readonly keyVersion: string | null;
   /** The rollout whose candidate is active, or null. */
   readonly rollout: string | null;
+  /** Set if the active version includes pending writes, which `keyVersion` does not cover. */
+  readonly pending?: true;
   /** `baking` lasts until the first health check passes, and on a candidate until the bake time has passed. */
   readonly state: 'baking' | 'healthy' | 'unhealthy';
   /** Why the instance is unhealthy, or null. */
@@ -200,6 +204,8 @@ export interface FollowPrefixOptions extends RolloutOptions, RestartOptions {
   readonly decryptFormats?: readonly EncryptionFormat[] | undefined;
   /** The plaintext of encrypted values of `initial`, by their stored names. These values are not decrypted again. */
   readonly initialPlaintext?: ReadonlyMap<string, Uint8Array> | undefined;
+  /** If false, the follower also activates the pending writes of its node, which needs no quorum. The default is true. */
+  readonly consistent?: boolean | undefined;
   /** If false, the follower neither registers nor runs candidates. The default is true. */
   readonly register?: boolean | undefined;
   /**
@@ -221,7 +227,7 @@ export interface FollowPrefixOptions extends RolloutOptions, RestartOptions {
   /**
    * Saves checked stored values as the next process's `initial` and `memory`, and as the version to return to. It follows the
    * activation of stored values, a promotion, and a change of the memory alone. While a candidate runs, it receives each new
-   * stored version without an activation, unless the instance has a budget. It never receives a candidate. A failure is retried with a backoff.
+   * stored version without an activation, unless the instance has a budget. It never receives a candidate or pending writes. A failure is retried with a backoff.
    */
   readonly keep?: ((version: PrefixVersion) => void | Promise<void>) | undefined;
   /**

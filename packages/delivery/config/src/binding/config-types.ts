@@ -40,6 +40,11 @@ export interface ConfigOptions<T> {
   readonly decrypt?: Decrypt;
   /** The time limit of each call of `decrypt`, in milliseconds. The default is 30000. */
   readonly decryptTimeoutMs?: number;
+  /**
+   * If false, the binding follows what a local read of its node returns, so a write with `consistent: false` takes effect without a
+   * quorum. The key returns to its stored value if that write loses. The cache holds only committed values. The default is true.
+   */
+  readonly consistent?: boolean;
   /** Registers the binding as an instance that takes part in staged rollouts. This needs a complete client. */
   readonly rollout?: RolloutOptions;
   /** How long `bindConfig()` waits for the cluster before it tries the cache, in milliseconds. The default is 3000. */
@@ -58,6 +63,8 @@ export interface ConfigVersion {
   readonly keyVersion: string | null;
   /** The rollout if the values are a candidate, and otherwise null. Pass it to `skerry changes --rollout`. */
   readonly rollout: string | null;
+  /** Set with `consistent: false` while some values come from pending writes, which `keyVersion` does not cover. */
+  readonly pending?: true;
 }
 
 /** A problem with loading or updating the configuration. */

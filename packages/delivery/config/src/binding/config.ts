@@ -56,6 +56,8 @@ export class Config<T> {
   readonly #runtime: Runtime;
   /** With the option `rollout`, the instance decides which values are validated, used and cached. */
   readonly #instance: Instance<Valid<T>> | null;
+  /** Without an instance, the last valid configuration that has no pending writes. */
+  #committed: { readonly valid: Valid<T>; readonly version: Version } | null = null;
   /** The last problem that the instance found with stored values. */
   #invalid: ConfigProblem | null = null;
   /** The cluster has shown a state that was not marked `behind`. */
@@ -76,6 +78,7 @@ export class Config<T> {
     this.#layers = new Layers(binding, {
       runtime,
       decrypts: this.#validator.formats,
+      consistent: options.consistent,
       onNotice: (notice) => this.#tell({ ...notice, issues: [] }),
     });
     this.#runtime = runtime;
@@ -256,7 +259,7 @@ export class Config<T> {
 
   /** Resolves with false if the cached configuration stays in effect instead. */
   async #judge(state: Layered, retries: number): Promise<boolean> {
-    const { version, isBehind, isTrusted, region } = state;
+    const { pending, isBehind, isTrusted, region } = state;
     // An earlier state may have scheduled its retry while this one was waiting.
     this.#cancelRetry();
     if (this.#good === null && (!isTrusted || isBehind)) await this.#takeCached();
@@ -272,17 +275,30 @@ export class Config<T> {
       else this.#problem = this.#invalid;
       return true;
     }
-    const result = await this.#validator.validate(version, this.#good === null ? [] : [this.#good], this.#ended.signal);
+    const { version } = pending ?? state;
+    if (pending !== null && state.version !== this.#committed?.version) await this.#validate(state.version);
+    const result = await this.#validate(version);
     if ('value' in result) {
-      if (this.#cache !== null) await this.#save(version);
       this.#noteValid(state);
       this.#use(result, version);
     } else if (result.isFinal || !this.#ended.signal.aborted) {
+      // The pending writes in use may have lost.
+      if (pending === null && this.#good?.pending === true && this.#committed !== null)
+        this.#use(this.#committed.valid, this.#committed.version);
       this.#reportInvalid(result);
       const retry = (): void => void this.#enqueue(state, retries + 1);
       if (!result.isFinal) this.#cancelRetry = this.#runtime.setTimer(backoffMs(retries), retry);
     }
     return true;
+  }
+
+  /** Also saves the version if it is valid and committed. */
+  async #validate(version: Version): Promise<Valid<T> | Invalid> {
+    const result = await this.#validator.validate(version, this.#good === null ? [] : [this.#good], this.#ended.signal);
+    if (!('value' in result) || version.pending === true) return result;
+    this.#committed = { valid: result, version };
+    if (this.#cache !== null) await this.#save(version);
+    return result;
   }
 
   /** A retry that fails in the same way is not reported again. */
@@ -301,10 +317,11 @@ export class Config<T> {
   #use(valid: Valid<T>, version: Version): void {
     const before = this.#good;
     // A node that may lack data does not confirm the cached values.
-    if (before?.digest === version.digest && !this.#hasSeenAll) return;
+    if (before?.digest === version.digest && before.pending === version.pending && !this.#hasSeenAll) return;
     const isNew = before === null || before.plaintextDigest !== valid.plaintextDigest;
     const { value } = isNew ? valid : before;
-    this.#good = { ...valid, value, origin: 'store', savedMs: Date.now(), ...labelsOf(version) };
+    const { pending: _, ...checked }: Valid<T> & Partial<ConfigVersion> = valid;
+    this.#good = { ...checked, value, origin: 'store', savedMs: Date.now(), ...labelsOf(version) };
     // Listeners run in microtasks, so that an exception in a listener is not mistaken for a failure of the watch.
     if (isNew) for (const listener of this.#changeListeners) queueMicrotask(() => listener(value));
   }
@@ -323,7 +340,7 @@ export class Config<T> {
     };
     const activate = async (version: Version, valid: Valid<T>): Promise<void> => {
       if (version.digest === this.#good?.digest) return;
-      if (version.rollout === null && this.#cache !== null) await this.#save(version);
+      if (version.rollout === null && version.pending !== true && this.#cache !== null) await this.#save(version);
       this.#use(valid, version);
     };
     const keep = async (version: Version): Promise<void> => {
@@ -367,6 +384,7 @@ export class Config<T> {
       if ('issues' in result)
         throw new Error(`the cached configuration in ${cache.path} is invalid: ${result.description}`);
       this.#good ??= { ...result, origin: 'cache', savedMs: cached.savedMs, ...labelsOf(version) };
+      this.#committed ??= { valid: result, version };
       this.#isCacheEmpty = cached.entries.size === 0;
       this.#instance?.seed(version, result);
     } catch (error) {
@@ -396,8 +414,8 @@ export class Config<T> {
   }
 }
 
-function labelsOf({ digest, keyVersion = null, rollout }: Pick<Version, keyof ConfigVersion>): ConfigVersion {
-  return { digest, keyVersion, rollout };
+function labelsOf({ digest, keyVersion = null, rollout, pending }: Pick<Version, keyof ConfigVersion>): ConfigVersion {
+  return { digest, keyVersion, rollout, ...(pending && { pending }) };
 }
 
 /** A check failure that depends only on the values, so that a retry would fail too. */

@@ -61,6 +61,7 @@ class Follower implements PrefixFollower {
       runtime,
       decrypts: versions.formats,
       keepsCluster: options.keepCluster === true,
+      consistent: options.consistent,
       onNotice: (notice) => this.#tell(notice),
     });
     this.#instance = new Instance({ ...options, runtime }, this.#stepsOf(versions));
@@ -196,7 +197,8 @@ class Follower implements PrefixFollower {
     this.#noteBehind(gap ?? (isBehind ? `${region} may lack data` : doubt));
     if (isDoubted) return;
     // A command would fail on an empty prefix, although the keys may still arrive.
-    if (this.#options.command !== undefined && !isTrusted && isBehind && state.version.entries.size === 0) return;
+    const { entries } = (state.pending ?? state).version;
+    if (this.#options.command !== undefined && !isTrusted && isBehind && entries.size === 0) return;
     this.#mayRegister ||= isTrusted || !isBehind;
     await this.#instance.take(state);
     if (gap === null) this.#onSynced(this.#instance.failure);

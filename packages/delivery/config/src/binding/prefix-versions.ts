@@ -56,13 +56,14 @@ export class PrefixVersions {
   convert(version: Version, secrets: Secrets): PrefixVersion {
     const known = this.#converted.get(version);
     if (known?.secrets === secrets) return known.result;
-    const { entries, digest, keyVersion = null, rollout, memory } = version;
+    const { entries, digest, keyVersion = null, rollout, pending, memory } = version;
     const result = {
       values: bytesOf(entries),
       ...(secrets.size > 0 && { decrypted: bytesOf(withPlaintext(entries, secrets)) }),
       digest,
       keyVersion,
       rollout,
+      ...(pending && { pending }),
       get memory() {
         return memory();
       },

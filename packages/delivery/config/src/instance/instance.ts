@@ -352,7 +352,7 @@ export class Instance<T> {
 
   #choose(): Goal | null {
     if (this.#stored === null) return null;
-    const { version } = this.#stored;
+    const version = this.#stored.pending?.version ?? this.#stored.version;
     const overrides = this.#candidates.step(this.#stored, this.#runtime.nowMs());
     const candidate = overrides === null ? version : overridden(this.#stored, overrides);
     if (candidate.digest === version.digest) return { wanted: version, hidden: null };

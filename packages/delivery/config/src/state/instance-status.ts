@@ -36,7 +36,8 @@ export interface RestartFacts {
 const reasonLengthMax = 400;
 
 export function statusOf(facts: Facts): InstanceStatus {
-  const { version, bake, isTrialOpen, unpromoted, problem, isConfirmed, note } = facts;
+  const { version, bake, isTrialOpen, unpromoted, problem, isConfirmed } = facts;
+  const note = facts.note ?? (version?.pending === true ? 'running writes that are not committed yet' : null);
   const rollout = unpromoted ?? version?.rollout ?? null;
   const own = bake?.trial.id === unpromoted ? bake : null;
   // A controller takes an unhealthy report about its candidate as a failure, so no other problem may cause one.
@@ -49,6 +50,7 @@ export function statusOf(facts: Facts): InstanceStatus {
     state: reason !== null ? 'unhealthy' : isHealthy ? 'healthy' : 'baking',
     reason: reason && shorten(reason),
     note: note && shorten(note),
+    ...(version?.pending && { pending: true }),
     ...facts.flags,
   };
 }

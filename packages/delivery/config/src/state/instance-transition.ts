@@ -140,7 +140,7 @@ function fromActivating<T>(state: InstanceState<T>, event: ActivationEvent): Ins
         : {
             ...state,
             application: { kind: 'stored', active: target },
-            good: state.start === null ? target : state.good,
+            good: state.start === null && target.version.pending !== true ? target : state.good,
           };
     case 'activationFailed': {
       const next = deactivated(from, event.reason);
@@ -205,9 +205,9 @@ function review<T>(state: InstanceState<T>, { wanted, hasTrial, isPromoted }: Re
   if (isWanted) active = { version: wanted, value: active.value };
   // A candidate can equal the last good version, and then needs no return.
   else if (!hasTrial && good?.version.digest === active.version.digest) active = good;
-  const { rollout } = active.version;
+  const { rollout, pending } = active.version;
   if (rollout !== null && !isPromoted(rollout)) return { ...state, application: { kind: 'candidate', active } };
   // An outdated stored version that is still active must not replace a newer one that was kept for a candidate.
   const isGood = state.start === null ? isWanted || rollout !== null : state.start.kind === 'started';
-  return { ...state, application: { kind: 'stored', active }, good: isGood ? active : good };
+  return { ...state, application: { kind: 'stored', active }, good: isGood && pending !== true ? active : good };
 }

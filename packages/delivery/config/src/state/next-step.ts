@@ -14,9 +14,9 @@ import type { Version } from '../values/version.ts';
 
 /** What the stored keys and the rollouts require of the application. */
 export interface Goal {
-  /** The version to run: the stored one, or a candidate over it. */
+  /** The version to run: the stored one with any pending writes, or a candidate over it. */
   readonly wanted: Version;
-  /** The stored version, while a candidate that is not promoted hides it. */
+  /** That version without the candidate, while a candidate that is not promoted hides it. */
   readonly hidden: Version | null;
 }
 
@@ -86,7 +86,7 @@ export function withdrawalKey(goal: Goal | null): string {
  */
 function stepToStandby<T>(state: InstanceState<T>, situation: Situation): NextStep<T> | null {
   const version = situation.goal?.hidden ?? null;
-  if (version === null || state.good === null || state.start !== null) return null;
+  if (version === null || version.pending === true || state.good === null || state.start !== null) return null;
   const revision = revisionToKeep(state, situation, version);
   if (revision === null) return null;
   const target = checkedAs(state, version);
@@ -99,9 +99,11 @@ function stepToWanted<T>(state: InstanceState<T>, situation: Situation): NextSte
   const { wanted } = goal;
   const target = checkedAs(state, wanted);
   // While the wanted version is being retried, the application must not stay on a dropped or half-activated candidate.
+  // A return because of an invalid pending write would also take back the earlier, valid ones.
+  const keepsPending = wanted.pending === true && isOnStored(state);
   const needsGood =
     target === null
-      ? retries.reasonOf('check', wanted.digest) !== null
+      ? retries.reasonOf('check', wanted.digest) !== null && !keepsPending
       : retries.reasonOf('activate', wanted.digest) !== null && mayRunCandidate(state.application);
   const isWaitingOnGood = wanted.digest === situation.budget?.avoided && !isOnStored(state);
   const fallback = needsGood || isWaitingOnGood ? stepBack(state, situation) : null;

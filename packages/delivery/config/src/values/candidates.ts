@@ -152,6 +152,8 @@ export class Candidates {
     this.dueMs = Number.POSITIVE_INFINITY;
     if (this.trial !== null) this.#review(this.trial, stored, nowMs);
     this.#begin(stored);
+    // A pending write is a hotfix too, and the instance must not vouch for a value that it hides (I25).
+    if (this.trial?.changes.some(({ key }) => stored.pending?.values.has(key)) === true) this.drop();
     if (this.trial !== null) this.#assess(this.trial, stored);
     const { watched } = this;
     for (const id of this.#views.keys()) if (!watched.includes(id)) this.#views.delete(id);

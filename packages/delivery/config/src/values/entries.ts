@@ -1,5 +1,5 @@
 import { equalBytes, readText, utf8Decode } from '@skerry/base';
-import type { View } from '@skerry/client';
+import type { View, WatchedChange } from '@skerry/client';
 import type { ConfigIssue } from './schema.ts';
 
 /** A stored value before it is parsed and validated. */
@@ -37,6 +37,12 @@ export async function rawOfView(view: View<Uint8Array>): Promise<Raw> {
   } catch (error) {
     return { kind: 'unreadable', why: error instanceof Error ? error.message : String(error) };
   }
+}
+
+/** Null for a delete. */
+export async function rawOfEvent({ value, view }: WatchedChange<Uint8Array>): Promise<Raw | null> {
+  if (value !== null) return { kind: 'register', bytes: value };
+  return view === undefined ? null : rawOfView(view);
 }
 
 async function shownOf(view: View<Uint8Array>): Promise<Raw> {

@@ -13,6 +13,8 @@ export interface FeedBatch extends Omit<WholeBatch, 'coverage' | 'isWhole'> {
 export interface Feed extends AsyncIterable<FeedBatch> {
   /** Empty for a plain watch. */
   readonly token: string;
+  /** False if the batches include pending writes. */
+  readonly consistent?: boolean;
   acceptLoss(): void;
 }
 

@@ -29,6 +29,8 @@ export interface LayersOwner {
   readonly decrypts: readonly string[];
   /** If true, a watch of another cluster than that of the held values fails with `WRONG_CLUSTER`. */
   readonly keepsCluster?: boolean;
+  /** If false, the states include the node's pending writes. */
+  readonly consistent?: boolean | undefined;
   readonly onNotice: (notice: Notice) => void;
 }
 
@@ -58,6 +60,8 @@ export class Layers {
   region: string | null = null;
 
   constructor(binding: Binding, owner: LayersOwner) {
+    if (owner.consistent !== undefined && typeof owner.consistent !== 'boolean')
+      throw new TypeError('consistent must be true or false');
     this.#owner = owner;
     this.#templates = 'prefixes' in binding ? binding.prefixes : ['key' in binding ? binding.key : binding.prefix];
     this.#isPrefix = !('key' in binding);
@@ -115,8 +119,9 @@ export class Layers {
     const { runtime } = this.#owner;
     const stop = new AbortController();
     const options = { prefix: this.#isPrefix, signal: AbortSignal.any([following.signal, stop.signal]) };
+    const isLocal = this.#owner.consistent === false;
     const feedOf = (targets: readonly string[]): Feed =>
-      client.watchWhole?.(targets, { ...options, tokens: versions.tokens }) ??
+      client.watchWhole?.(targets, { ...options, ...(isLocal && { consistent: false }), tokens: versions.tokens }) ??
       plainFeed(client, targets[0] ?? '', options);
     const views = groups.map((targets): FeedView => ({
       feed: feedOf(targets),
@@ -124,6 +129,8 @@ export class Layers {
       cluster: client.cluster,
       latest: null,
     }));
+    if (isLocal && views.some(({ feed }) => feed.consistent !== false))
+      throw new TypeError('consistent: false requires a client of Skerry 0.7 or later; upgrade @skerry/client');
     versions.setFeeds(views);
     let cancelSettle = (): void => {};
     let replacedSinceMs: number | null = null;

@@ -1,6 +1,6 @@
 import { compareText } from '@skerry/base';
 import type { WatchedChange } from '@skerry/client';
-import { isSameRaw, rawOfView, type Raw } from './entries.ts';
+import { isSameRaw, rawOfEvent, type Raw } from './entries.ts';
 import type { FeedBatch } from './feed.ts';
 
 export interface Entry {
@@ -65,10 +65,7 @@ export class StoreState {
   /** `events` are those of the batch that belong to this key or prefix. */
   async take(batch: FeedBatch, events: readonly WatchedChange<Uint8Array>[] = batch.events): Promise<void> {
     const shown = batch.isState ? new Map<string, Shown>() : this.#shown;
-    for (const { key, value, view, version } of events) {
-      const raw: Raw | null = value !== null ? { kind: 'register', bytes: value } : view ? await rawOfView(view) : null;
-      shown.set(key, { raw, version });
-    }
+    for (const event of events) shown.set(event.key, { raw: await rawOfEvent(event), version: event.version });
     this.#shown = shown;
     if (batch.isState) this.#stateCount++;
     // A doubtful state is normally not merged with held values. An instance that holds none can accept it as partial.

@@ -2,12 +2,15 @@ import type { InstanceReport } from '@skerry/delivery-records';
 import type { Feed, FeedBatch } from './feed.ts';
 import { keyVersionOf } from './key-version.ts';
 import { encodeMemory, type Memory } from './memory.ts';
+import { PendingValues } from './pending-values.ts';
 import { lostValue, noKnowledge, StoreState, type Knowledge, type LayerState } from './store-state.ts';
-import { entriesOf, versionOf, type Version } from './version.ts';
+import { entriesOf, pendingOver, versionOf, type Pending, type Version } from './version.ts';
 
 /** The stored values of a binding, and the layers that they come from. */
 export interface Layered {
   readonly version: Version;
+  /** Null unless the instance follows pending writes, and some change its values. The other fields do not include them. */
+  readonly pending: Pending | null;
   readonly layers: readonly (readonly [target: string, state: LayerState])[];
   /** False if the target is a single key. */
   readonly isPrefix: boolean;
@@ -73,6 +76,7 @@ export class StoredVersions {
   #wasEmpty: boolean;
   #losses = 0;
   #last: Pick<Layered, 'revision' | 'version'> | null = null;
+  readonly #pending = new PendingValues();
 
   /** `memory` is ignored unless it is about the same targets. */
   constructor(
@@ -132,9 +136,9 @@ export class StoredVersions {
   }
 
   async take(view: FeedView, batch: FeedBatch): Promise<void> {
+    const committed = view.feed.consistent === false ? await this.#pending.take(batch) : batch.events;
     for (const target of view.targets) {
-      const events =
-        view.targets.length === 1 ? batch.events : batch.events.filter(({ key }) => key.startsWith(target));
+      const events = view.targets.length === 1 ? committed : committed.filter(({ key }) => key.startsWith(target));
       await this.#states.get(target)?.take(batch, events);
     }
     view.latest = batch;
@@ -181,11 +185,10 @@ export class StoredVersions {
     if (this.#last?.revision !== revision) this.#last = { revision, version: this.#versionOf(entries, layers) };
     const { version } = this.#last;
     const gap = this.gap();
+    const stored = { version, layers, isPrefix: this.#isPrefix, decrypts: this.#decrypts };
     return {
-      version,
-      layers,
-      isPrefix: this.#isPrefix,
-      decrypts: this.#decrypts,
+      ...stored,
+      pending: pendingOver(stored, this.#pending.over(layers)),
       isBehind,
       region,
       gap,

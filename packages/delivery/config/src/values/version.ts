@@ -22,7 +22,9 @@ export interface Version {
   readonly keyVersion?: string | null | undefined;
   /** The candidate's effect. It is present if `rollout` is not null. */
   readonly effect?: Effect;
-  /** The text to save with stored values (see `memory.ts`). It is empty for a candidate. */
+  /** Set if some entries come from pending writes. Such a version is never saved, and never becomes the last good one. */
+  readonly pending?: true;
+  /** The text to save with stored values (see `memory.ts`). It is empty for a candidate, and with `pending`. */
   readonly memory: () => string;
 }
 
@@ -83,24 +85,54 @@ function conflictOf(keys: readonly string[]): Raw {
   return { kind: 'unreadable', why: `both ${named.join(' and ')} have this name once decrypted; remove one of them` };
 }
 
-/** Changes each layer before they are overlaid, so a candidate's default stays below a stored override, as after the promotion. */
+interface Stored {
+  readonly layers: HeldLayers;
+  readonly isPrefix: boolean;
+  readonly decrypts: readonly string[];
+  readonly version?: Version;
+}
+
+/** The pending writes that change an instance's values. */
+export interface Pending {
+  /** By whole key. Null removes the key. */
+  readonly values: ReadonlyMap<string, Raw | null>;
+  /** The stored values with these writes. */
+  readonly version: Version;
+}
+
+/** Null if the writes change no value that the instance runs. */
+export function pendingOver(stored: Required<Stored>, values: Pending['values']): Pending | null {
+  if (values.size === 0) return null;
+  const version = versionOf(entriesWith(stored, values));
+  if (version.digest === stored.version.digest) return null;
+  return { values, version: { ...version, keyVersion: stored.version.keyVersion, pending: true } };
+}
+
+/** A pending write takes precedence over the candidate. */
 export function overridden(
-  stored: {
-    readonly layers: HeldLayers;
-    readonly isPrefix: boolean;
-    readonly decrypts: readonly string[];
-    readonly version?: Version;
-  },
+  stored: Stored & { readonly pending?: Pending | null },
   { rollout, effect, values }: Overrides,
 ): Version {
+  const changes = new Map<string, Raw | null>();
+  for (const [key, bytes] of values) changes.set(key, bytes && { kind: 'register', bytes });
+  for (const [key, raw] of stored.pending?.values ?? []) changes.set(key, raw);
+  const version = {
+    ...versionOf(entriesWith(stored, changes), rollout),
+    effect,
+    keyVersion: stored.version?.keyVersion,
+  };
+  return stored.pending ? { ...version, pending: true } : version;
+}
+
+/** Changes each layer before they are overlaid, so a changed default stays below a stored override, as it will once it is stored. */
+function entriesWith(stored: Stored, changes: ReadonlyMap<string, Raw | null>): Map<string, Raw> {
   const layers = stored.layers.map(([target, layer]): HeldLayers[number] => {
     const held = new Map(layer.held);
-    for (const [key, bytes] of values) {
-      if (bytes === null) held.delete(key);
-      else if (stored.isPrefix ? key.startsWith(target) : key === target)
-        held.set(key, { raw: { kind: 'register', bytes } });
+    for (const [key, raw] of changes) {
+      if (raw === null) held.delete(key);
+      else if (stored.isPrefix ? key.startsWith(target) : key === target) held.set(key, { raw });
     }
     return [target, { held }];
   });
-  return { ...versionOf(entriesOf(layers, stored.decrypts), rollout), effect, keyVersion: stored.version?.keyVersion };
+  return entriesOf(layers, stored.decrypts);
 }

@@ -41,6 +41,7 @@ interface AgentFlags extends ConnectionFlags, RestartFlags {
   readonly executable?: readonly string[];
   readonly ageIdentity?: string;
   readonly sops?: true;
+  readonly local?: true;
   readonly logCommandOutput?: true;
   readonly instance?: string;
   readonly check?: string;
@@ -77,6 +78,9 @@ the output of commands is discarded, because it could contain them.
 
 --cache keeps the last good stored version on a disk, as Skerry stores it. If a reboot empties --dir, the agent decrypts
 that version again, and starts without Skerry. Each agent needs its own directory.
+
+With --local, a write that was accepted without a quorum reaches the files before it is committed. It is never saved as
+the last good version, and the files return to the stored values if it loses.
 
 In a pattern of --executable, * matches within one segment of a file's path, and ** matches anything.
 
@@ -115,6 +119,7 @@ export function agentCommand(context: CliContext): Command {
     .option('--mode <octal>', 'permissions of the files (default: 600)', parseMode)
     .option('--executable <pattern>', 'make the matching files executable; repeatable', parsePatterns)
     .option('--cache <directory>', 'keep the stored values here, still encrypted, to start without Skerry', parseText)
+    .option('--local', 'also follow the pending writes of the node, which needs no quorum (consistent=false)')
     .option('--age-identity <file>', 'decrypt each NAME.age to NAME with the keys in this file', parseText)
     .option('--sops', 'decrypt each NAME.sops.EXT to NAME.EXT by running sops')
     .option('--log-command-output', 'log what the commands and sops print, even if it may contain secrets')
@@ -132,7 +137,7 @@ export function agentCommand(context: CliContext): Command {
     .option('--timeout <ms>', 'with --once or a command, how long to wait for Skerry (default: 10s)', parseDuration)
     .addHelpText('after', help);
   groupOptions(command, {
-    'Write the files:': ['--prefix', '--dir', '--layout', '--layers', '--mode', '--executable', '--cache'],
+    'Write the files:': ['--prefix', '--dir', '--layout', '--layers', '--mode', '--executable', '--cache', '--local'],
     'Check and reload the application:': ['--check', '--reload', '--command-timeout', '--log-command-output'],
     'Run the application as a command:': ['--env-from', '--stop-signal', '--stop-timeout'],
     'Limit restarts:': ['--max-unavailable', '--start-timeout', '--min-healthy'],
@@ -182,6 +187,7 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags, words: 
     executable: flags.executable ?? [],
     ageIdentity: flags.ageIdentity === undefined ? null : resolve(flags.ageIdentity),
     sops: flags.sops === true,
+    consistent: flags.local !== true,
     logCommandOutput: flags.logCommandOutput === true,
     instance: flags.instance,
     check: flags.check,
