@@ -20,6 +20,7 @@ import { repositories } from './repositories/option.ts';
 import { restarts } from './restarts/option.ts';
 import { returns, survivors } from './returns/option.ts';
 import { rollouts } from './rollouts/option.ts';
+import { sales } from './sales/option.ts';
 import { sessions } from './sessions/option.ts';
 import { slowLinks } from './slow-links/option.ts';
 import { topologies } from './topologies/option.ts';
@@ -47,6 +48,7 @@ export const options: readonly Option[] = [
   returns,
   lasting,
   deadlines,
+  sales,
   users,
   upgrade,
   olderDisks,
