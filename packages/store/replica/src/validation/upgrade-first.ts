@@ -8,6 +8,7 @@ type Operation = ClientRequest['operation'];
 
 /** The part of the operation that needs cluster version 0.7, as a phrase; null if there is none. */
 export function featureOfVersion7(operation: Operation): string | null {
+  if (operation.kind === 'restore') return 'restoring a value in one step';
   if (operation.kind === 'update' && operation.change.type === 'map') return 'a map';
   if (operation.kind === 'txn' && hasTypedSteps(operation))
     return 'a transaction with steps other than get, set and delete';
