@@ -42,6 +42,7 @@ import { diffCommand, historyCommand } from './kv-history.ts';
 import { importCommand } from './kv-import.ts';
 import { listCommand } from './kv-list.ts';
 import { purgeCommand, rollbackCommand } from './kv-rollback.ts';
+import { txnCommand } from './kv-txn.ts';
 import { watchCommand } from './kv-watch.ts';
 
 export function kvCommand(context: CliContext): Command {
@@ -63,6 +64,7 @@ Examples:
     getCommand,
     setCommand,
     swapCommand,
+    txnCommand,
     expireCommand,
     deleteCommand,
     listCommand,
