@@ -39,8 +39,8 @@ export async function rawOfView(view: View<Uint8Array>): Promise<Raw> {
   }
 }
 
-/** Null for a delete. */
-export async function rawOfEvent({ value, view }: WatchedChange<Uint8Array>): Promise<Raw | null> {
+/** Null for a delete. Only a view needs a promise. */
+export function rawOfEvent({ value, view }: WatchedChange<Uint8Array>): Raw | null | Promise<Raw> {
   if (value !== null) return { kind: 'register', bytes: value };
   return view === undefined ? null : rawOfView(view);
 }

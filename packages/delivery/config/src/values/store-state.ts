@@ -65,7 +65,10 @@ export class StoreState {
   /** `events` are those of the batch that belong to this key or prefix. */
   async take(batch: FeedBatch, events: readonly WatchedChange<Uint8Array>[] = batch.events): Promise<void> {
     const shown = batch.isState ? new Map<string, Shown>() : this.#shown;
-    for (const event of events) shown.set(event.key, { raw: await rawOfEvent(event), version: event.version });
+    for (const event of events) {
+      const raw = rawOfEvent(event);
+      shown.set(event.key, { raw: raw instanceof Promise ? await raw : raw, version: event.version });
+    }
     this.#shown = shown;
     if (batch.isState) this.#stateCount++;
     // A doubtful state is normally not merged with held values. An instance that holds none can accept it as partial.
