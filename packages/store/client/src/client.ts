@@ -20,7 +20,8 @@ import type {
 } from '@skerry/protocol';
 import { answerOf, promised } from './answers.ts';
 import type { KnownRegion } from './connection-types.ts';
-import { DocumentEditors, DocumentOf, type DocumentOptions } from './crdts/document.ts';
+import { DocumentEditors } from './crdts/document-editors.ts';
+import { DocumentOf, type DocumentOptions } from './crdts/document.ts';
 import { TypedValues } from './crdts/typed-values.ts';
 import type { TypedCalls } from './crdts/typed.ts';
 import { SkerryError } from './errors.ts';
@@ -383,7 +384,11 @@ export class Client extends TypedValues {
   /** Returns a handle to the Automerge document at `key`. A new document starts as `options.initial`. */
   document<T extends object = Record<string, unknown>>(key: string, options: DocumentOptions<T> = {}): DocumentOf<T> {
     this.#check('document()', options, names.documentNames);
-    return new DocumentOf<T>(this.typed, checkKey(key), { ...options, editor: this.#editors.of(key) });
+    return new DocumentOf<T>(this.typed, checkKey(key), {
+      ...options,
+      editors: this.#editors,
+      valueBytesMax: () => this.limits?.valueBytesMax,
+    });
   }
 
   /** Waits until the home region grants a lease with a TTL of `ttlMs` milliseconds, then keeps renewing it. */
@@ -739,6 +744,7 @@ export class Client extends TypedValues {
   /** Closes the client. Open calls reject with `CLOSED`. Leases are no longer renewed, and expire after their TTL. */
   close(): Promise<void> {
     this.#leases.stopAll();
+    this.#editors.loaded.clear();
     for (const client of this.#regionClients.values()) void client.close();
     this.#regions.close();
     return Promise.resolve();

@@ -2,8 +2,8 @@ export { connect, connectWith, type ClientTiming, type ConnectOptions } from './
 export type { ClientTls, Host, Runtime, Socket, SocketListener } from './host.ts';
 export { Client, type RegionClient } from './client.ts';
 export * from './crdts/typed-values.ts';
-export { DocumentOf, type DocumentOptions } from './crdts/document.ts';
-export type { TextEdits } from '@skerry/crdt';
+export { DocumentOf, type DocumentOptions, type DocumentResponse, type SaveOptions } from './crdts/document.ts';
+export type { DocumentConflict, DocumentHistory, TextEdits } from '@skerry/crdt';
 export { SkerryError } from './errors.ts';
 export { Lease, type LeaseOptions } from './operations/lease.ts';
 export { Receipt } from './operations/receipt.ts';

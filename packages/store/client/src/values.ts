@@ -128,7 +128,7 @@ function toKnown<F extends Form>(view: EarlierView, form: F): View<ValueOf<F>> {
     case 'document': {
       const { operations } = view;
       const chunks = view.chunks.map((chunk) => chunk.slice());
-      return { type: 'document', chunks, operations, read: () => readDocument({ chunks, operations }) };
+      return { type: 'document', chunks, operations, read: () => readDocument({ chunks }) };
     }
   }
 }

@@ -40,7 +40,7 @@ export class LoadedDocument {
    * their actor has since used their sequence number again.
    */
   #orphans: readonly Frame[] = [];
-  #lastHash: string | null = null;
+  #lastChange: { readonly actor: string; readonly hash: string } | null = null;
 
   /** Chunks may come in any order and overlap. @throws DecodeError */
   constructor(automerge: typeof Automerge, chunks: readonly Uint8Array[], actor: string = readerActor) {
@@ -59,9 +59,9 @@ export class LoadedDocument {
     return this.#automerge.stats(this.#doc).numOps;
   }
 
-  /** The hash of the last change that an actor has made through this object, or null. */
-  get lastHash(): string | null {
-    return this.#lastHash;
+  /** The hash of the last change that was made through this object, if `actor` made it. */
+  lastHashOf(actor: string): string | null {
+    return this.#lastChange?.actor === actor ? this.#lastChange.hash : null;
   }
 
   get #handle(): DocumentHandle {
@@ -141,7 +141,7 @@ export class LoadedDocument {
     const changes = this.#handle.getChanges(heads);
     if (changes.length === 0) return null;
     const own = this.#handle.getChangesMeta(heads).filter((change) => change.actor === actor);
-    this.#lastHash = own.sort((a, b) => a.seq - b.seq).at(-1)?.hash ?? this.#lastHash;
+    this.#lastChange = own.sort((a, b) => a.seq - b.seq).at(-1) ?? this.#lastChange;
     this.#remember(changes.flatMap(framesOf));
     return { bytes: concatChunks(changes), operations: this.operations - operationsBefore };
   }
@@ -173,7 +173,7 @@ export class LoadedDocument {
     const provisional = new LoadedDocument(this.#automerge, [], placeholderActor);
     try {
       provisional.change(placeholderActor, fill);
-      this.#edit(actorFromHash(provisional.lastHash ?? placeholderActor), fill);
+      this.#edit(actorFromHash(provisional.lastHashOf(placeholderActor) ?? placeholderActor), fill);
     } finally {
       provisional.free();
     }

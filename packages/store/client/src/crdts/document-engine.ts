@@ -1,11 +1,5 @@
-import { loadDocumentEngine, type DocumentEngine } from '@skerry/crdt';
+import { loadDocumentEngine, type DocumentEngine, type LoadedDocument } from '@skerry/crdt';
 import { SkerryError } from '../errors.ts';
-
-/**
- * The client refuses to load a longer history, because the load time grows with the history rather than with the
- * document's size (Automerge issue 705).
- */
-export const documentOperationsMax = 200_000;
 
 let loading: Promise<DocumentEngine> | null = null;
 
@@ -21,25 +15,23 @@ export async function documentEngine(): Promise<DocumentEngine> {
   }
 }
 
-/** A document in the form in which nodes store it. */
-export interface DocumentParts {
-  readonly chunks: readonly Uint8Array[];
-  /** The total number of Automerge operations in the chunks. */
-  readonly operations: number;
-}
-
-/** Throws `LIMIT_EXCEEDED` if the history is so long that loading it would block this process. */
-export function checkHistory({ operations }: DocumentParts): void {
-  if (operations > documentOperationsMax) {
-    throw new SkerryError({
-      code: 'LIMIT_EXCEEDED',
-      detail: `the document has ${operations} operations; this client loads at most ${documentOperationsMax}`,
-    });
+/** Throws `LIMIT_EXCEEDED` if the history does not fit into the memory of WebAssembly, which then traps. */
+export function loadChunks(engine: DocumentEngine, chunks: readonly Uint8Array[]): LoadedDocument {
+  try {
+    return engine.load(chunks);
+  } catch (error) {
+    if (!/RuntimeError|allocation failed/.test(String(error))) throw error;
+    const detail = `the document is damaged, or too large for the memory of this process (${String(error)}); it can still be backed up, restored and deleted`;
+    throw new SkerryError({ code: 'LIMIT_EXCEEDED', detail });
   }
 }
 
 /** The document as plain JSON. */
-export async function readDocument(parts: DocumentParts): Promise<unknown> {
-  checkHistory(parts);
-  return (await documentEngine()).read(parts.chunks);
+export async function readDocument({ chunks }: { readonly chunks: readonly Uint8Array[] }): Promise<unknown> {
+  const document = loadChunks(await documentEngine(), chunks);
+  try {
+    return document.read();
+  } finally {
+    document.free();
+  }
 }

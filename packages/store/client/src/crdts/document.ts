@@ -1,7 +1,16 @@
-import { equalBytes, randomHex, randomInt, type Random } from '@skerry/base';
-import type { DocumentEngine, TextEdits } from '@skerry/crdt';
+import {
+  defaultLimits,
+  documentHistory,
+  type DocumentHistory,
+  type DocumentBytes,
+  type DocumentConflict,
+  type LoadedDocument,
+  type TextEdits,
+} from '@skerry/crdt';
 import { isBytes, wrongKind, wrongValue } from '../arguments.ts';
-import { checkHistory, documentEngine, readDocument } from './document-engine.ts';
+import type { DocumentEditor, DocumentEditors } from './document-editors.ts';
+import { documentEngine } from './document-engine.ts';
+import type { LoadedDocuments } from './loaded-documents.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
 import { viewOf, Handle, type TypedCalls, type ViewOf } from './typed.ts';
@@ -9,106 +18,7 @@ import type { Followed, FollowOptions, ReadOptions, Response, UpdateOptions, Wri
 import { responseOf, type KeyResult } from '../values.ts';
 
 const timeoutMsDefault = 1_000;
-/**
- * An editor compacts a document at a number of chunks that it draws at random from this range each time, so that
- * editors do not all compact together.
- */
-const compactChunksMin = 32;
-const compactChunksMax = 96;
 const compactTimeoutMs = 5_000;
-const compactPauseMs = 30_000;
-/** How many documents a client keeps an editor for. */
-const editorsMax = 1_000;
-
-/** The state that a client keeps between its changes to one document. */
-export class DocumentEditor {
-  readonly #random: Random;
-  #actor: string;
-  /** The last change that was made as `#actor`. */
-  #last: Uint8Array | null = null;
-  /** The chunk from this editor's own compaction that contains `#last`, if there is one. */
-  #holder: Uint8Array | null = null;
-  #turn: Promise<unknown> = Promise.resolve();
-  #compactAt: number;
-  #compactDueMs = 0;
-  #compacting = false;
-
-  constructor(random: Random) {
-    this.#random = random;
-    this.#actor = randomHex(random, 8);
-    this.#compactAt = randomInt(random, compactChunksMin, compactChunksMax);
-  }
-
-  /**
-   * Runs changes sequentially, because two concurrent changes by one Automerge actor would get the same sequence
-   * number.
-   */
-  inTurn<R>(run: () => Promise<R>): Promise<R> {
-    const result = this.#turn.then(run);
-    this.#turn = result.catch(() => {});
-    return result;
-  }
-
-  /**
-   * Returns the Automerge actor ID for editing `chunks`. Reusing an actor keeps the history small: 2,000 changes take 5
-   * KB with one actor, and 32 KB with 2,000 actors. However, an actor numbers its changes. If `chunks` lacks its last
-   * change, the next change could repeat a number, so the editor switches to a new actor.
-   */
-  actorFor(chunks: readonly Uint8Array[]): string {
-    if (this.#last !== null && !this.#isIn(chunks)) {
-      this.#actor = randomHex(this.#random, 8);
-      this.#last = null;
-      this.#holder = null;
-    }
-    return this.#actor;
-  }
-
-  changed(bytes: Uint8Array): void {
-    this.#last = bytes;
-    this.#holder = null;
-  }
-
-  /** Returns true if the caller should compact now. The caller must then call `compacted`. */
-  wantsCompaction(chunkCount: number, nowMs: number): boolean {
-    if (this.#compacting || chunkCount < this.#compactAt || nowMs < this.#compactDueMs) return false;
-    this.#compacting = true;
-    this.#compactDueMs = nowMs + compactPauseMs;
-    return true;
-  }
-
-  /** Records the end of a compaction. `bytes` is the chunk that replaced `chunks`, or null if nothing was compacted. */
-  compacted(bytes: Uint8Array | null, chunks: readonly Uint8Array[]): void {
-    this.#compacting = false;
-    if (bytes === null) return;
-    this.#compactDueMs = 0;
-    this.#compactAt = randomInt(this.#random, compactChunksMin, compactChunksMax);
-    if (this.#isIn(chunks)) this.#holder = bytes;
-  }
-
-  #isIn(chunks: readonly Uint8Array[]): boolean {
-    return chunks.some((chunk) => [this.#last, this.#holder].some((own) => own !== null && equalBytes(chunk, own)));
-  }
-}
-
-/** The editors of the documents that a client has used most recently. */
-export class DocumentEditors {
-  readonly #random: Random;
-  /** Ordered from the least to the most recently used. */
-  readonly #editors = new Map<string, DocumentEditor>();
-
-  constructor(random: Random) {
-    this.#random = random;
-  }
-
-  of(key: string): DocumentEditor {
-    const editor = this.#editors.get(key) ?? new DocumentEditor(this.#random);
-    this.#editors.delete(key);
-    this.#editors.set(key, editor);
-    const [oldest] = this.#editors.keys();
-    if (this.#editors.size > editorsMax && oldest !== undefined) this.#editors.delete(oldest);
-    return editor;
-  }
-}
 
 /** Options for `db.document()`. */
 export interface DocumentOptions<T extends object> {
@@ -120,35 +30,86 @@ export interface DocumentOptions<T extends object> {
   readonly initial?: Readonly<T>;
 }
 
+/** Options for `save()`. */
+export interface SaveOptions extends UpdateOptions {
+  /**
+   * Edits every changed string in place. By default, a short string such as a name, an ID or a timestamp is replaced, so
+   * that concurrent saves keep one of their values instead of mixing the characters.
+   */
+  readonly mergeStrings?: boolean;
+}
+
+/** The response to a read of a document. */
+export interface DocumentResponse<T> extends Response<T> {
+  /** It is absent if `value` is null. */
+  readonly history?: DocumentHistory;
+}
+
+/** What the handles of one client share. */
+interface DocumentContext {
+  readonly editors: DocumentEditors;
+  /** It is undefined until the client has connected. */
+  readonly valueBytesMax: () => number | undefined;
+}
+
+type Json = Record<string, unknown>;
+type Write = (document: LoadedDocument, actor: string) => DocumentBytes | null;
+
 /**
- * An Automerge (JSON) document, in which concurrent changes from all regions are merged.
+ * An Automerge (JSON) document, in which concurrent changes from all regions are merged. It keeps its whole history, and
+ * becomes read-only when that is full. For a record that changes for years, use a map.
  *
- * The client loads Automerge when it first uses a document. Reading or editing blocks the event loop for a time that
- * grows with the document's history. Calls reject with `LIMIT_EXCEEDED` if that history exceeds 200,000 operations.
+ * The client loads Automerge when it first uses a document. Loading a document blocks the event loop for a time that
+ * grows with its history, so the client keeps the 16 most recently used documents loaded.
  */
 export class DocumentOf<T extends object> extends Handle<'document'> {
   readonly #calls: TypedCalls;
   readonly #editor: DocumentEditor;
-  readonly #initial: Readonly<Record<string, unknown>> | null;
+  readonly #loaded: LoadedDocuments;
+  readonly #valueBytesMax: DocumentContext['valueBytesMax'];
+  readonly #initial: Readonly<Json> | undefined;
 
   constructor(
     calls: TypedCalls,
     key: string,
-    { editor, initial }: { readonly editor: DocumentEditor } & DocumentOptions<T>,
+    { editors, valueBytesMax, initial }: DocumentContext & DocumentOptions<T>,
   ) {
     super(calls, key, 'document');
     this.#calls = calls;
-    this.#editor = editor;
-    if (initial !== undefined && (typeof initial !== 'object' || initial === null || Array.isArray(initial)))
-      throw wrongKind('initial', 'an object', initial);
-    this.#initial = (initial as Readonly<Record<string, unknown>> | undefined) ?? null;
+    this.#editor = editors.of(key);
+    this.#loaded = editors.loaded;
+    this.#valueBytesMax = valueBytesMax;
+    if (initial !== undefined && !isObject(initial)) throw wrongKind('initial', 'an object', initial);
+    this.#initial = initial as Readonly<Json> | undefined;
   }
 
-  /** Reads the document as plain data. `value` is null if the key does not exist. */
-  async get(options: ReadOptions = {}): Promise<Response<T>> {
+  /** Reads the document as plain data, and how full its history is. `value` is null if the key does not exist. */
+  async get(options: ReadOptions = {}): Promise<DocumentResponse<T>> {
     const answer = await this.read(options);
     const view = viewOf(answer, 'document');
-    return responseOf(answer, view === null ? null : ((await readDocument(view)) as T));
+    if (view === null) return responseOf<T>(answer, null);
+    const history = documentHistory(view, this.#valueBytesMax() ?? defaultLimits.valueBytesMax);
+    return { ...responseOf(answer, await this.#contentOf(view)), history };
+  }
+
+  /**
+   * Lists the fields that were assigned concurrently, with the values that lost. The conflict ledger does not have them.
+   * A field stays in the list until it is assigned again or deleted. `value` is null if the key does not exist.
+   */
+  async conflicts(options: ReadOptions = {}): Promise<Response<DocumentConflict[]>> {
+    const answer = await this.read(options);
+    const view = viewOf(answer, 'document');
+    return responseOf(answer, view && (await this.#use(view.chunks, (document) => document.conflicts())));
+  }
+
+  /**
+   * Makes the document equal to `content`, and creates it if necessary. It writes only the differences from the content
+   * that it has just read, so concurrent edits of other parts are kept. Otherwise it behaves like {@link change}.
+   */
+  save(content: Readonly<T>, { mergeStrings = false, ...options }: SaveOptions = {}): Promise<Response<T>> {
+    if (!isObject(content)) return Promise.reject(wrongKind('content', 'an object', content));
+    const saved = { content: content as Readonly<Json>, mergeStrings };
+    return this.#change((document, actor) => document.save(actor, saved, this.#initial), options);
   }
 
   /**
@@ -156,12 +117,16 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
    * document starts empty, or as `initial`. The response holds the edited document. If `edit` changes nothing, only
    * a given deadline is written. Rejects with `NOT_FOUND` if the document expires or is deleted between the read and the write.
    *
-   * `edit` must be synchronous, and the draft is valid only while it runs. Assigning a string replaces it entirely. To
-   * merge with concurrent edits of the same string, use `text`.
+   * `edit` must be synchronous, and the draft is valid only while it runs. Assigning a string replaces it entirely, and
+   * adds an operation for each character even if it is unchanged. To merge with concurrent edits of the same string, use `text`.
    */
   change(edit: (draft: T, text: TextEdits) => void, options: UpdateOptions = {}): Promise<Response<T>> {
     if (typeof edit !== 'function') return Promise.reject(wrongKind('edit', 'a function', edit));
-    return this.#editor.inTurn(() => this.#change(edit, options));
+    const checked = (draft: Json, text: TextEdits): void => {
+      const result: unknown = edit(draft as T, text);
+      if (result instanceof Promise) throw new TypeError('the edit function of a document must not be async');
+    };
+    return this.#change((document, actor) => document.change(actor, checked, this.#initial), options);
   }
 
   /**
@@ -176,17 +141,19 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       const { view, answer } = await this.#read(options);
       if (!answer.valid) return responseOf<never>({ ...answer, outcome: 'notApplied' }, null);
       const chunks = view?.chunks ?? [];
-      if (view !== null) checkHistory(view);
-      const counted = inspect(await documentEngine(), changes, chunks);
+      // The loaded document keeps views of the bytes, which the caller may reuse.
+      const bytes = new Uint8Array(changes);
+      const engine = await documentEngine();
+      const counted = this.#loaded.use(engine, { key: this.key, chunks }, (document) => add(document, bytes));
       if (counted.changes === 0) return responseOf<never>(await this.#unchanged(answer, deadline()), null);
       return responseOf<never>(
-        await this.#send({ bytes: changes, operations: counted.operations }, chunks.length, deadline),
+        await this.#send({ bytes, operations: counted.operations }, chunks.length, deadline),
         null,
       );
     });
   }
 
-  /** Compacts the document's chunks into one. `change()` does this automatically from time to time. */
+  /** Compacts the document's chunks into one, which frees bytes but no operations. Changes do this automatically from time to time. */
   async compact(options: UpdateOptions = {}): Promise<WriteResponse> {
     const deadline = this.#deadlineOf(options);
     const { view, answer } = await this.#read(options);
@@ -194,42 +161,45 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       return responseOf<never>(await this.#unchanged(answer, deadline()), null);
     if (view === null || view.chunks.length < 2)
       return responseOf<never>({ ...answer, outcome: answer.valid ? 'applied' : 'notApplied' }, null);
-    checkHistory(view);
-    const made = (await documentEngine()).compact(view.chunks);
+    const made = await this.#use(view.chunks, (document) => document.compact());
     const written = await this.update(
       { type: 'document', action: 'compact', ...made, context: view.context },
       deadline(),
     );
-    this.#editor.compacted(written.valid ? made.bytes : null, view.chunks);
+    this.#editor.compacted(written.valid);
     return responseOf<never>(written, null);
   }
 
   /** Yields the current document, and the new document after each change. */
   watch(options: FollowOptions = {}): AsyncGenerator<Followed<T>, void, undefined> {
-    return this.follow(options, async (view) => (await readDocument(view)) as T);
+    return this.follow(options, (view) => this.#contentOf(view));
   }
 
-  async #change(edit: (draft: T, text: TextEdits) => void, options: UpdateOptions): Promise<Response<T>> {
+  async #use<R>(chunks: readonly Uint8Array[], use: (document: LoadedDocument) => R): Promise<R> {
+    return this.#loaded.use(await documentEngine(), { key: this.key, chunks }, use);
+  }
+
+  #contentOf({ chunks }: ViewOf<'document'>): Promise<T> {
+    return this.#use(chunks, (document) => document.read() as T);
+  }
+
+  #change(write: Write, options: UpdateOptions): Promise<Response<T>> {
+    return this.#editor.inTurn(() => this.#changeNow(write, options));
+  }
+
+  async #changeNow(write: Write, options: UpdateOptions): Promise<Response<T>> {
     const deadline = this.#deadlineOf(options);
     const { view, answer } = await this.#read(options);
     if (!answer.valid) return responseOf<T>({ ...answer, outcome: 'notApplied' }, null);
     const chunks = view?.chunks ?? [];
-    if (view !== null) checkHistory(view);
-    const engine = await documentEngine();
-    const checked = (draft: Record<string, unknown>, text: TextEdits): void => {
-      const result: unknown = edit(draft as T, text);
-      if (result instanceof Promise) throw new TypeError('the edit function of a document must not be async');
-    };
-    const actor = this.#editor.actorFor(chunks);
-    const { change, value } =
-      chunks.length === 0 && this.#initial !== null
-        ? engine.begin(this.#initial, actor, checked)
-        : engine.change(chunks, actor, checked);
+    const { change, value } = this.#loaded.use(await documentEngine(), { key: this.key, chunks }, (document) => ({
+      change: this.#editor.asActor(document, (actor) => write(document, actor)),
+      value: document.read(),
+    }));
     if (change === null) {
       const unchanged = await this.#unchanged(answer, deadline());
       return responseOf(unchanged, unchanged.outcome === 'applied' ? (value as T) : null);
     }
-    this.#editor.changed(change.bytes);
     const written = await this.#send(change, chunks.length, deadline);
     if (written.valid) this.#compactSoon(chunks.length + 1);
     if (!written.valid) return responseOf<T>(written, null);
@@ -244,21 +214,22 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     return { ...read, outcome: 'applied', ...(await this.#calls.confirm(options)) };
   }
 
-  async #send(
-    change: { readonly bytes: Uint8Array; readonly operations: number },
-    chunkCount: number,
-    deadline: () => UpdateOptions,
-  ): Promise<KeyResult> {
+  #send(change: DocumentBytes, chunkCount: number, deadline: () => UpdateOptions): Promise<KeyResult> {
     const update = (): Promise<KeyResult> => this.update({ type: 'document', action: 'change', ...change }, deadline());
-    try {
-      return await update();
-    } catch (error) {
-      // If the document has too many chunks or bytes, the change may fit after a compaction.
-      if (!(error instanceof SkerryError) || error.code !== 'LIMIT_EXCEEDED' || !error.definite || chunkCount < 2)
-        throw error;
-      await this.compact({ ...deadline(), expiresInMs: undefined, expiresAtMs: undefined });
-      return update();
-    }
+    return this.#loaded.writing(this.key, async () => {
+      try {
+        return await update();
+      } catch (error) {
+        // If the document has too many chunks or bytes, the change may fit after a compaction.
+        if (!exceedsLimit(error) || chunkCount < 2) throw error;
+        await this.compact({ ...deadline(), expiresInMs: undefined, expiresAtMs: undefined }).catch(
+          (cause: unknown) => {
+            throw exceedsLimit(cause) ? error : cause;
+          },
+        );
+        return update();
+      }
+    });
   }
 
   async #read({
@@ -276,7 +247,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
    */
   #compactSoon(chunkCount: number): void {
     if (!this.#editor.wantsCompaction(chunkCount, this.#calls.host.nowMs())) return;
-    const finish = (): void => this.#editor.compacted(null, []);
+    const finish = (): void => this.#editor.compacted(false);
     this.compact({ blocking: false, timeoutMs: compactTimeoutMs }).then(finish, finish);
   }
 
@@ -294,13 +265,17 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 }
 
-function inspect(
-  engine: DocumentEngine,
-  changes: Uint8Array,
-  base: readonly Uint8Array[],
-): ReturnType<DocumentEngine['inspect']> {
+function isObject(value: unknown): boolean {
+  return Object.prototype.toString.call(value) === '[object Object]';
+}
+
+function exceedsLimit(error: unknown): boolean {
+  return error instanceof SkerryError && error.definite && ['LIMIT_EXCEEDED', 'VALUE_TOO_LARGE'].includes(error.code);
+}
+
+function add(document: LoadedDocument, changes: Uint8Array): ReturnType<LoadedDocument['add']> {
   try {
-    return engine.inspect(changes, base);
+    return document.add(changes);
   } catch (error) {
     throw new SkerryError({ code: 'BAD_REQUEST', detail: (error as Error).message });
   }
