@@ -245,6 +245,8 @@ function refusalOfChange(change: ValueChange, limits: ReplicaLimits): Refusal | 
     if (min !== undefined && (!Number.isSafeInteger(value) || (value as number) < min))
       return { code: 'BAD_REQUEST', detail: `${name} must be an integer${min < 0 ? '' : ` of at least ${min}`}` };
   }
+  // Merges can make a document larger than a value, and a compaction holds all of it.
+  if (change.type === 'document' && change.action === 'compact') return null;
   const tooLarge = bytesIn(change).reduce<Refusal | null>(
     (found, bytes) => found ?? refusalOfValue(bytes, limits),
     null,
