@@ -17,7 +17,7 @@ import { storedValueAt, valueAt, type Machine, type WriteDefinitions } from '../
 import { bool, count, deadline, decoded, encoded, list, oneOf, optional, record, text } from '../record.ts';
 import type { CommandResult, Rejection } from '../result.ts';
 import { stagePart, takeParts } from '../uploads.ts';
-import { refusalOfEdit } from './writes.ts';
+import { refusalOfEdit } from './document-writes.ts';
 
 /** See {@link RestoreOperation}. It needs cluster version 0.7. */
 export interface RestoreCommand {
@@ -99,7 +99,7 @@ function restore(machine: Machine, command: RestoreCommand): CommandResult {
   const stored = storedValueAt(machine, key);
   const [first] = requests;
   if (mode === 'update' && first?.type === 'document') {
-    const refusal = refusalOfEdit(machine, first.bytes, { value: stored, timeMs: values.expiry.timeMs });
+    const refusal = refusalOfEdit(machine.header, first.bytes, { value: stored, timeMs: values.expiry.timeMs });
     if (refusal !== null) return refusal;
   }
   const writes = writesOf(machine, command);
