@@ -1,4 +1,5 @@
 import type * as Automerge from '@automerge/automerge';
+import type { DocumentConflict } from './document-conflicts.ts';
 import type { Draft, Edit } from './document-edit.ts';
 import type { SavedContent } from './document-save.ts';
 import { LoadedDocument, type DocumentBytes } from './loaded-document.ts';
@@ -14,6 +15,8 @@ export interface DocumentEngine {
   load(chunks: readonly Uint8Array[], actor?: string): LoadedDocument;
   /** The document as plain JSON. Chunks may come in any order and overlap. */
   read(chunks: readonly Uint8Array[]): unknown;
+  /** The values that lost concurrent assignments. */
+  conflicts(chunks: readonly Uint8Array[]): DocumentConflict[];
   /**
    * Counts the operations in `bytes`, as a `DocumentRequest` requires. `base` has the chunks that `bytes` depends on.
    * @throws DecodeError if `bytes` is not Automerge data, or depends on changes that are in neither `bytes` nor `base`.
@@ -68,6 +71,7 @@ function createEngine(automerge: typeof Automerge): DocumentEngine {
   return {
     load,
     read: (chunks) => once(load(chunks), (document) => document.read()),
+    conflicts: (chunks) => once(load(chunks), (document) => document.conflicts()),
     inspect: (bytes, base) => once(load(base), (document) => document.add(bytes)),
     edit: (chunks, actor, edit) => once(load(chunks, actor), (document) => document.change(actor, edit)?.bytes ?? null),
     change: (chunks, actor, edit) => edited(load(chunks, actor), (document) => document.change(actor, edit)),

@@ -102,7 +102,7 @@ export {
   setValues,
 } from './views.ts';
 export { editsCollectedDocument, editsMissingDocument } from './ended-documents.ts';
-export { documentHistory, historyPercent, type DocumentHistory } from './document-history.ts';
+export { documentHistory, historyPercent, isCompactable, type DocumentHistory } from './document-history.ts';
 export type { DocumentConflict } from './document-conflicts.ts';
 export type { DocumentBytes, LoadedDocument } from './loaded-document.ts';
 export { documentDepthMax, documentPathText, type TextEdits } from './document-content.ts';

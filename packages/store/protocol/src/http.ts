@@ -165,6 +165,14 @@ export const httpPurgeResponseSchema: z.ZodType = keyResponse.extend({ conflicts
 export const httpDocumentResponseSchema: z.ZodType = keyResponse.extend({
   content: z.looseObject({}).nullable().exactOptional(),
   contentError: z.strictObject({ code: errorCode, detail: z.string() }).exactOptional(),
+  history: z
+    .strictObject({ operations: z.int(), operationsMax: z.int(), bytes: z.int(), bytesMax: z.int() })
+    .exactOptional(),
+  conflicts: z
+    .array(
+      z.strictObject({ path: z.array(z.union([z.string(), z.int()])), value: z.unknown(), lost: z.array(z.unknown()) }),
+    )
+    .exactOptional(),
 });
 export const httpSwapBodySchema: z.ZodType<HttpSwapBody> = z.strictObject({
   newValue: z.string().nullable(),

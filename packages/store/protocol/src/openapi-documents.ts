@@ -36,6 +36,18 @@ export const documentSchemas: Readonly<Record<string, z.ZodType>> = {
 };
 
 const raw = query('raw', flag, 'Return only the content. A missing key then returns 404.');
+const conflicts = query('conflicts', flag, 'Also return the values that lost concurrent assignments.');
+const writeParameters = [
+  consistent,
+  blocking,
+  timeout,
+  regions,
+  copies('w'),
+  ...deadline,
+  bypass,
+  idempotencyKey,
+  session,
+];
 
 /**
  * The operations that read and edit a document as JSON. The one that writes Automerge chunks is defined with the other
@@ -44,8 +56,8 @@ const raw = query('raw', flag, 'Return only the content. A missing key then retu
 export const documentOperations: JsonObject = {
   get: operation(
     'getDocument',
-    'Read a document as JSON, and its Automerge chunks. Fails with WRONG_TYPE if the key holds a different type.',
-    [consistent, blocking, timeout, regions, copies('r'), maxStaleness, raw, session],
+    'Read a document as JSON, how full its history is, and its Automerge chunks. Fails with WRONG_TYPE if the key holds a different type.',
+    [consistent, blocking, timeout, regions, copies('r'), maxStaleness, raw, conflicts, session],
     {
       200: {
         ...keyAnswer,
@@ -56,11 +68,20 @@ export const documentOperations: JsonObject = {
       304: notModified,
     },
   ),
+  put: {
+    ...operation(
+      'saveDocument',
+      'Make a document equal to the body, or create it. Only the differences are written, and they merge with concurrent edits.',
+      writeParameters,
+      writeAnswers,
+    ),
+    requestBody: { required: true, content: { 'application/json': { schema: reference('DocumentContent') } } },
+  },
   patch: {
     ...operation(
       'patchDocument',
       'Edit or create a document with JSON Merge Patch (RFC 7396) or JSON Patch (RFC 6902). The edit merges with concurrent edits.',
-      [consistent, blocking, timeout, regions, copies('w'), ...deadline, bypass, idempotencyKey, session],
+      writeParameters,
       writeAnswers,
     ),
     requestBody: {

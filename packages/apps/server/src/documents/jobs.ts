@@ -2,10 +2,11 @@ import type { ErrorCode } from '@skerry/protocol';
 
 /* The messages between a node and its document workers. */
 
-export type PatchFormat = 'mergePatch' | 'jsonPatch';
+/** `whole` is the complete new content, of which only the differences are written. */
+export type PatchFormat = 'mergePatch' | 'jsonPatch' | 'whole';
 
 export type DocumentJob = { readonly chunks: readonly Uint8Array[] } & (
-  | { readonly kind: 'read' }
+  | { readonly kind: 'read' | 'conflicts' }
   | { readonly kind: 'patch'; readonly format: PatchFormat; readonly patch: string; readonly actor: string }
   | { readonly kind: 'compact' }
 );
@@ -18,6 +19,8 @@ export interface Chunk {
 export interface JobResults {
   /** JSON text. */
   readonly read: string;
+  /** JSON text. */
+  readonly conflicts: string;
   /** Null if the patch changes nothing. */
   readonly patch: Chunk | null;
   readonly compact: Chunk;

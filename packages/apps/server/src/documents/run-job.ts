@@ -1,7 +1,7 @@
 import { DecodeError } from '@skerry/base';
 import type { DocumentEngine } from '@skerry/crdt';
 import type { JobOutcome } from '../workers/reports.ts';
-import { contentText, parseContent } from './content.ts';
+import { contentText, isJsonObject, parseContent } from './content.ts';
 import { DocumentError, type DocumentJob, type JobResults } from './jobs.ts';
 import { parseLiterals } from './literals.ts';
 import { applyJsonPatch, applyMergePatch } from './patches.ts';
@@ -29,18 +29,18 @@ export function runJob(engine: DocumentEngine, job: DocumentJob): JobOutcome<Job
 
 function resultOf(engine: DocumentEngine, job: DocumentJob): JobResults[keyof JobResults] {
   switch (job.kind) {
-    case 'read': {
-      const text = contentText(engine.read(job.chunks));
-      if (text.length <= contentCharactersMax) return text;
-      throw new DocumentError(
-        'LIMIT_EXCEEDED',
-        `the document has ${text.length} characters as JSON, the limit is ${contentCharactersMax}`,
-      );
-    }
+    case 'read':
+      return limitedText(engine.read(job.chunks));
+    case 'conflicts':
+      return limitedText(engine.conflicts(job.chunks));
     case 'compact':
       return engine.compact(job.chunks);
     case 'patch': {
       const patch = parseContent(job.patch);
+      if (job.format === 'whole') {
+        if (!isJsonObject(patch)) throw new DocumentError('BAD_REQUEST', 'a document must be a JSON object');
+        return engine.save(job.chunks, job.actor, { content: patch, mergeStrings: false }).change;
+      }
       const { change } = engine.change(job.chunks, job.actor, (draft) =>
         job.format === 'mergePatch'
           ? applyMergePatch(draft, patch)
@@ -50,4 +50,13 @@ function resultOf(engine: DocumentEngine, job: DocumentJob): JobResults[keyof Jo
       return change ?? (job.chunks.length === 0 ? engine.compact([]) : null);
     }
   }
+}
+
+function limitedText(content: unknown): string {
+  const text = contentText(content);
+  if (text.length <= contentCharactersMax) return text;
+  throw new DocumentError(
+    'LIMIT_EXCEEDED',
+    `the document has ${text.length} characters as JSON, the limit is ${contentCharactersMax}`,
+  );
 }

@@ -1,4 +1,5 @@
 import { createHash, randomBytes, randomInt } from 'node:crypto';
+import { documentHistory, isCompactable } from '@skerry/crdt';
 import type { Expiry, Idempotency, ValueChange } from '@skerry/protocol';
 import type { Answer, KeyAnswer, ValueView } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
@@ -36,7 +37,7 @@ const noChange = { type: 'document', action: 'change', bytes: new Uint8Array(0),
 
 type DocumentView = Extract<ValueView, { type: 'document' }>;
 
-/** A `PATCH` request, once the document has been read. */
+/** A `PATCH` or `PUT` request, once the document has been read. */
 interface PatchContext {
   readonly reply: FastifyReply;
   readonly key: string;
@@ -52,14 +53,22 @@ interface PatchContext {
 export class DocumentRoutes {
   readonly #dispatcher: HttpDispatcher;
   readonly #workers: DocumentWorkers;
+  readonly #valueBytesMax: number;
   /** Keys that an open request is compacting. Concurrent compactions would each store a full copy of the document. */
   readonly #compacting = new Set<string>();
 
-  constructor(app: FastifyInstance, dispatcher: HttpDispatcher, limits: ClientLimits) {
+  constructor(
+    app: FastifyInstance,
+    dispatcher: HttpDispatcher,
+    limits: ClientLimits & { readonly valueBytesMax: number },
+  ) {
+    this.#valueBytesMax = limits.valueBytesMax;
     this.#dispatcher = dispatcher;
     this.#workers = new DocumentWorkers(limits);
     app.get(`${prefix}*`, (_request, reply) => this.#get(reply));
-    app.patch(`${prefix}*`, { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) => this.#patch(reply));
+    const options = { bodyLimit: limits.httpJsonBytesMax };
+    app.patch(`${prefix}*`, options, (_request, reply) => this.#patch(reply, readPatch));
+    app.put(`${prefix}*`, options, (_request, reply) => this.#patch(reply, readWhole));
   }
 
   stop(): void {
@@ -75,19 +84,24 @@ export class DocumentRoutes {
       'r',
       'maxStalenessMs',
       'raw',
+      'conflicts',
     ]);
-    const { raw = false } = parameters;
+    const { raw = false, conflicts = false } = parameters;
+    if (raw && conflicts)
+      throw new HttpError('BAD_REQUEST', 'raw returns only the content, so it cannot be combined with conflicts');
     const answer = await this.#dispatcher.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
     if (sendIfNotModified(reply, answer, raw ? 'text' : 'json')) return reply;
     const view = documentIn(answer);
     if (raw && view === null) throw new HttpError('NOT_FOUND', 'the key does not exist');
-    const body = keyBody(answer, this.#dispatcher.region);
+    const history = view && { history: documentHistory(view, this.#valueBytesMax) };
+    const body = { ...keyBody(answer, this.#dispatcher.region), ...history };
     try {
       const content = view === null ? 'null' : await this.#workers.read(view).catch(throwAsProblem);
+      const more = conflicts ? `,"conflicts":${await this.#conflictsText(reply, view)}` : '';
       // The content stays text, so the node neither parses it nor rounds its integers.
       return await reply
         .type('application/json')
-        .send(raw ? content : `${JSON.stringify(body).slice(0, -1)},"content":${content}}`);
+        .send(raw ? content : `${JSON.stringify(body).slice(0, -1)},"content":${content}${more}}`);
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
       const { code, detail, retry } = error.problem;
@@ -99,7 +113,11 @@ export class DocumentRoutes {
     }
   }
 
-  async #patch(reply: FastifyReply): Promise<unknown> {
+  async #conflictsText(reply: FastifyReply, view: DocumentView | null): Promise<string> {
+    return view === null ? '[]' : this.#run(reply, view, { kind: 'conflicts', chunks: view.chunks });
+  }
+
+  async #patch(reply: FastifyReply, readBody: (reply: FastifyReply) => PatchBody): Promise<unknown> {
     const dispatcher = this.#dispatcher;
     const key = pathRest(reply.request.url, prefix);
     const parameters = dispatcher.parameters(reply, [
@@ -112,7 +130,7 @@ export class DocumentRoutes {
     ]);
     const { expiry } = expiryOf(parameters);
     rejectPreconditions(reply.request);
-    const patchBody = readPatch(reply);
+    const patchBody = readBody(reply);
     const idempotency = dispatcher.idempotency(reply, key);
     const remainingMs = countdown(timeoutMsOf(parameters));
     const read = await dispatcher.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
@@ -197,7 +215,7 @@ export class DocumentRoutes {
   }
 
   #tryClaimCompaction({ reply, key, view }: PatchContext): boolean {
-    if (view === null || view.chunks.length < 2 || this.#compacting.has(key) || reply.raw.destroyed) return false;
+    if (view === null || !isCompactable(view.chunks) || this.#compacting.has(key) || reply.raw.destroyed) return false;
     this.#compacting.add(key);
     reply.raw.once('close', () => this.#compacting.delete(key));
     return true;
@@ -254,7 +272,18 @@ function documentIn({ view }: KeyAnswer): DocumentView | null {
   return view?.type === 'document' ? view : null;
 }
 
-function readPatch(reply: FastifyReply): { readonly format: PatchFormat; readonly patch: string } {
+interface PatchBody {
+  readonly format: PatchFormat;
+  readonly patch: string;
+}
+
+function readWhole({ request: { headers, body } }: FastifyReply): PatchBody {
+  const { mediaType, charset } = readContentType(headers['content-type']);
+  if (mediaType === 'application/json') return { format: 'whole', patch: bodyText(body, charset) };
+  throw new HttpError('UNSUPPORTED_MEDIA_TYPE', 'the body must be application/json; send a patch with PATCH');
+}
+
+function readPatch(reply: FastifyReply): PatchBody {
   const { headers, body } = reply.request;
   const { mediaType, charset } = readContentType(headers['content-type']);
   const format = patchFormats.get(mediaType);

@@ -84,7 +84,7 @@ export class HttpApi {
       if (this.#refusing) reply.header('connection', 'close');
     });
     addKeyRoutes(this.app, dispatcher, { ...limits, valueBytesMax });
-    this.#documents = new DocumentRoutes(this.app, dispatcher, limits);
+    this.#documents = new DocumentRoutes(this.app, dispatcher, { ...limits, valueBytesMax });
     addValueRoutes(this.app, dispatcher, limits);
     addHistoryRoutes(this.app, dispatcher, options.rollbackLimits);
     addLeaseRoutes(this.app, dispatcher, limits);

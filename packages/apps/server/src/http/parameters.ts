@@ -91,6 +91,7 @@ export interface Parameters {
   readonly all?: boolean | undefined;
   readonly access?: boolean | undefined;
   readonly raw?: boolean | undefined;
+  readonly conflicts?: boolean | undefined;
   readonly r?: number | undefined;
   readonly w?: number | undefined;
   readonly regions?: RegionCount | undefined;
@@ -128,6 +129,7 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   keysOnly: flag,
   all: flag,
   access: flag,
+  conflicts: z.preprocess((text) => (text === '' ? 'true' : text), flag),
   raw: z.preprocess((text) => (text === '' ? 'true' : text), flag),
   r: count,
   w: count,

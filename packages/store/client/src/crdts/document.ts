@@ -1,6 +1,7 @@
 import {
   defaultLimits,
   documentHistory,
+  isCompactable,
   type DocumentHistory,
   type DocumentBytes,
   type DocumentConflict,
@@ -146,10 +147,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       const engine = await documentEngine();
       const counted = this.#loaded.use(engine, { key: this.key, chunks }, (document) => add(document, bytes));
       if (counted.changes === 0) return responseOf<never>(await this.#unchanged(answer, deadline()), null);
-      return responseOf<never>(
-        await this.#send({ bytes, operations: counted.operations }, chunks.length, deadline),
-        null,
-      );
+      return responseOf<never>(await this.#send({ bytes, operations: counted.operations }, chunks, deadline), null);
     });
   }
 
@@ -157,9 +155,9 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   async compact(options: UpdateOptions = {}): Promise<WriteResponse> {
     const deadline = this.#deadlineOf(options);
     const { view, answer } = await this.#read(options);
-    if (view !== null && view.chunks.length < 2 && expiryOf(options) !== undefined)
+    if (view !== null && !isCompactable(view.chunks) && expiryOf(options) !== undefined)
       return responseOf<never>(await this.#unchanged(answer, deadline()), null);
-    if (view === null || view.chunks.length < 2)
+    if (view === null || !isCompactable(view.chunks))
       return responseOf<never>({ ...answer, outcome: answer.valid ? 'applied' : 'notApplied' }, null);
     const made = await this.#use(view.chunks, (document) => document.compact());
     const written = await this.update(
@@ -200,7 +198,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       const unchanged = await this.#unchanged(answer, deadline());
       return responseOf(unchanged, unchanged.outcome === 'applied' ? (value as T) : null);
     }
-    const written = await this.#send(change, chunks.length, deadline);
+    const written = await this.#send(change, chunks, deadline);
     if (written.valid) this.#compactSoon(chunks.length + 1);
     if (!written.valid) return responseOf<T>(written, null);
     // If the document that was read may be stale, so may the edited document.
@@ -214,14 +212,14 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     return { ...read, outcome: 'applied', ...(await this.#calls.confirm(options)) };
   }
 
-  #send(change: DocumentBytes, chunkCount: number, deadline: () => UpdateOptions): Promise<KeyResult> {
+  #send(change: DocumentBytes, chunks: readonly Uint8Array[], deadline: () => UpdateOptions): Promise<KeyResult> {
     const update = (): Promise<KeyResult> => this.update({ type: 'document', action: 'change', ...change }, deadline());
     return this.#loaded.writing(this.key, async () => {
       try {
         return await update();
       } catch (error) {
         // If the document has too many chunks or bytes, the change may fit after a compaction.
-        if (!exceedsLimit(error) || chunkCount < 2) throw error;
+        if (!exceedsLimit(error) || !isCompactable(chunks)) throw error;
         await this.compact({ ...deadline(), expiresInMs: undefined, expiresAtMs: undefined }).catch(
           (cause: unknown) => {
             throw exceedsLimit(cause) ? error : cause;
