@@ -20,7 +20,14 @@ import type { WholeRequest } from './whole-watch.ts';
 export type Operation = ReadOperation | WriteOperation | ProgramOperation;
 
 export type ReadOperation =
-  | { readonly kind: 'get'; readonly key: string; readonly consistent: boolean; readonly r?: number }
+  | {
+      readonly kind: 'get';
+      readonly key: string;
+      readonly consistent: boolean;
+      readonly r?: number;
+      /** If the key was deleted and its tombstone remains, the response has the version of that delete instead of null. */
+      readonly withDeleted?: true;
+    }
   /** Reads a value of any type. Fails with WRONG_TYPE if the key exists with a different type. */
   | {
       readonly kind: 'read';
@@ -28,6 +35,7 @@ export type ReadOperation =
       readonly type: ValueType;
       readonly consistent: boolean;
       readonly r?: number;
+      readonly withDeleted?: true;
     }
   | {
       readonly kind: 'list';

@@ -8,6 +8,11 @@ export function forNodeWithoutExpiry(operation: Operation | ControlOperation): O
     const { withExpired: _, ...known } = operation;
     return known;
   }
+  if ('withDeleted' in operation) {
+    // The client then treats the key as one that may not have reached the node.
+    const { withDeleted: _, ...known } = operation;
+    return known;
+  }
   const writes = operation.kind === 'txn' ? [...operation.then, ...operation.otherwise] : [operation];
   return writes.some((write) => 'expiry' in write) ? null : operation;
 }

@@ -155,7 +155,7 @@ const bypass = added(text);
 export const operationLayout: UnionField<Operation | ControlOperation> = union<Operation | ControlOperation>(
   'operation',
   {
-    get: [0, { key: keyText, consistent: bool, r: optional(positive) }],
+    get: [0, { key: keyText, consistent: bool, r: optional(positive), withDeleted: added(yes) }],
     set: [
       1,
       {
@@ -226,7 +226,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     status: [13, {}],
     transferLeadership: [14, { partition: nullable(integer(0, 65_535)), to: nullable(nodeName) }],
     changeMembers: [15, { add: list(memberSpec), remove: list(nodeName), force: added(yes) }],
-    read: [16, { key: keyText, type: valueType, consistent: bool, r: optional(positive) }],
+    read: [16, { key: keyText, type: valueType, consistent: bool, r: optional(positive), withDeleted: added(yes) }],
     update: [
       17,
       { key: keyText, change: valueChangeLayout, consistent: bool, w: optional(positive), skipSchema, bypass, expiry },
