@@ -82,10 +82,10 @@ export class OrderedMap<V> {
     const kind = kindOf(from);
     for (const one of kind !== '' && kindOf(to) === kind ? [kind] : this.#kindsIn(from, to, reverse)) {
       const ordered = this.#sortedKeysOf(one);
-      const start = lowerBound(ordered, from);
-      const end = lowerBound(ordered, to);
-      for (let i = 0; i < end - start; i++) {
-        const key = ordered[reverse ? end - 1 - i : start + i] as string;
+      // Most scans stop after a few keys, so searching for the other end of the range would cost more than it saves.
+      for (let at = reverse ? lowerBound(ordered, to) - 1 : lowerBound(ordered, from); ; at += reverse ? -1 : 1) {
+        const key = ordered[at];
+        if (key === undefined || (reverse ? compareText(key, from) < 0 : compareText(key, to) >= 0)) break;
         if (this.#values.has(key)) yield key;
       }
     }
@@ -122,12 +122,12 @@ export class OrderedMap<V> {
       this.#indices.set(kind, { ordered, added: [], deletedCount: this.#deletedCount });
       return ordered;
     }
-    if (index.added.length === 0) return index.ordered;
     // A pass over all keys takes milliseconds, so it runs only when a quarter of them may be gone.
     if ((this.#deletedCount - index.deletedCount) * 4 > index.ordered.length) {
       index.ordered = index.ordered.filter((key) => this.#values.has(key));
       index.deletedCount = this.#deletedCount;
     }
+    if (index.added.length === 0) return index.ordered;
     insertAll(index.ordered, sort(index.added));
     index.added = [];
     return index.ordered;
@@ -171,11 +171,14 @@ function insertAll(ordered: string[], added: readonly string[]): void {
 
 /** Index of the first key that is not below `key`. */
 export function lowerBound(ordered: readonly string[], key: string): number {
+  // The built-in comparison is faster, and differs only if both strings have a unit from U+D800 on.
+  const isPlain = !/[\ud800-\uffff]/.test(key);
   let low = 0;
   let high = ordered.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (compareText(ordered[middle] as string, key) < 0) low = middle + 1;
+    const other = ordered[middle] as string;
+    if (isPlain ? other < key : compareText(other, key) < 0) low = middle + 1;
     else high = middle;
   }
   return low;
