@@ -21,15 +21,15 @@ const sampleCount = 100;
 /** Steady growth from zero would give 1.8. */
 const growthMax = 1.1;
 
-const metricMiB = (name: string) => async (node: RegionNode) => (await node.metric(`skerry_${name}_bytes`)) / 2 ** 20;
+interface NodeReading {
+  readonly pid: number;
+  readonly metric: (name: string) => number;
+}
+
+const metricMiB = (name: string) => (node: NodeReading) => node.metric(`skerry_${name}_bytes`) / 2 ** 20;
 const gauges = [
   { id: 'stored', label: 'stored bytes', isJudged: true, read: metricMiB('storage_used') },
-  {
-    id: 'memory',
-    label: 'memory',
-    isJudged: true,
-    read: ({ pid }: RegionNode) => Promise.resolve(ownMemoryMiB(pid ?? 0)),
-  },
+  { id: 'memory', label: 'memory', isJudged: true, read: ({ pid }: NodeReading) => ownMemoryMiB(pid) },
   { id: 'file', label: 'database file', isJudged: false, read: metricMiB('storage_file') },
   { id: 'history', label: 'history', isJudged: false, read: metricMiB('history') },
   { id: 'raft', label: 'Raft log', isJudged: false, read: metricMiB('raft_log') },
@@ -101,7 +101,10 @@ async function sample(nodes: readonly RegionNode[], durationMs: number, say: Mod
   for (let count = 1; count <= sampleCount; count++) {
     const atMs = (durationMs * count) / sampleCount;
     await pause(Math.max(0, startMs + atMs - performance.now()));
-    const sizes = await Promise.all(gauges.map(async ({ read }) => Math.max(...(await Promise.all(nodes.map(read))))));
+    const readings = await Promise.all(
+      nodes.map(async (node) => ({ pid: node.pid ?? 0, metric: await node.scrape() })),
+    );
+    const sizes = gauges.map(({ read }) => Math.max(...readings.map(read)));
     samples.push(sizes);
     if (count % 5 === 0)
       say(`${atMs / 1_000} s: ${gauges.map(({ label }, at) => `${label} ${sizes[at]?.toFixed(1)} MiB`).join(', ')}`);

@@ -267,10 +267,17 @@ export class RegionNode {
 
   /** The first sample of a metric whose line contains `label`. */
   async metric(name: string, label = ''): Promise<number> {
+    return (await this.scrape())(name, label);
+  }
+
+  /** Fetches the metrics once, and returns a function that reads them like {@link metric}. */
+  async scrape(): Promise<(name: string, label?: string) => number> {
     const text = await (await fetch(`${this.adminUrl}/metrics`, { headers: this.#authorization })).text();
-    const line = text.split('\n').find((candidate) => candidate.startsWith(`${name}{`) && candidate.includes(label));
-    if (line === undefined) throw new Error(`${this.name} has no metric ${name}`);
-    return Number(line.split(' ').at(-1));
+    return (name, label = '') => {
+      const line = text.split('\n').find((candidate) => candidate.startsWith(`${name}{`) && candidate.includes(label));
+      if (line === undefined) throw new Error(`${this.name} has no metric ${name}`);
+      return Number(line.split(' ').at(-1));
+    };
   }
 
   /** The wall clock of its process, to the second. */
