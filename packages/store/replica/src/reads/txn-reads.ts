@@ -1,9 +1,9 @@
+import { registerValue } from '@skerry/crdt';
 import type { ReplicaLimits } from '../replica-api.ts';
-import { contentBytes, isReadStep, isTypedStep, type TxnOperation, type WriteOperation } from '@skerry/api';
+import { hasTypedSteps, type TxnOperation, type WriteOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { isReadOnly, txnCommands, type TxnCommand } from '../state/commands/txn.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import { viewOf } from '../state/values/view.ts';
 import { limitExceededMessage, type Refusal } from '../validation/validate.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 
@@ -11,32 +11,31 @@ import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
  * Returns a refusal if the transaction would read more than `txnReadBytesMax`, and otherwise null. The limit exists
  * because the response is one message, which every node keeps until the client has it. The check uses the current value
  * sizes before the proposal: once in the log, a transaction must behave the same on all nodes, whatever their limits.
+ * A transaction with typed steps carries the limit into the log instead (see {@link withReadLimit}).
  */
 export function refusalOfReads(
   { then, otherwise }: Extract<WriteOperation, { kind: 'txn' }>,
   state: Pick<StateMachine, 'read'>,
   { txnReadBytesMax, valueBytesMax }: Pick<ReplicaLimits, 'txnReadBytesMax' | 'valueBytesMax'>,
 ): Refusal | null {
+  if (hasTypedSteps({ then, otherwise })) return null;
   const sizes = new Map<string, number>();
   const sizeOf = (key: string): number => {
     const known = sizes.get(key);
     if (known !== undefined) return known;
-    const view = viewOf(state.read(key)?.value ?? null);
-    const size = view?.type === 'register' ? view.value.length : contentBytes(view);
+    const size = registerValue(state.read(key)?.value ?? null)?.length ?? 0;
     sizes.set(key, size);
     return size;
   };
   const bytesOf = (operations: readonly TxnOperation[]): number => {
-    const reads = operations.filter(isReadStep);
-    // So few reads cannot exceed the limit, even with registers of the maximum size. A merged value can be larger.
-    if (!reads.some(isTypedStep) && reads.length * valueBytesMax <= txnReadBytesMax) return 0;
+    const reads = operations.filter(({ kind }) => kind === 'get');
+    // So few reads cannot exceed the limit, even with values of the maximum size.
+    if (reads.length * valueBytesMax <= txnReadBytesMax) return 0;
     // A read returns the transaction's own write, which a small request can read hundreds of times.
     const written = new Map<string, number>();
-    const added = new Map<string, number>();
     let sum = 0;
     for (const one of operations) {
-      if (isReadStep(one)) sum += (written.get(one.key) ?? sizeOf(one.key)) + (added.get(one.key) ?? 0);
-      else if (one.kind === 'update') added.set(one.key, (added.get(one.key) ?? 0) + contentBytes(one.change));
+      if (one.kind === 'get') sum += written.get(one.key) ?? sizeOf(one.key);
       else written.set(one.key, one.kind === 'set' ? one.value.length : 0);
     }
     return sum;
@@ -45,6 +44,10 @@ export function refusalOfReads(
   if (bytes <= txnReadBytesMax) return null;
   const detail = `${limitExceededMessage(`the transaction reads ${bytes} bytes`, 'txnReadBytesMax', { txnReadBytesMax })}, or read large values with get or in several transactions`;
   return { code: 'TXN_TOO_LARGE', detail };
+}
+
+export function withReadLimit(command: TxnCommand, { txnReadBytesMax }: ReplicaLimits): TxnCommand {
+  return hasTypedSteps(command) ? { ...command, added: { readBytesMax: txnReadBytesMax } } : command;
 }
 
 /**

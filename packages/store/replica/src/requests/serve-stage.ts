@@ -17,7 +17,7 @@ import { LeaseReads } from '../reads/lease-reads.ts';
 import { inScope, type Lists } from '../reads/lists.ts';
 import { readReceipt } from '../reads/receipt-reads.ts';
 import { refusalOfRevisions } from '../reads/revisions.ts';
-import { rereadIfResultDropped, refusalOfReads } from '../reads/txn-reads.ts';
+import { rereadIfResultDropped, refusalOfReads, withReadLimit } from '../reads/txn-reads.ts';
 import type { Watches } from '../reads/watches.ts';
 import { parseLocalReceipt, parseLocalTicket } from '../state/public-ids.ts';
 import { resultKeyOf } from '../state/result.ts';
@@ -263,7 +263,7 @@ export class ServeStage {
       const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#turn.options.limits);
       if (tooLarge !== null) return tooLarge;
     }
-    const command = toCommand(
+    let command = toCommand(
       operation,
       idAtVersion(id, partition.state.header.clusterVersion),
       request.owner ?? request.author,
@@ -271,6 +271,7 @@ export class ServeStage {
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
     if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, waiter: open }))
       return null;
+    if (command.kind === 'txn') command = withReadLimit(command, this.#turn.options.limits);
     if (command.kind === 'txn' && id.retry) rereadIfResultDropped(partition, command, { waiter: open, timeoutMs });
     const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
     partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, waiter });

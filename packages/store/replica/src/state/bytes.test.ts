@@ -83,6 +83,22 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
         { kind: 'delete', key: 'k' },
       ],
     },
+    {
+      kind: 'txn',
+      id,
+      compares: [],
+      then: [
+        {
+          kind: 'update',
+          key: 'k',
+          change: { type: 'counter', action: 'add', amount: -3 },
+          expiry: { kind: 'at', ms: 9 },
+        },
+        { kind: 'update', key: 'l', change: { type: 'map', action: 'remove', names: ['a'] } },
+      ],
+      otherwise: [{ kind: 'read', key: 'k', type: 'set' }],
+      added: { readBytesMax: 300 },
+    },
   ],
   update: [
     { kind: 'update', id, key: 'k', request: { type: 'multiRegister', value: text('v'), context: null } },
@@ -260,6 +276,13 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       end: 'then',
       whole: { name: 'n', writes: [{ key: 'k', deleted: true, stamp: stamp(12) }] },
     },
+    {
+      kind: 'txnEndWhole',
+      id,
+      name: { id, home: partitionId(2), plan: 0 },
+      end: 'short',
+      whole: { name: 'n', writes: [{ key: 'k', marker: dot(4), deleted: false, stamp: stamp(12) }] },
+    },
   ],
   txnEnded: [{ kind: 'txnEnded', id, name: { id, home: partitionId(2), plan: 0 }, partition: partitionId(0) }],
   txnAskOf: [{ kind: 'txnAskOf', name: { id, home: partitionId(2), plan: 3 }, holders: [partitionId(300)] }],
@@ -370,6 +393,13 @@ const results: readonly CommandResult[] = [
   { kind: 'refused', value: text('v'), stamp: stamp(1) },
   { kind: 'refused', value: null, stamp: null },
   { kind: 'txn', succeeded: true, results: [{ key: 'k', value: text('v'), stamp: stamp(1) }] },
+  {
+    kind: 'txn',
+    succeeded: false,
+    short: ['l'],
+    results: [{ key: 'k', value: null, stamp: stamp(1), view: { type: 'counter', total: '3' } }],
+  },
+  { kind: 'error', code: 'WRONG_TYPE', detail: 'why' },
   { kind: 'lease', ttlMs: 30_000 },
   { kind: 'leaseAt', ttlMs: 30_000, revision: 2 },
   {

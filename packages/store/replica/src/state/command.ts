@@ -21,7 +21,7 @@ import { txnCommands, type TxnCommand } from './commands/txn.ts';
 import { writeCommands, type WriteCommand } from './commands/writes.ts';
 import { legacy, type LegacyCommand } from './legacy/commands.ts';
 import type { ChangeDefinition, ChangeDefinitions, WriteDefinition, WriteDefinitions } from './machine.ts';
-import { fieldListOf, readFields, writeFields, type FieldList } from './record.ts';
+import { fieldListOf, readFields, writeFields, type Field, type FieldList } from './record.ts';
 import { skipTagged } from './tagged.ts';
 import { deadlineCommands, type DeadlineCommand } from './commands/deadlines.ts';
 
@@ -88,6 +88,7 @@ interface CommandEntry {
   readonly kind: Command['kind'];
   readonly code: number;
   readonly plan: FieldList;
+  readonly added: Field<object> | undefined;
   /** The compiler does not check that a command passed to it has this kind, so callers must. */
   readonly type: WriteDefinition<ClientCommand> | ChangeDefinition<InternalCommand>;
   readonly hasId: boolean;
@@ -97,7 +98,14 @@ const byKind: Map<Command['kind'], CommandEntry> = new Map();
 const byCode: (CommandEntry | undefined)[] = [];
 for (const kind of Object.keys(types) as Command['kind'][]) {
   const type = types[kind] as CommandEntry['type'];
-  const entry = { kind, code: type.code, plan: fieldListOf(type.fields), type, hasId: 'id' in type.fields };
+  const entry = {
+    kind,
+    code: type.code,
+    plan: fieldListOf(type.fields),
+    added: type.added as CommandEntry['added'],
+    type,
+    hasId: 'id' in type.fields,
+  };
   byKind.set(kind, entry);
   byCode[type.code] = entry;
 }
@@ -108,11 +116,13 @@ export function commandTypeOf({ kind }: Command): CommandEntry['type'] {
 }
 
 export function encodeCommand(writer: ByteWriter, command: Command): void {
-  const { code, plan } = byKind.get(command.kind) as CommandEntry;
-  writeFields(plan, writer.u8(code), command);
+  const { code, plan, added } = byKind.get(command.kind) as CommandEntry;
+  const fields = added === undefined ? undefined : (command as { readonly added?: object }).added;
+  writeFields(plan, writer.u8(fields === undefined ? code : code | taggedFieldsFlag), command);
+  if (fields !== undefined) added?.write(writer, fields);
 }
 
-/** A flag in a command's code byte: tagged fields follow the command. This release defines none, and skips them all. */
+/** A flag in a command's code byte: tagged fields follow the command. A reader skips those that it does not know. */
 const taggedFieldsFlag = 0x80;
 
 export function codeOf(command: Uint8Array): number {
@@ -121,9 +131,11 @@ export function codeOf(command: Uint8Array): number {
 
 export function decodeCommand(reader: ByteReader): Command {
   const codeByte = reader.u8();
-  const { kind, plan, type } = entryByCode(codeByte);
+  const { kind, plan, type, added } = entryByCode(codeByte);
   const command = type.read?.(reader) ?? (readFields(plan, reader, { kind }) as Command);
-  if (codeByte >= taggedFieldsFlag) skipTagged(reader);
+  if (codeByte < taggedFieldsFlag) return command;
+  if (added !== undefined) return { ...command, added: added.read(reader) } as Command;
+  skipTagged(reader);
   return command;
 }
 

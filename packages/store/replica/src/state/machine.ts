@@ -13,7 +13,7 @@ import type { Placement } from './cluster/placement.ts';
 import type { Receipts } from './promotion/receipts.ts';
 import type { BackupRecording } from './recording.ts';
 import type { Regions } from './regions/regions.ts';
-import type { Fields } from './record.ts';
+import type { Field, Fields } from './record.ts';
 import type { CommandResult, TxnResult } from './result.ts';
 import type { Session, Sessions } from './sessions.ts';
 import type { CrossPartitionTxn, TxnAttemptName } from './transactions/cross-partition-txn.ts';
@@ -75,7 +75,9 @@ export interface Machine {
 interface CommandDefinition<C> {
   /** The first byte of the encoded command, in the log and on disk. Never reuse a code. */
   readonly code: number;
-  readonly fields: Fields<Omit<C, 'kind'>>;
+  readonly fields: Fields<Omit<C, 'kind' | 'added'>>;
+  /** The tagged fields, which follow the others if the command has `added`. */
+  readonly added?: Field<C extends { readonly added?: infer Added } ? NonNullable<Added> : never>;
   /**
    * Decodes `fields` into one object literal, which is several times faster. Use it for commands that every node
    * applies in bulk.

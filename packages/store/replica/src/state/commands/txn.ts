@@ -3,7 +3,8 @@ import { commandId, type CommandId } from '../command-id.ts';
 import type { Machine, WriteDefinitions } from '../machine.ts';
 import { compareHolds } from '../program/conditions.ts';
 import { NativeTxn } from '../program/native.ts';
-import { list } from '../record.ts';
+import { count, list } from '../record.ts';
+import { tagged } from '../tagged.ts';
 import { readValueBytes, type CommandResult, type UnstoredResult } from '../result.ts';
 import { Draft } from '../transactions/draft.ts';
 import { applySteps, requestShares } from '../transactions/steps.ts';
@@ -15,6 +16,13 @@ export interface TxnCommand {
   readonly compares: readonly Compare[];
   readonly then: readonly TxnOperation[];
   readonly otherwise: readonly TxnOperation[];
+  /** Only a transaction with typed steps has them. */
+  readonly added?: AddedFields;
+}
+
+interface AddedFields {
+  /** The receiving node's limit on the size of the results. Merged values have no maximum size from which a bound would follow. */
+  readonly readBytesMax?: number;
 }
 
 /** The largest result of a read-only transaction that is stored for a retry. A retry of a larger one reads again. */
@@ -34,6 +42,7 @@ export const txnCommands: WriteDefinitions<TxnCommand> = {
       then: list(operationLayout),
       otherwise: list(operationLayout),
     },
+    added: tagged<AddedFields>({ readBytesMax: [1, count] }),
     answer(machine, command) {
       const result = hasTypedSteps(command) ? runTyped(machine, command) : runOnRegisters(machine, command);
       if (result.kind !== 'txn' || !isReadOnly(command) || readValueBytes(result) <= storedResultBytesMax)
@@ -49,9 +58,9 @@ function runOnRegisters(machine: Machine, command: TxnCommand): CommandResult {
   return { kind: 'txn', succeeded: txn.succeeded, results: txn.commit() };
 }
 
-function runTyped(machine: Machine, { compares, then, otherwise }: TxnCommand): CommandResult {
+function runTyped(machine: Machine, { compares, then, otherwise, added }: TxnCommand): CommandResult {
   const { stamp, timeMs } = machine.values.nextIdentity();
-  const options = { stamp, timeMs, isVote: false };
+  const options = { stamp, timeMs, isVote: false, readBytesMax: added?.readBytesMax ?? Infinity };
   const first = compares.every((one) => compareHolds(machine, one)) ? new Draft(machine, then, options) : null;
   const short = first?.short ?? [];
   const succeeded = first !== null && short.length === 0;

@@ -16,7 +16,7 @@ import {
   type Value,
 } from '@skerry/crdt';
 import { storedValueAt, type Machine } from '../machine.ts';
-import type { CommandErrorCode, TxnResult } from '../result.ts';
+import { txnResultBytes, type CommandErrorCode, type TxnResult } from '../result.ts';
 import { deadlineFieldOf, viewOf } from '../values/view.ts';
 import {
   prepareStep,
@@ -37,6 +37,8 @@ export interface StepFailure {
 interface DraftOptions extends StepTimes {
   /** Other writes can come before the steps are applied, so the dots that the steps will get are unknown. */
   readonly isVote: boolean;
+  /** The limit on the size of the results. */
+  readonly readBytesMax: number;
 }
 
 /**
@@ -57,6 +59,7 @@ export class Draft implements TriedSteps {
   /** The dots of the writes so far. */
   readonly #dots: CausalContext = CausalContext.empty();
   #nextDot: Dot;
+  #resultBytes = 0;
 
   constructor(machine: Machine, steps: readonly TxnOperation[], options: DraftOptions) {
     this.#machine = machine;
@@ -66,7 +69,7 @@ export class Draft implements TriedSteps {
     for (const [index, step] of steps.entries()) {
       try {
         this.effects.push(isReadStep(step) ? this.#checkType(step) : this.#write(step, index));
-        if (this.failure === null) this.results.push(this.#resultOf(step));
+        if (this.failure === null) this.#addResult(this.#resultOf(step));
       } catch (error) {
         // A later take may be short, in which case this branch does not run at all.
         const failure = failureOf(step, error);
@@ -126,6 +129,15 @@ export class Draft implements TriedSteps {
       state = compactValue(state, seen);
     }
     this.#written.set(key, state);
+  }
+
+  #addResult(result: TxnResult): void {
+    this.results.push(result);
+    this.#resultBytes += txnResultBytes([result]);
+    const { readBytesMax } = this.#options;
+    if (this.#resultBytes <= readBytesMax) return;
+    const detail = `with ${JSON.stringify(result.key)}, the transaction reads more than ${readBytesMax} bytes; raise limits.txnReadBytesMax on the nodes, or read large values separately`;
+    this.failure = { code: 'TXN_TOO_LARGE', detail };
   }
 
   #resultOf(step: TxnOperation): TxnResult {

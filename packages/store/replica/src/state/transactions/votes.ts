@@ -29,7 +29,9 @@ export function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
   // Advance the clock, so that writes between the vote and the commit get later timestamps.
   machine.header.clock = isDraft ? stampOfStep(stamp, Math.max(then.length, otherwise.length)) : stamp;
   // The locks keep other local writes off these keys until the branch is applied, so its results are already known.
-  const tried = isDraft ? tryAsDrafts(machine, steps, stamp) : tryOnRegisters(machine, steps, stamp);
+  const tried = isDraft
+    ? tryAsDrafts(machine, steps, { stamp, readBytesMax: txn.readBytesMax })
+    : tryOnRegisters(machine, steps, stamp);
   const withinLimit = (name: keyof Branches<unknown>): BranchVote => {
     const { refusal, results } = tried[name];
     const bytes = txnResultBytes([...votes.flatMap((vote) => vote[name].results), ...results]);
@@ -74,10 +76,14 @@ function tryOnRegisters(machine: Machine, steps: Branches<TxnOperation[]>, stamp
   return { then: tryBranch(steps.then), otherwise: tryBranch(steps.otherwise) };
 }
 
-function tryAsDrafts(machine: Machine, steps: Branches<TxnOperation[]>, stamp: Stamp): TriedBranches {
+function tryAsDrafts(
+  machine: Machine,
+  steps: Branches<TxnOperation[]>,
+  given: { readonly stamp: Stamp; readonly readBytesMax: number },
+): TriedBranches {
   const { timeMs } = machine.values.expiry;
-  const then = new Draft(machine, steps.then, { stamp, timeMs, isVote: true });
-  const otherwise = new Draft(machine, steps.otherwise, { stamp, timeMs, isVote: true });
+  const then = new Draft(machine, steps.then, { ...given, timeMs, isVote: true });
+  const otherwise = new Draft(machine, steps.otherwise, { ...given, timeMs, isVote: true });
   const marker = [...then.effects, ...otherwise.effects].includes('merges') ? nextMarker(machine) : null;
   const voteOn = ({ failure, results }: Draft): BranchVote => ({
     refusal: failure?.code ?? null,
