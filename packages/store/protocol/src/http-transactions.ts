@@ -36,7 +36,7 @@ export interface HttpTxnResult {
   readonly value: string | null;
   readonly encoding?: 'base64';
   readonly version: string | null;
-  /** The value that a `read` step found or an update left. An update of a set or a map omits it. */
+  /** The value that a `read` step found, or that an update left in a counter, a bounded counter or a flag. */
   readonly view?: HttpView;
   /** The value's deadline, in milliseconds since the Unix epoch. Absent if it has none. */
   readonly expiresAtMs?: number;

@@ -110,6 +110,7 @@ export {
 export {
   httpLeaseBodySchema,
   httpTxnBodySchema,
+  httpTxnResponseSchema,
   leaseHandlePattern,
   leaseTtlMsMax,
   type HttpCondition,

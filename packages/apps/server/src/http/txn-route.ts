@@ -13,7 +13,7 @@ import type { FastifyReply } from 'fastify';
 import { keysNamedBy } from '@skerry/node';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime, txnBody } from './bodies.ts';
-import { bytesOf, readJson } from './json.ts';
+import { bytesOf, checkMapJson, readJson } from './json.ts';
 import { leaseFor } from './lease-routes.ts';
 import { sendLongList } from './long-list.ts';
 import { timeoutMsOf } from './parameters.ts';
@@ -26,6 +26,7 @@ export async function runTransaction(dispatcher: HttpDispatcher, reply: FastifyR
   const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout', 'skipSchema', 'bypass']));
   rejectPreconditions(request);
   const body = readJson(request.headers['content-type'], request.body, httpTxnBodySchema);
+  if ([...(body.then ?? []), ...(body.else ?? [])].some((step) => 'map' in step)) checkMapJson(request.body, 3);
   const branch = (operations: readonly HttpTxnOperation[] = []): TxnOperation[] =>
     operations.map((one) => operationOf(dispatcher, one));
   const compares = (body.if ?? []).map(compareOf);
