@@ -81,7 +81,8 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
       'Heap limit of each of the two validation workers. A low memory limit of the node lowers the default.',
   },
   peerLimits: {
-    frameBytesMax: 'Maximum frame size. Must be at least twice `limits.uncommittedBytesMax`.',
+    frameBytesMax:
+      'Maximum size of a frame with several values. A single merged value may exceed it. Must be at least twice `limits.uncommittedBytesMax`.',
     unsentBytesMax: 'Send buffer per connection. Further messages are dropped, and Raft retries them.',
     pingMs: 'Idle time before a ping.',
     deadMs: 'A connection closes after receiving nothing for this long.',

@@ -1,14 +1,10 @@
 import { assert } from '@skerry/base';
 import type { WebSocket } from 'ws';
 
-/** Lowers the size limit for messages that an open socket receives. Returns a function that restores the previous limit. */
-export function limitFrames(socket: WebSocket, bytesMax: number): () => void {
+/** Changes the size limit for messages that an open socket receives. */
+export function limitFrames(socket: WebSocket, bytesMax: number): void {
   // ws has no public way to change maxPayload. It checks this field against each frame header, before it buffers the payload.
   const receiver = (socket as unknown as { readonly _receiver?: { _maxPayload: number } })._receiver;
   assert(typeof receiver?._maxPayload === 'number', 'an open WebSocket has a receiver with a size limit');
-  const previous = receiver._maxPayload;
   receiver._maxPayload = bytesMax;
-  return () => {
-    receiver._maxPayload = previous;
-  };
 }

@@ -1,6 +1,6 @@
 /** Limits of one connection between two nodes. */
 export interface PeerLimits {
-  /** A larger frame closes the connection. */
+  /** Limits the batches and snapshot chunks that a node sends. A single value may exceed it. */
   readonly frameBytesMax: number;
   /**
    * Bytes that the socket has not sent yet. Above this, messages are dropped instead of queued, which Raft tolerates.

@@ -55,6 +55,11 @@ export interface HandshakeResult {
 const ready = '{"ready":true}';
 /** The fields of a hello are bounded, and take less than 500 bytes together. */
 const helloBytesMax = 4_096;
+/**
+ * The most that `ws` can receive. A log entry or a chunk of a snapshot holds at least one whole value, which merges can
+ * grow to any size. Refusing that message from an admitted peer would stall its partition for good (I33).
+ */
+const messageBytesMax = 2 ** 31 - 1;
 
 /**
  * Runs the handshake on an open socket: hello, hello, ready. Neither side sends messages before both have admitted the
@@ -70,7 +75,7 @@ export async function runHandshake(
   // An error event without a listener would end the process.
   socket.on('error', () => socket.terminate());
   const reader = new HandshakeReader(socket);
-  const allowLargeFrames = limitFrames(socket, helloBytesMax);
+  limitFrames(socket, helloBytesMax);
   try {
     // Null if the connection requires no certificate.
     const proof = proofOfWebSocket(socket);
@@ -101,7 +106,7 @@ export async function runHandshake(
     if (socket.readyState !== socket.OPEN)
       return { code: 'TIMEOUT', detail: 'the connection closed during the handshake' };
     // The peer may send data as soon as it has this side's next frame.
-    allowLargeFrames();
+    limitFrames(socket, messageBytesMax);
     socket.send(dialed === undefined ? JSON.stringify(own) : ready);
     const answer = dialed === undefined ? await reader.nextText(timeoutMs) : ready;
     if (typeof answer !== 'string') return refuse(socket, answer);

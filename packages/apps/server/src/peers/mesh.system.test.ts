@@ -297,6 +297,17 @@ describe('faults', () => {
     expect(a.mesh.metrics()['peer_messages_dropped_total']).toBe(dropped + 1);
   });
 
+  test('a message that exceeds the frame size, such as one with a merged value, arrives in both directions', async () => {
+    const limits = { frameBytesMax: 100_000 };
+    const [a, b] = [await start('a', { limits }), await start('b', { limits })];
+    await connect(a, b);
+    const commands = [new Uint8Array(300_000)];
+    a.mesh.send(b.node, [{ kind: 'forward', partition: partitionId(0), number: 0, commands }]);
+    b.mesh.send(a.node, [{ kind: 'forward', partition: partitionId(0), number: 0, commands }]);
+    await until('both messages', () => a.received.length + b.received.length === 2);
+    expect([a.events, b.events]).toEqual([['up b'], ['up a']]);
+  });
+
   test('a malformed peer frame closes the connection with a reason', async () => {
     const a = await start('a');
     const b = await start('b');
