@@ -162,7 +162,10 @@ export class QuorumlessWrites {
     } catch (error) {
       if (error instanceof WrongTypeError)
         return { kind: 'error', code: 'WRONG_TYPE', detail: error.message, details: { type: error.actual } };
-      if (error instanceof LimitError) return { ...limitRefusal(error), kind: 'error' };
+      if (error instanceof LimitError) {
+        const type = operation.kind === 'update' ? operation.change.type : 'register';
+        return { ...limitRefusal(error, { key: operation.key, type }), kind: 'error' };
+      }
       if (error instanceof RangeError) return { kind: 'error', code: 'LIMIT_EXCEEDED', detail: error.message };
       throw error;
     }

@@ -247,6 +247,8 @@ function refusalOfChange(change: ValueChange, limits: ReplicaLimits): Refusal | 
   }
   // Merges can make a document larger than a value, and a compaction holds all of it.
   if (change.type === 'document' && change.action === 'compact') return null;
+  // A restore, or a region with a higher limit, may have added a larger element.
+  if (change.type === 'set' && change.action === 'remove') return null;
   const tooLarge = bytesIn(change).reduce<Refusal | null>(
     (found, bytes) => found ?? refusalOfValue(bytes, limits),
     null,

@@ -19,7 +19,7 @@ it.each([true, false])(
     expect(world.settle(world.call(leader, add('b'.repeat(60), consistent), { sequence: 2 }))).toMatchObject({
       code: 'LIMIT_EXCEEDED',
       detail: expect.stringMatching(
-        /^the value would have 1[2-6]\d bytes, the limit is 100; to allow more, raise limits\.valueBytesMax on the nodes$/,
+        /^the value would have 1[2-6]\d bytes, the limit is 100; remove elements from "s", or raise limits\.valueBytesMax on the nodes$/,
       ) as string,
     });
   },
@@ -31,8 +31,21 @@ it('the error for a document whose first change is too large gives its size and 
   const operation: Operation = { kind: 'update', key: 'd', change, consistent: true };
   expect(world.settle(world.call(world.awaitLeader(), operation))).toMatchObject({
     code: 'LIMIT_EXCEEDED',
-    detail: 'the value would have 100001 operations in its history, the limit is 100000',
+    detail: expect.stringMatching(
+      /^the value would have 100001 operations in its history, the limit is 100000; copy .*"d"/,
+    ) as string,
   });
+});
+
+it('an element can be removed although it exceeds the limit of a value', () => {
+  const world = new World({ limits: { valueBytesMax: 100 } });
+  const leader = world.awaitLeader();
+  const element = new Uint8Array(101);
+  const changes = [{ type: 'set', action: 'add', element }] as const;
+  world.settle(world.call(leader, { kind: 'restore', key: 's', changes, mode: 'create' }, { sequence: 1 }));
+  const change = { type: 'set', action: 'remove', element } as const;
+  const removal: Operation = { kind: 'update', key: 's', change, consistent: true };
+  expect(world.settle(world.call(leader, removal, { sequence: 2 }))).toMatchObject({ outcome: 'applied' });
 });
 
 it.each([

@@ -2,21 +2,14 @@ import { defaultLimits, LimitError, prepareOperation, stampZero, type Value } fr
 import type { Refusal } from '../validation/refusals.ts';
 import type { ReplicaLimits, ReplicaOptions } from '../replica-api.ts';
 import type { Answer, WriteOperation } from '@skerry/api';
+import { remedyOf, type LimitedKey } from '../state/values/limit-remedies.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
 
-/**
- * The error for a write that exceeds a limit of its type. It names the setting to raise if there is one; the
- * other limits are fixed.
- */
-export function limitRefusal({ message, limit, max }: LimitError): Refusal {
-  const code = 'LIMIT_EXCEEDED';
-  if (limit !== 'valueBytesMax') return { code, detail: message };
-  const setting = `limits.${limit}`;
-  return {
-    code,
-    detail: `${message}; to allow more, raise ${setting} on the nodes`,
-    details: { bytesMax: max, setting },
-  };
+/** The error for a write that exceeds a limit of its type. Only the limit of bytes has a setting. */
+export function limitRefusal(error: LimitError, subject: LimitedKey): Refusal {
+  const refusal = { code: 'LIMIT_EXCEEDED', detail: `${error.message}; ${remedyOf(error, subject)}` } as const;
+  if (error.limit !== 'valueBytesMax') return refusal;
+  return { ...refusal, details: { bytesMax: error.max, setting: 'limits.valueBytesMax' } };
 }
 
 /**
@@ -39,7 +32,8 @@ export function withLimitDetail(
       limits: { ...defaultLimits, valueBytesMax: limits.valueBytesMax },
     });
   } catch (error) {
-    if (error instanceof LimitError) return { ...answer, ...limitRefusal(error) };
+    if (error instanceof LimitError)
+      return { ...answer, ...limitRefusal(error, { key: operation.key, type: request.type }) };
   }
   return answer;
 }

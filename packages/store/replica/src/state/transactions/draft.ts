@@ -169,7 +169,7 @@ function failureOf(step: TxnOperation, error: unknown): StepFailure {
     return { code: 'WRONG_TYPE', detail: `the key ${key} is a ${error.actual}, not a ${error.requested}; ${remedy}` };
   }
   if (!(error instanceof LimitError || error instanceof RangeError)) throw error;
-  const isSetting = error instanceof LimitError && error.limit === 'valueBytesMax';
-  const remedy = isSetting ? '; to allow more, raise limits.valueBytesMax on the nodes' : '';
+  const type = step.kind === 'update' ? step.change.type : 'register';
+  const remedy = error instanceof LimitError ? `; ${remedyOf(error, { key: step.key, type })}` : '';
   return { code: 'LIMIT_EXCEEDED', detail: `the step on ${key} failed: ${error.message}${remedy}` };
 }
