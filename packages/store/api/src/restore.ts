@@ -8,7 +8,8 @@ import type { ValueChange } from './value-types.ts';
  * operate, the limits of a value do not apply, so that it can write whatever merges have produced.
  *
  * Changes that exceed a frame travel in several requests with the same `upload`. All but the last have the mode `stage`.
- * The changes of a document are joined into one, so its bytes can be divided anywhere.
+ * The changes of a document are joined into one, so its bytes can be divided anywhere. An upload needs the right to
+ * operate, unless it is the compaction of a document.
  */
 export interface RestoreOperation {
   readonly kind: 'restore';

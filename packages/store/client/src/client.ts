@@ -156,6 +156,8 @@ export class Client extends TypedValues {
       },
       update: (key, change, options) => {
         const { consistent = true, w } = options;
+        if (consistent && this.#restores.isLargeCompaction(key, change))
+          return this.#restores.restore(key, [change], { ...options, mode: 'update' });
         const operation = { kind: 'update' as const, key, change, consistent, ...(w === undefined ? {} : { w }) };
         const expiry = expiryOf(options);
         return this.#calls.call(

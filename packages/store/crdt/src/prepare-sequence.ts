@@ -1,4 +1,4 @@
-import { LimitError, defaultLimits, type ValueLimits } from './limits.ts';
+import { LimitError, noLimits, type ValueLimits } from './limits.ts';
 import { applyOperation, type Operation } from './operation.ts';
 import { isRefused, prepareOperation, type WriteIdentity, type WriteRequest } from './prepare.ts';
 import { stampAfter } from './stamp.ts';
@@ -35,7 +35,6 @@ export function prepareSequence(
 
 /** Limits that `count` writes on top of `state` cannot exceed. */
 export function liftedLimits(state: Value | null, count: number): ValueLimits {
-  const lifted = Object.fromEntries(Object.keys(defaultLimits).map((name) => [name, Number.MAX_SAFE_INTEGER]));
   // This limit stays finite, because it also bounds the dots that a write takes from its context.
-  return { ...defaultLimits, ...lifted, siblingsMax: count + (state === null ? 0 : valueWeight(state)) };
+  return { ...noLimits, siblingsMax: count + (state === null ? 0 : valueWeight(state)) };
 }

@@ -30,6 +30,8 @@ export const map: CliTypeOf<'map'> = {
       ...(changed.length === 0 ? [] : [update(Object.fromEntries(changed))]),
     ];
   },
+  toValueChange: (change) =>
+    change.action === 'update' ? { ...change, fields: Buffer.from(JSON.stringify(change.fields)) } : change,
   restore: ({ map: fields = {} }) =>
     Object.keys(fields).length === 0 ? 'it wrote no fields, and the ledger does not record removals' : [update(fields)],
 };

@@ -214,7 +214,9 @@ function decideRestore(request: ClientRequest, operation: RestoreOperation, righ
   if (!rights.may('write', operation.key)) return refuse('write', operation.key);
   if (isSystemKey(operation.key)) return { kind: 'refuse', why: 'a system key cannot be restored as a merging type' };
   if (rights.mayOperate) return pass(request);
-  if (operation.upload === undefined) return pass({ ...request, operation: { ...operation, limited: true } });
+  const { upload, changes } = operation;
+  const isCompaction = changes.length > 0 && changes.every((one) => 'action' in one && one.action === 'compact');
+  if (upload === undefined || isCompaction) return pass({ ...request, operation: { ...operation, limited: true } });
   const detail = `the value exceeds a frame; restore ${JSON.stringify(operation.key)} with a role that allows "operate"`;
   return { kind: 'answer', answer: { kind: 'error', code: 'LIMIT_EXCEEDED', detail } };
 }

@@ -1,4 +1,4 @@
-import { utf8Encode } from '@skerry/base';
+import { emptyBytes, utf8Encode } from '@skerry/base';
 import {
   changesBytes,
   checkOperation,
@@ -66,6 +66,18 @@ export class Restores {
     return this.#send({ ...operationOf(parts.length - 1), mode, ...(expiry && { expiry }) }, options);
   }
 
+  /** True for the compaction of a document that merges have grown beyond a frame. It must be sent as a restore. */
+  isLargeCompaction(key: string, change: ValueChange): boolean {
+    return (
+      change.type === 'document' && change.action === 'compact' && restoreRequestBytes([change]) > this.#roomBytes(key)
+    );
+  }
+
+  #roomBytes(key: string): number {
+    const { frameBytesMax = frameBytesMaxDefault } = this.#calls.limits ?? {};
+    return frameBytesMax - 3 * key.length - Math.min(1_024, frameBytesMax / 4);
+  }
+
   /** Changes that fit a frame stay together, because only a caller that may operate can send parts. */
   #partsOf(key: string, changes: readonly ValueChange[]): (readonly ValueChange[])[] {
     const size = restoredBytes(key, { count: changes.length, bytes: changesBytes(changes) });
@@ -73,8 +85,7 @@ export class Restores {
       const detail = `the restore of ${JSON.stringify(key)} has ${size} bytes, the limit is ${restoreLimits.bytesMax}`;
       throw new SkerryError({ code: 'LIMIT_EXCEEDED', detail });
     }
-    const { frameBytesMax = frameBytesMaxDefault } = this.#calls.limits ?? {};
-    const roomBytes = frameBytesMax - 3 * key.length - Math.min(1_024, frameBytesMax / 4);
+    const roomBytes = this.#roomBytes(key);
     if (restoreRequestBytes(changes) <= roomBytes) return [changes];
     const bytesMax = Math.max(1, Math.floor(Math.min(partBytesMax, roomBytes - changeOverheadBytes)));
     const parts: ValueChange[][] = [];
@@ -129,7 +140,7 @@ function piecesOf(change: ValueChange, bytesMax: number): readonly ValueChange[]
           fields: utf8Encode(`{${JSON.stringify(name)}:${json}}`),
         }));
   if (change.type !== 'document') return [change];
-  const length = Math.max(1, bytesMax - 2 * changeOverheadBytes);
+  const length = Math.max(changeOverheadBytes, bytesMax - restoreRequestBytes([{ ...change, bytes: emptyBytes }]));
   return Array.from({ length: Math.ceil(change.bytes.length / length) }, (_, at) => ({
     ...change,
     bytes: change.bytes.subarray(at * length, (at + 1) * length),

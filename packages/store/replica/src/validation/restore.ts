@@ -20,8 +20,7 @@ export function refusalOfRestore(
     return { code: 'LIMIT_EXCEEDED', detail };
   }
   for (const change of changes) {
-    if ('action' in change && (change.action === 'compact' || change.action === 'gather'))
-      return badRequest(`a restore cannot ${change.action}`);
+    if (change.type === 'boundedCounter' && change.action === 'gather') return badRequest('a restore cannot gather');
     if (change.type === 'boundedCounter' && expiry !== undefined)
       return badRequest('a bounded counter cannot have a deadline');
     const refusal = refusalOfChange(change, anySize);

@@ -2,6 +2,7 @@ import { restoredBytes, restoreLimits, type RestoreOperation, type Upload } from
 import {
   deadlineOf,
   decodeRequest,
+  documentValue,
   encodeRequest,
   isTombstone,
   liftedLimits,
@@ -17,7 +18,7 @@ import { storedValueAt, valueAt, type Machine, type WriteDefinitions } from '../
 import { bool, count, deadline, decoded, encoded, list, oneOf, optional, record, text } from '../record.ts';
 import type { CommandResult, Rejection } from '../result.ts';
 import { stagePart, takeParts } from '../uploads.ts';
-import { refusalOfEdit } from './document-writes.ts';
+import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
 
 /** See {@link RestoreOperation}. It needs cluster version 0.7. */
 export interface RestoreCommand {
@@ -66,7 +67,9 @@ export const restoreCommands: WriteDefinitions<RestoreCommand> = {
 /** Joins the pieces of a document into one change. */
 function joined(requests: readonly UpdateRequest[]): readonly UpdateRequest[] {
   const pieces = requests.filter((request) => request.type === 'document');
-  if (pieces.length < 2 || pieces.length < requests.length) return requests;
+  const last = pieces.at(-1);
+  if (last === undefined || pieces.length === 1 || pieces.length < requests.length) return requests;
+  if (pieces.some(({ action }) => action !== last.action)) return requests;
   const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.bytes.length, 0));
   let at = 0;
   for (const piece of pieces) {
@@ -74,7 +77,7 @@ function joined(requests: readonly UpdateRequest[]): readonly UpdateRequest[] {
     at += piece.bytes.length;
   }
   const operations = pieces.reduce((sum, piece) => Math.min(sum + piece.operations, 2 ** 42), 0);
-  return [{ type: 'document', action: 'change', bytes, operations }];
+  return [{ ...last, bytes, operations }];
 }
 
 function refusalOfRequests(key: string, requests: readonly UpdateRequest[], bytes: number): Rejection | null {
@@ -82,6 +85,8 @@ function refusalOfRequests(key: string, requests: readonly UpdateRequest[], byte
   const type = requests[0]?.type;
   if (requests.some((request) => request.type !== type))
     return reject('BAD_REQUEST', 'the changes of a restore must have one type');
+  if (type === 'document' && requests.length > 1)
+    return reject('BAD_REQUEST', 'a restore cannot both change and compact a document');
   const size = restoredBytes(key, { count: requests.length, bytes });
   if (size > bytesMax) return reject('LIMIT_EXCEEDED', `the restore has ${size} bytes, the limit is ${bytesMax}`);
   if (type === 'set' || type === 'map' || requests.length <= changesMax) return null;
@@ -93,15 +98,12 @@ function refusalOfRequests(key: string, requests: readonly UpdateRequest[], byte
 
 function restore(machine: Machine, command: RestoreCommand): CommandResult {
   const { values } = machine;
-  const { key, mode, isLimited, requests } = command;
+  const { key, mode, isLimited } = command;
   const exists = valueType(valueAt(machine, key)) !== null;
   if (mode !== 'replace' && exists !== (mode === 'update')) return { kind: 'refused', value: null, stamp: null };
   const stored = storedValueAt(machine, key);
-  const [first] = requests;
-  if (mode === 'update' && first?.type === 'document') {
-    const refusal = refusalOfEdit(machine.header, first.bytes, { value: stored, timeMs: values.expiry.timeMs });
-    if (refusal !== null) return refusal;
-  }
+  const refusal = refusalOfDocument(machine, command);
+  if (refusal !== null) return refusal;
   const writes = writesOf(machine, command);
   const identity = values.nextIdentity();
   const limits = isLimited ? identity.limits : liftedLimits(stored, writes.length);
@@ -122,6 +124,25 @@ function restore(machine: Machine, command: RestoreCommand): CommandResult {
   return values.writeTogether(key, operations);
 }
 
+function refusalOfDocument(
+  machine: Machine,
+  { key, mode, upload, isLimited, requests }: RestoreCommand,
+): Rejection | null {
+  const [request] = requests;
+  if (request?.type !== 'document') return null;
+  const value = mode === 'update' ? storedValueAt(machine, key) : null;
+  if (request.action === 'change') {
+    // An operator restores a saved document as it was, even if it has a change without its dependencies.
+    if (value === null && !isLimited) return null;
+    return refusalOfEdit(machine.header, request.bytes, { value, timeMs: machine.values.expiry.timeMs });
+  }
+  if (value === null) return reject('BAD_REQUEST', 'a compaction needs the mode "update"');
+  // Any writer may compact in parts, but must not grow a document that way.
+  const bytesMax = 2 * (documentValue(value)?.chunks ?? []).reduce((sum, { length }) => sum + length, 0);
+  if (!isLimited || upload === null || request.bytes.length <= bytesMax) return null;
+  return reject('LIMIT_EXCEEDED', `the compaction of ${JSON.stringify(key)} has over twice the size of the document`);
+}
+
 /** The deadline is set last. If it has passed, each later change would otherwise start from nothing. */
 function writesOf(machine: Machine, { key, mode, requests, expiresAtMs }: RestoreCommand): WriteRequest[] {
   const stored = storedValueAt(machine, key);
@@ -129,7 +150,7 @@ function writesOf(machine: Machine, { key, mode, requests, expiresAtMs }: Restor
   const keepsDeadline = expiresAtMs === undefined || (mode === 'update' && expiresAtMs === deadlineOf(stored));
   return [
     ...(deletes ? [{ type: 'delete' } as const] : []),
-    ...requests.map((request) => machine.duplicates.resolveContext(request)),
+    ...requests.map((request) => withCompactionRules(machine.header, machine.duplicates.resolveContext(request))),
     ...(keepsDeadline ? [] : [{ type: 'deadline', expiresAtMs } as const]),
   ];
 }
