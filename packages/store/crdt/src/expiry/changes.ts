@@ -89,6 +89,7 @@ export function deadlineDelta({ valueType, writtenAt, deadline }: DeadlineOperat
 function nothingOf(type: ValueType): DeletedPart {
   if (type === 'register') return { type, replaces: null };
   if (type === 'counter') return { type, observed: new Map() };
+  if (type === 'map') return { type, observed: [], replaced: [] };
   return type === 'document' ? { type, observed: [], generations: [] } : { type, observed: [] };
 }
 
