@@ -2,7 +2,7 @@ import type { Operation, TxnOperation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import { expiring } from '../../testing/deadlines.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
-import { put, txn } from '../../testing/spanning.ts';
+import { k0, k1, k2, put, txn } from '../../testing/spanning.ts';
 import {
   add,
   alone,
@@ -186,6 +186,14 @@ describe('another region', () => {
     world.ask('r1', txn([put(order, 'paid'), element(buyers, 'remove', 'absent'), { kind: 'delete', key: sold }]));
     world.run(100);
     expect(shownIn(world, 'r2', [order])).toEqual(['paid']);
+  });
+
+  it('holds nothing back in a partition whose steps change nothing', () => {
+    const world = twoPartitions({ partitionCount: 3 });
+    world.ask('r1', txn([add(k0, 1), add(k1, 1), element(k2, 'remove', 'absent')]));
+    world.run(300);
+    const { partitionsForTests } = world.world('r2').replica('n1');
+    expect(partitionsForTests.map(({ state }) => state.isSettled)).toEqual([true, true, true]);
   });
 
   it('has all steps when a call with the option regions returns', () => {

@@ -166,7 +166,7 @@ function applyDecision(machine: Machine, { id, name, end }: EndFields, writeSet:
     // home partition resends it. A closing split cannot wait, since re-seeding needs a region with the same hash
     // ranges. The writes then go into the new region log, which is applied again after the re-seeding.
     if (header.reseeding !== null && header.split.stage !== 'closes') return;
-    recordWriteSet(machine, writeSet);
+    recordWriteSet(machine, one.preparation.txn, writeSet);
     applyBranch(machine, one.preparation, end);
     releasePart(machine, one.preparation);
   }
@@ -254,7 +254,7 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   machine.outcome.results.push({ id, result });
   const isReplicatedAtomically = end !== 'neither' && machine.header.features.has(remoteTxnFeature);
   const writeSet = isReplicatedAtomically ? writeSetOf(txn, votes, branch) : undefined;
-  recordWriteSet(machine, writeSet);
+  recordWriteSet(machine, txn, writeSet);
   applyBranch(machine, { txn, votes }, end);
   releasePart(machine, { txn, votes });
   const left = participantsOf(txn).filter((one) => one !== home);
@@ -279,8 +279,10 @@ function hasEnded(session: Session, { sequence }: CommandId): boolean {
 }
 
 /** If this partition writes for the transaction, adds the full write set to its region-log entry. */
-function recordWriteSet({ owns, values }: Machine, writeSet: TxnWriteSet | undefined): void {
-  if (writeSet?.writes.some(({ key }) => owns(key)) === true) values.own.markAsTxnPart(writeSet);
+function recordWriteSet(machine: Machine, txn: CrossPartitionTxn, writeSet: TxnWriteSet | undefined): void {
+  if (writeSet === undefined) return;
+  const ownKeys = new Set(locksOfTxn(partOf(txn, machine.partition)).writes);
+  if (writeSet.writes.some(({ key }) => ownKeys.has(key))) machine.values.own.markAsTxnPart(writeSet);
 }
 
 /** Applies this partition's part of the chosen branch. */
