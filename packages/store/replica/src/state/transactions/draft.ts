@@ -28,6 +28,7 @@ import {
   type WriteStep,
 } from './steps.ts';
 import { isTake, lastTakesOf } from './takes.ts';
+import { remedyOf } from '../values/limit-remedies.ts';
 
 export interface StepFailure {
   readonly code: CommandErrorCode;
