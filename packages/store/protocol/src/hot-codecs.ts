@@ -13,7 +13,7 @@ const depth = 3;
 
 /** The layouts as they were when this file was generated. */
 export const generatedShapes: Readonly<Record<string, string>> = {
-  Get: '0 key consistent r?',
+  Get: '0 key consistent r? withDeleted+',
   Set: '1 key value consistent w? lease? message+ skipSchema+ bypass+ expiry+',
   WriteId: '- client sequence answeredBelow retry',
   KeyAnswer: '0 valid timeout value version outcome? receipt? ticket? view? behind? replicatedTo+ stalenessMs+ expiresAtMs+',
@@ -22,28 +22,34 @@ export const generatedShapes: Readonly<Record<string, string>> = {
 const keyOfGet = fieldAt(hotLayouts.Get, 0);
 const consistentOfGet = fieldAt(hotLayouts.Get, 1);
 const rOfGet = fieldAt(hotLayouts.Get, 2);
+const withDeletedOfGet = fieldAt(hotLayouts.Get, 3);
 
 export function writeGet(writer: ByteWriter, given: object): void {
   const value = given as Fields;
-  const count = 4;
+  let count = 4;
+  if (value['withDeleted'] !== undefined) count = 5;
   writeArrayHead(writer, count);
   writeWire(writer, 0);
   writeWire(writer, value['key'] === undefined ? null : keyOfGet.write(value['key']));
   writeWire(writer, value['consistent'] === undefined ? null : consistentOfGet.write(value['consistent']));
   writeWire(writer, value['r'] === undefined ? null : rOfGet.write(value['r']));
+  if (count === 4) return;
+  writeWire(writer, value['withDeleted'] === undefined ? null : withDeletedOfGet.write(value['withDeleted']));
 }
 
 export function readGet(reader: WireReader, count: number): object | null {
-  if (count !== 3) return null;
+  if (count < 3 || count > 4) return null;
   const key = reader.value(depth);
   const consistent = reader.value(depth);
   const r = reader.value(depth);
+  const withDeleted = count <= 3 ? null : reader.value(depth);
   const read: Fields = {
     kind: 'get',
     key: keyOfGet.read(key),
     consistent: consistentOfGet.read(consistent),
   };
   if (r !== null) read['r'] = rOfGet.read(r);
+  if (withDeleted !== null) read['withDeleted'] = withDeletedOfGet.read(withDeleted);
   return read;
 }
 
