@@ -4,10 +4,11 @@ import { header } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { put, read, txn, valuesOf } from '../../testing/spanning.ts';
 import { goes, isSplit, manyKeys, stays } from '../../testing/splits.ts';
+import { add, alone, readAs, shownBy } from '../../testing/typed-steps.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-function regions(linkHasLog = false): RegionsWorld {
-  const all = new RegionsWorld({ nodes: [3, 1], linkHasLog });
+function regions(linkHasLog = false, nodes = [3, 1]): RegionsWorld {
+  const all = new RegionsWorld({ nodes, linkHasLog });
   all.awaitLeaders();
   // Let the regions exchange their features.
   all.run(3_000);
@@ -83,6 +84,23 @@ describe('regions whose partitions split', () => {
     all.passes = () => true;
     all.until(() => all.isConverged());
     expect(valuesOf(all.ask('r2', read(stays, goes)))).toEqual(['new', 'new']);
+  });
+
+  it('do not take a newer write for the increment of a transaction from before the split', () => {
+    const all = regions(false, [1, 1]);
+    all.cut('r1', 'r2');
+    all.ask('r1', txn([put(stays, 'paid'), add(goes, 1)]));
+    splitApart(all, 2);
+    all.ask('r2', alone(add(goes, 10)));
+    all.passes = (_, __, message, number) => message.kind !== 'entries' || number !== 2;
+    all.heal();
+    all.until(() => isSplit(all.world('r2'), 2));
+    all.run(3_000);
+    const both = txn([readAs(stays, 'register'), readAs(goes, 'counter')]);
+    expect(shownBy(all.ask('r2', both))).toEqual([null, '10']);
+    all.passes = () => true;
+    all.until(() => all.isConverged());
+    expect(shownBy(all.ask('r2', both))).toEqual(['paid', '11']);
   });
 
   it.each([true, false])(

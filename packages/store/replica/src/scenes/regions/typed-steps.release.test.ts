@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { header } from '../../testing/evictions.ts';
-import { RegionsWorld } from '../../testing/regions-world.ts';
-import { put, txn } from '../../testing/spanning.ts';
-import { goes, isSplit, stays } from '../../testing/splits.ts';
+import type { RegionsWorld } from '../../testing/regions-world.ts';
+import { txn } from '../../testing/spanning.ts';
+import { isSplit } from '../../testing/splits.ts';
 import {
   add,
   alone,
@@ -73,26 +73,6 @@ describe('the share that a vote has reserved', () => {
   });
 });
 
-it('a region that has split applies the steps of an unsplit partition together, whatever it has written since', () => {
-  const world = new RegionsWorld({ nodes: [1, 1] });
-  world.awaitLeaders();
-  world.run(3_000);
-  const isLog = (kind: string): boolean => kind === 'entries' || kind === 'trimmed';
-  world.passes = (from, _, { kind }) => from !== 'r1' || !isLog(kind);
-  world.ask('r1', txn([put(stays, 'paid'), add(goes, 1)]));
-  world.ask('r2', { kind: 'splitPartitions', count: 2 });
-  world.ask('r2', alone(add(goes, 10)));
-  world.passes = (from, _, { kind }, partition) => from !== 'r1' || !isLog(kind) || partition === 0;
-  const receiver = world.world('r2').replica('n1');
-  world.until(() => !receiver.partitionsForTests[0]!.state.regions.arrivals.isEmpty);
-  world.run(2_000);
-  const read = txn([readAs(stays, 'register'), readAs(goes, 'counter')]);
-  expect(shownBy(world.ask('r2', read))).toEqual([null, '10']);
-  world.passes = () => true;
-  world.until(() => world.isConverged());
-  expect(shownBy(world.ask('r2', read))).toEqual(['paid', '11']);
-});
-
 it('transactions in three regions never oversell, and each region always shows whole sales', () => {
   const world = twoPartitions({ nodes: [1, 1, 1], delayMsMax: 30, lossPerMille: 20 });
   world.ask('r1', alone(supply(stock, 60)));
@@ -104,7 +84,7 @@ it('transactions in three regions never oversell, and each region always shows w
       const steps = [take(stock, amount), add(sold, amount), add(keyIn(0, 'orders'), amount)];
       return {
         amount,
-        call: world.call(region, txn(round % 2 === 0 ? steps : steps.toReversed()), { client: 'seller' }),
+        call: world.call(region, txn(round % 2 === 0 ? steps : steps.toReversed()), { client: `seller ${region}` }),
       };
     });
     for (const { amount, call } of sales) {
