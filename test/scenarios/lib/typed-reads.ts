@@ -39,6 +39,8 @@ async function typedRead(
       return `set ${sorted((await client.setOf(key).values(options)).value ?? [])}`;
     case 'flag':
       return `flag ${(await client.flag(key).get(options)).value}`;
+    case 'map':
+      return `map ${sorted(Object.entries((await client.map(key).get(options)).value ?? {}).map(String))}`;
     case 'multi':
       return `multi ${sorted((await client.multi(key).get(options)).values)}`;
     case 'document': {
@@ -58,6 +60,8 @@ function readable(shown: Shown): string {
       return `set ${sorted(shown.elements)}`;
     case 'flag':
       return `flag ${shown.enabled}`;
+    case 'map':
+      return `map ${sorted([...shown.fields].map(String))}`;
     case 'multi':
       return `multi ${sorted(shown.values)}`;
     case 'document':

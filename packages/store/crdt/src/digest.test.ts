@@ -6,6 +6,7 @@ import {
   counterRequests,
   documentRequests,
   flagRequests,
+  mapRequests,
   multiRegisterRequests,
   registerRequests,
   replicaCount,
@@ -13,7 +14,15 @@ import {
   steps,
 } from './testing/arbitraries.ts';
 import { Cluster, stateText, type PlannedRequest } from './testing/cluster.ts';
-import { counterTotal, documentValue, flagValue, multiRegisterValues, registerValue, setValues } from './views.ts';
+import {
+  counterTotal,
+  documentValue,
+  flagValue,
+  multiRegisterValues,
+  partView,
+  registerValue,
+  setValues,
+} from './views.ts';
 
 const text = (value: Value | null): string => {
   const { high, low } = value === null ? { high: 0, low: 0 } : valueDigest('key', value);
@@ -30,6 +39,7 @@ function shown(value: Value): string {
       flagValue(value),
       multiRegisterValues(value)?.siblings,
       documentValue(value)?.chunks,
+      value.parts.map((part) => part.type === 'map' && partView(part)),
     ],
     (_, part: unknown) => (typeof part === 'bigint' ? part.toString() : part),
   );
@@ -41,6 +51,7 @@ const types: readonly (readonly [string, fc.Arbitrary<PlannedRequest>])[] = [
   ['counter', counterRequests],
   ['set', setRequests],
   ['flag', flagRequests],
+  ['map', mapRequests],
   ['document', documentRequests],
 ];
 

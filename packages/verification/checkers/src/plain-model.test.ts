@@ -159,3 +159,17 @@ test('the reference model imports nothing, so it shares no code with the store',
   expect(source).toContain('export function judgeKey');
   expect(source).not.toMatch(/\bimport\b|\bfrom '/);
 });
+
+test('a field of a map holds a write that nothing has replaced, and is missing only after a removal', () => {
+  const map = (fields: Record<string, string>): Shown => ({ type: 'map', fields: new Map(Object.entries(fields)) });
+  const put = (names: string[], value: string | null, options: Partial<Write>): Write =>
+    write({ type: 'map', names, value }, options);
+  const writes = [put(['a', 'b'], 'first', {}), put(['a'], 'second', { fromMs: 20 })];
+  expect(problems(map({ a: 'second', b: 'first' }), writes)).toBe(0);
+  expect(problems(map({ a: 'first', b: 'first' }), writes)).toBe(1);
+  expect(problems(map({ a: 'second' }), writes)).toBe(1);
+  expect(problems(map({ a: 'second', b: 'first', c: 'first' }), writes)).toBe(1);
+  const removed = [...writes, put(['b'], null, { fromMs: 30, region: 1 })];
+  expect(problems(map({ a: 'second' }), removed)).toBe(0);
+  expect(problems(map({ a: 'second' }), removed, { isolations: [{ region: 1, fromMs: 0, toMs: 99 }] })).toBe(1);
+});

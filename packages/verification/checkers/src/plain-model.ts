@@ -13,6 +13,8 @@ export type Action =
   | { readonly type: 'counter'; readonly amount: number }
   | { readonly type: 'set'; readonly action: 'add' | 'remove'; readonly element: string }
   | { readonly type: 'flag'; readonly enabled: boolean }
+  /** Gives each of these fields the value. A null value removes them. */
+  | { readonly type: 'map'; readonly names: readonly string[]; readonly value: string | null }
   /** Replaces exactly the values in `replaces`, which its caller had read. */
   | { readonly type: 'multi'; readonly value: string; readonly replaces: readonly string[] }
   /** Adds a field, removes a field that the caller had read, or inserts a token into the document's text. */
@@ -50,6 +52,7 @@ export type Shown =
   | { readonly type: 'counter'; readonly total: bigint }
   | { readonly type: 'set'; readonly elements: ReadonlySet<string> }
   | { readonly type: 'flag'; readonly enabled: boolean }
+  | { readonly type: 'map'; readonly fields: ReadonlyMap<string, string> }
   | { readonly type: 'multi'; readonly values: ReadonlySet<string> }
   | { readonly type: 'document'; readonly fields: ReadonlySet<string>; readonly tokens: readonly string[] };
 
@@ -74,6 +77,8 @@ export function judgeKey(history: KeyHistory, after: Shown | null): string[] {
       return judgeSet(history, after as ShownOf<'set'> | null);
     case 'flag':
       return judgeFlag(history, after as ShownOf<'flag'> | null);
+    case 'map':
+      return judgeMap(history, after as ShownOf<'map'> | null);
     case 'multi':
       return judgeMulti(history, after as ShownOf<'multi'> | null);
     case 'document':
@@ -185,6 +190,28 @@ function judgeFlag(history: KeyHistory, after: ShownOf<'flag'> | null): string[]
     { isThere: after?.enabled ?? false, isolations: history.isolations },
   );
   return problem === null ? [] : [`the enabled state ${problem}`];
+}
+
+/** Checks a map: each field exists like an element of a set, and holds a value that no later write of it has seen. */
+function judgeMap({ before, writes, isolations }: KeyHistory, after: ShownOf<'map'> | null): string[] {
+  const initial = (before as ShownOf<'map'> | null)?.fields ?? new Map<string, string>();
+  const shown = after?.fields ?? new Map<string, string>();
+  const actionOf = ({ action }: Write): ActionOf<'map'> => action as ActionOf<'map'>;
+  const names = new Set([...initial.keys(), ...shown.keys(), ...writes.flatMap((write) => actionOf(write).names)]);
+  return [...names].flatMap((name) => {
+    const mine = writes.filter((write) => actionOf(write).names.includes(name));
+    const writing = (value: string | null): Write[] => mine.filter((write) => actionOf(write).value === value);
+    const value = shown.get(name);
+    if (value === undefined) {
+      const adds = mine.filter((write) => actionOf(write).value !== null);
+      const history = { adds, removes: writing(null), wasThere: initial.has(name) };
+      const problem = judgeObservedRemove(history, { isThere: false, isolations });
+      return problem === null ? [] : [`the field ${name} ${problem}`];
+    }
+    const history = { adds: writing(value), removes: mine, wasThere: initial.get(name) === value };
+    const isPossible = judgeObservedRemove(history, { isThere: true, isolations }) === null;
+    return isPossible ? [] : [`the field ${name} holds ${value}, which was replaced or never written`];
+  });
 }
 
 function judgeObservedRemove(

@@ -184,3 +184,23 @@ test('a session with a position that this region never receives gets the behind 
   const swapped = await call('b', 'kv/none/swap', { method: 'POST', session, body: { newValue: 'n', oldValue: 'o' } });
   expect([swapped.status, swapped.body]).toMatchObject([409, { outcome: 'refused', behind: true }]);
 }, 10_000);
+
+test('a map is plain JSON in reads and listings, and refuses a number that it would round', async () => {
+  const url = `${region.node('a').server?.clientUrl.replace('ws:', 'http:')}/v1`;
+  const send = async (body: string): Promise<number> =>
+    (await fetch(`${url}/map/user`, { method: 'POST', headers: { 'content-type': 'application/json' }, body })).status;
+  const valid = ['{"update":{"__proto__":[1],"a":1,"b":1,"c":1,"n":{}}}', '{"remove":"a"}', '{"remove":["b","c"]}'];
+  for (const body of valid) expect(await send(body)).toBe(200);
+  const nested = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
+  for (const fields of ['[]', 'null', '{"id":9007199254740993}', '{"\\ud800":1}', `{"a":${nested}}`])
+    expect(await send(`{"update":${fields}}`)).toBe(400);
+  for (const body of ['{}', '{"update":{},"remove":"n"}', '{"remove":[1]}']) expect(await send(body)).toBe(400);
+  const json = '{"type":"map","fields":{"__proto__":[1],"n":{}}}';
+  expect(JSON.stringify(await view('b', 'map/user'))).toBe(json);
+  expect(await (await fetch(`${url}/kv?prefix=user`)).text()).toContain(`"value":null,"view":${json}`);
+  expect(await (await fetch(url.replace('/v1', '/openapi.json'))).json()).toMatchObject({
+    components: {
+      schemas: { MapBody: { anyOf: [{ properties: { update: { type: 'object' } }, required: ['update'] }, {}] } },
+    },
+  });
+});

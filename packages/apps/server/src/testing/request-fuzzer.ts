@@ -270,6 +270,12 @@ export class RequestFuzzer {
       amount: () => this.#positive(),
       boolean: () => this.#flag(),
       context: () => this.#text(),
+      jsonObject: () => {
+        const field = JSON.stringify({ [this.#text()]: this.#text() });
+        const odd = ['{}', '[]', '{"a":1e999}', '{"\\ud800":1}', `{"a":${'['.repeat(5_000)}${']'.repeat(5_000)}}`];
+        return this.#pick<Uint8Array>(Buffer.from(field), Buffer.from(this.#pick(...odd)), this.#bytes());
+      },
+      names: () => this.#few(() => this.#text()),
       contextOrNull: () => this.#pick(null, this.#text()),
     };
     const filled = Object.entries(fields).map(([field, kind]) => [field, values[kind]?.()]);

@@ -21,6 +21,7 @@ import {
   counterRequests,
   documentRequests,
   flagRequests,
+  mapRequests,
   multiRegisterRequests,
   registerRequests,
   replicaCount,
@@ -127,6 +128,7 @@ describe('values of all types that expire, and are deleted and written again', (
       setRequests,
       flagRequests,
       documentRequests,
+      mapRequests,
     }),
   )('%s give the same deadline and version in reverse order', (_, requests) => {
     const summary = (state: Value | null) => state && [deadlineOf(state), valueVersion(state), valueDigest('k', state)];
@@ -162,6 +164,7 @@ describe.each<PlannedRequest>([
   add(1),
   { type: 'set', action: 'add', element: bytes },
   { type: 'flag', action: 'enable' },
+  { type: 'map', action: 'update', fields: [['a', '1']] },
   { type: 'multiRegister', value: bytes, context: 'read' },
   { type: 'document', action: 'change', bytes, operations: 1 },
 ])('a $type with the deadline 5,000', (update) => {

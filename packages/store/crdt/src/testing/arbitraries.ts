@@ -38,6 +38,20 @@ export const setRequests: fc.Arbitrary<PlannedRequest> = withDelete(
   fc.record({ type: fc.constant('set'), action: fc.constantFrom('add', 'remove'), element: letter }),
 );
 
+const fieldNames: fc.Arbitrary<string[]> = fc.subarray(['', '__proto__', 'a']);
+
+export const mapRequests: fc.Arbitrary<PlannedRequest> = withDelete(
+  fc.oneof(
+    {
+      arbitrary: fc.tuple(fieldNames, fc.nat({ max: 99 })).map(([names, value]): PlannedRequest => {
+        return { type: 'map', action: 'update', fields: names.map((name) => [name, String(value)]) };
+      }),
+      weight: 2,
+    },
+    { arbitrary: fieldNames.map((names): PlannedRequest => ({ type: 'map', action: 'remove', names })), weight: 1 },
+  ),
+);
+
 export const flagRequests: fc.Arbitrary<PlannedRequest> = withDelete(
   fc.record({ type: fc.constant('flag'), action: fc.constantFrom('enable', 'disable') }),
 );
@@ -87,6 +101,7 @@ export const anyRequests: fc.Arbitrary<PlannedRequest> = fc.oneof(
   setRequests,
   flagRequests,
   documentRequests,
+  mapRequests,
 );
 
 export interface StepOptions {

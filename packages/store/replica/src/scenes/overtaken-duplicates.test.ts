@@ -1,7 +1,8 @@
-import type { Operation, ValueChange } from '@skerry/api';
+import { parseFields, type Operation, type ValueChange } from '@skerry/api';
 import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { RegionsWorld, type RegionsOptions } from '../testing/regions-world.ts';
+import { removeFields, setFields } from '../testing/scenarios/maps.ts';
 
 const update = (change: ValueChange): Operation => ({ kind: 'update', key: 'k', change, consistent: false });
 const add = (amount: number): Operation => update({ type: 'counter', action: 'add', amount });
@@ -11,7 +12,7 @@ const reset = update({ type: 'counter', action: 'reset' });
 const remove: Operation = { kind: 'delete', key: 'k', consistent: false };
 
 interface Scenario {
-  readonly type: 'counter' | 'document';
+  readonly type: 'counter' | 'document' | 'map';
   /** The write that the client sends to two nodes. */
   readonly write: Operation;
   /** The client's next writes at the second node. The last one removes the retry. */
@@ -59,12 +60,13 @@ function overtake({ type, write, later, meanwhile, options }: Scenario): Regions
   return world;
 }
 
-/** A counter's total, a document's number of chunks, or null if the key does not exist. */
+/** A counter's total, a document's number of chunks, a map's number of fields, or null if the key does not exist. */
 function valueAt(world: RegionsWorld, region: string, type: Scenario['type']): number | null {
   const node = world.world(region).awaitLeader();
   const answer = world.ask(region, { kind: 'read', key: 'k', type, consistent: true }, { node, client: 'reader' });
   if (answer.kind !== 'key') throw new Error(`the read failed: ${JSON.stringify(answer)}`);
   if (answer.view?.type === 'counter') return Number(answer.view.total);
+  if (answer.view?.type === 'map') return Object.keys(parseFields(answer.view.fields)).length;
   return answer.view?.type === 'document' ? answer.view.chunks.length : null;
 }
 
@@ -98,6 +100,14 @@ describe('I7, I9, I11: when a write is sent to two nodes, a delete or reset that
       for (const operation of [reset, add(100)]) world.ask('r2', operation, { client: 'c' });
     };
     expect(valuesAfter({ type: 'counter', write: add(5), later: [reset], meanwhile })).toEqual([100, 100]);
+  });
+
+  it('removes from the first attempt of a map only the fields that it names', () => {
+    const write = update(setFields({ a: 1, b: 1, c: 1 }));
+    const meanwhile: Scenario['meanwhile'] = (world, { first }) =>
+      void world.ask('r1', update(removeFields('b')), { node: first, client: 'b' });
+    expect(valuesAfter({ type: 'map', write, later: [update(removeFields('a'))], meanwhile })).toEqual([1, 1]);
+    expect(valuesAfter({ type: 'map', write, later: [remove] })).toEqual([null, null]);
   });
 
   it('deletes the document that the first attempt created', () => {

@@ -57,7 +57,7 @@ export interface Caller {
 
 /** True for the keys that the simulated clients use. Other workloads must avoid them. */
 export function isClientKey(key: string): boolean {
-  return /^((k|account|twin|lease-v)\d+$|(multiRegister|counter|set|flag|document)-)/.test(key);
+  return /^((k|account|twin|lease-v)\d+$|(multiRegister|counter|set|map|flag|document)-)/.test(key);
 }
 
 export function bytesOf(value: string | null): Uint8Array | null {

@@ -13,6 +13,7 @@ const keysPerType = 2;
 export const deletedSuffix = '-deleted';
 /** The number of set elements that are added and removed repeatedly. All other elements are added only once. */
 const sharedElements = 3;
+const fieldNames = ['a', 'b', 'c', '__proto__'];
 
 /**
  * Makes one write to a value whose type is not register. For a multi-value register or a set, a read may precede the
@@ -60,6 +61,17 @@ export function callTyped(client: Caller): void {
         if (elements.length > 0)
           changeSet(client, { key, consistent, action: 'remove', element: randomPick(random, elements) });
       });
+    case 'map': {
+      const names = fieldNames.filter(() => randomChance(random, 0.5));
+      const value = randomChance(random, 0.7) ? client.newValue() : null;
+      const fields = utf8Encode(JSON.stringify(Object.fromEntries(names.map((name) => [name, value]))));
+      return write(client, {
+        key,
+        consistent,
+        action: { type, names, value },
+        change: value === null ? { type, action: 'remove', names } : { type, action: 'update', fields },
+      });
+    }
     case 'multiRegister':
       return read(client, { key, type, consistent }, (view) => {
         const seen = view?.type === 'multiRegister' ? view : null;
@@ -141,7 +153,7 @@ function write(
     }
     journal.acknowledge(update);
     // A removal that found nothing to remove has no receipt.
-    if (answer.receipt === undefined && (action.type === 'set' || action.type === 'flag')) return;
+    if (answer.receipt === undefined && ['set', 'map', 'flag'].includes(action.type)) return;
     if (answer.receipt === undefined)
       return load.onAnomaly('answer', `a quorum-less update returned ${JSON.stringify(answer)}`);
     if (world.isWipedSince(end.label)) update.forsaken = true;

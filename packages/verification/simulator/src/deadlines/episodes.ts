@@ -1,5 +1,5 @@
 import { randomChance, randomPick, type SeededRandom } from '@skerry/base';
-import { describeValue, expiringTypes, lateMsMax } from '@skerry/checkers';
+import { describeValue, lateMsMax } from '@skerry/checkers';
 import type { TxnOperation } from '@skerry/replica';
 import { keysIn, replicasIn } from '../age/replicas.ts';
 import type { Run } from '../framework/option.ts';
@@ -9,7 +9,7 @@ import { partitionCountIn } from '../splits.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 import type { Calls, Key } from './calls.ts';
-import { longMs, prefix } from './plan.ts';
+import { longMs, prefix, typesOf } from './plan.ts';
 import { retentionMsOf } from './storage.ts';
 import { within } from './stories.ts';
 import { bytesOfItem } from './values.ts';
@@ -154,7 +154,7 @@ export class Episodes {
 
   /** Writes one key of each type. */
   async #create(purpose: string, world: World, lifeMs: number): Promise<Key[]> {
-    const keys = expiringTypes.map((type) => this.#calls.newKey(purpose, type));
+    const keys = typesOf(this.#system.plan.deadlines).map((type) => this.#calls.newKey(purpose, type));
     for (const key of keys)
       while (!(await this.#calls.change(key, { kind: 'write', expiry: within(lifeMs) }, { world })))
         await sleep(this.#system, 50);

@@ -72,6 +72,7 @@ function draw(plan: Plan, drawing: Drawing): Plan {
     jumpCount: allows('clockJump') ? randomPick(random, [0, 0, 0, 1, 3]) : 0,
     cutsOff: plan.others.length > 0 && allows('regionCutOff') && randomChance(random, 0.7),
     episodes: plan.options.every((name) => quietOptions.has(name)) ? drawEpisodes(plan, drawing) : [],
+    withMaps: randomChance(random, 0.5),
   };
   return { ...plan, deadlines: section };
 }

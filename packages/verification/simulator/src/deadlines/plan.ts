@@ -1,3 +1,5 @@
+import { expiringTypes, type ExpiringType } from '@skerry/checkers';
+
 export interface DeadlinesPlan {
   /** How long new stories begin, once the cluster accepts deadlines. */
   readonly activeMs: number;
@@ -10,6 +12,12 @@ export interface DeadlinesPlan {
   readonly cutsOff: boolean;
   /** The scripts that run after the faults. They need a cluster without other workloads. */
   readonly episodes: readonly Episode[];
+  /** Maps take the place of sets. The model treats both alike. */
+  readonly withMaps?: boolean;
+}
+
+export function typesOf(plan: DeadlinesPlan | undefined): readonly ExpiringType[] {
+  return expiringTypes.filter((type) => type !== (plan?.withMaps === true ? 'set' : 'map'));
 }
 
 /** `episodes.ts` describes each. */

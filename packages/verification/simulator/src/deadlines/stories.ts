@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom } from '@skerry/base';
-import { describeValue, expiringTypes, lateMsMax, type ExpiringType } from '@skerry/checkers';
+import { describeValue, lateMsMax, type ExpiringType } from '@skerry/checkers';
 import type { Expiry } from '@skerry/replica';
 import { startWallMs } from '@skerry/testing/internal';
 import type { Run } from '../framework/option.ts';
@@ -7,7 +7,7 @@ import { sleep } from '../framework/time.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 import type { Calls, Change, Key } from './calls.ts';
-import { longMs } from './plan.ts';
+import { longMs, typesOf } from './plan.ts';
 
 /** The first lifetime of the keys that are used during a partition, and that of each renewal of a cart. */
 export const cartMs = 1_500;
@@ -96,7 +96,7 @@ export class Stories {
 
   /** The far region keeps renewing a cart, which expires in the near one. Returns the key if all of that has happened. */
   async cart(sides: Sides): Promise<Key | null> {
-    const key = await this.#share('cart', randomPick(this.#random, expiringTypes), sides);
+    const key = await this.#share('cart', randomPick(this.#random, typesOf(this.#system.plan.deadlines)), sides);
     for (const ms of [cartMs, cartMs, longMs]) {
       const kind = key.type === 'register' || randomChance(this.#random, 0.5) ? 'expire' : 'write';
       if (!(await this.#change(key, { kind, expiry: within(ms) }, sides.far))) return null;
@@ -163,7 +163,9 @@ export class Stories {
   }
 
   #drawType(): ExpiringType {
-    return randomChance(this.#random, 0.3) ? 'register' : randomPick(this.#random, expiringTypes);
+    return randomChance(this.#random, 0.3)
+      ? 'register'
+      : randomPick(this.#random, typesOf(this.#system.plan.deadlines));
   }
 
   #maybeExpiry(): { expiry?: Expiry } {

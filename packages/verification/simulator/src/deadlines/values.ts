@@ -1,6 +1,7 @@
 /** Translates between the model's items and the store's values. */
 import { utf8Encode } from '@skerry/base';
 import type { ExpiringType, ExpiringValue, TimeRange } from '@skerry/checkers';
+import { parseFields } from '@skerry/protocol';
 import type { Expiry, ListEntry, ValueChange, ValueView } from '@skerry/replica';
 import { wordOf } from '../clients/caller.ts';
 
@@ -19,6 +20,8 @@ export function changeOf(type: Exclude<ExpiringType, 'register'>, item: number):
       return { type, action: 'add', amount: base ** item };
     case 'set':
       return { type, action: 'add', element: bytesOfItem(item) };
+    case 'map':
+      return { type, action: 'update', fields: utf8Encode(JSON.stringify({ [item]: true })) };
     case 'flag':
       return { type, action: 'enable' };
     case 'multiRegister':
@@ -46,6 +49,8 @@ function itemsOf(view: ValueView): number[] {
     }
     case 'set':
       return view.elements.map(parse);
+    case 'map':
+      return Object.keys(parseFields(view.fields)).map(Number);
     case 'flag':
       // No write disables a flag, so a disabled one shows an item that the model never has.
       return view.enabled ? [] : [-1];

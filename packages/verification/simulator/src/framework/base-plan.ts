@@ -115,7 +115,10 @@ function drawCalls(random: SeededRandom): Calls {
 }
 
 function drawTypes(random: SeededRandom): Plan['types'] {
-  return [...someOf(random, ['multiRegister', 'counter', 'set', 'flag'], 0.6), ...someOf(random, ['document'], 0.05)];
+  return [
+    ...someOf(random, ['multiRegister', 'counter', 'set', 'flag', 'map'], 0.6),
+    ...someOf(random, ['document'], 0.05),
+  ];
 }
 
 /** Some runs start at cluster version 0.3, like a cluster whose nodes have just been upgraded. */

@@ -1,5 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { judgeKey, type PlainWrite, type Shown } from '@skerry/checkers';
+import { parseFields } from '@skerry/protocol';
 import type { ListEntry, ValueView } from '@skerry/replica';
 import { wordOf } from '../clients/caller.ts';
 import type { Journal, Update } from '../clients/journal.ts';
@@ -22,7 +23,7 @@ export interface Held {
 
 /** Returns true for the keys that `clients/updates.ts` uses for types other than register. */
 export function isTyped(key: string): boolean {
-  return /^(multiRegister|counter|set|flag|document)-/.test(key);
+  return /^(multiRegister|counter|set|map|flag|document)-/.test(key);
 }
 
 /**
@@ -107,6 +108,8 @@ function shownOf(view: ValueView | undefined): Shown | null {
       return { type: 'counter', total: BigInt(view.total) };
     case 'set':
       return { type: 'set', elements: new Set(view.elements.map(wordOf)) };
+    case 'map':
+      return { type: 'map', fields: new Map(Object.entries(parseFields(view.fields) as Record<string, string>)) };
     case 'flag':
       return { type: 'flag', enabled: view.enabled };
     case 'multiRegister':

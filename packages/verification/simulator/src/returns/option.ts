@@ -65,7 +65,10 @@ function shape(plan: Plan, { random }: Drawing): Plan {
     keyCount: randomPick(random, [2, 6, 20]),
     thinkMsMax: randomPick(random, [60, 150, 400]),
     operations: [...new Set([...plan.operations, 'delete' as const])],
-    types: [...someOf(random, ['multiRegister', 'counter', 'set', 'flag'], 0.5), ...someOf(random, ['document'], 0.1)],
+    types: [
+      ...someOf(random, ['multiRegister', 'counter', 'set', 'flag', 'map'], 0.5),
+      ...someOf(random, ['document'], 0.1),
+    ],
     moveChance: randomPick(random, [0, 0.02]),
     timing: {
       ...plan.timing,

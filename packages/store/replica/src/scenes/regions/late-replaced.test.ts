@@ -14,6 +14,7 @@ import {
   update,
 } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
+import { setFields } from '../../testing/scenarios/maps.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
 // Tests of writes that replaced one another and arrive late, when evicted regions rejoin. The scenarios come from a
@@ -55,6 +56,8 @@ const [x, y] = [utf8Encode('x'), utf8Encode('y')];
 it.each<[string, ValueType, Operation, (context: string) => Operation]>([
   ['a register that was set twice', 'register', set('k', 'x'), () => set('k', 'y')],
   ['an element that was added twice', 'set', addElement('k', 'x'), () => addElement('k', 'x')],
+  ['a field that was set twice', 'map', update('k', setFields({ a: 1 })), () => update('k', setFields({ a: 2 }))],
+  ['one of two fields', 'map', update('k', setFields({ a: 1, b: 1 })), () => update('k', setFields({ a: 2 }))],
   [
     'a flag that was enabled twice',
     'flag',

@@ -3,6 +3,7 @@ import type { Answer, Operation, ValueChange, ValueType, VotersAnswer } from '@s
 import { describe, expect, it } from 'vitest';
 import { changesOf, textOf as textOfChange } from '../../testing/history.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { removeFields, setFields } from '../../testing/scenarios/maps.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
 const majority = { regions: 'majority' } as const;
@@ -51,6 +52,13 @@ const cases: Readonly<Record<string, Case>> = {
   counter: { type: 'counter', writes: [add(5), add(2)], left: [null, '2'] },
   multi: { type: 'multiRegister', writes: [sibling('old'), sibling('new')], left: [null, 'new'] },
   document: { type: 'document', writes: [chunk('old'), chunk('new')], left: [null, 'new'] },
+  field: {
+    type: 'map',
+    writes: [setFields({ a: 1, b: 1 }), setFields({ a: 2 })],
+    removal: removeFields('a'),
+    left: ['{"b":1}', '{"a":2,"b":1}'],
+  },
+  map: { type: 'map', writes: [setFields({ a: 1, b: 1 }), setFields({ a: 2 })], left: [null, '{"a":2}'] },
   bounded: { type: 'boundedCounter', writes: [share(5), share(2)], left: [null, '2'] },
 };
 const all = Object.entries(cases);
@@ -64,6 +72,7 @@ function textOf(answer: Answer): string | null {
   const { view } = answer;
   if (view === undefined) return valueOf(answer);
   if ('total' in view) return view.total;
+  if ('fields' in view) return utf8Decode(view.fields);
   if ('enabled' in view) return String(view.enabled);
   const parts =
     'elements' in view ? view.elements : 'values' in view ? view.values : 'chunks' in view ? view.chunks : [];

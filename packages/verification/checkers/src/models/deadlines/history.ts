@@ -1,5 +1,5 @@
 /** The types that can have a deadline. */
-export const expiringTypes = ['register', 'multiRegister', 'counter', 'set', 'flag', 'document'] as const;
+export const expiringTypes = ['register', 'multiRegister', 'counter', 'set', 'map', 'flag', 'document'] as const;
 export type ExpiringType = (typeof expiringTypes)[number];
 
 /** How long after its deadline a value may still be shown (I34). */

@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest';
+import { writeConcurrently } from '../testing/faults.ts';
+import { startCli } from '../testing/test-cli.ts';
+
+test('the commands set, remove and print fields, and other commands name the type', async () => {
+  const cli = await startCli();
+  expect(await cli.line('map get k')).toMatchObject({ code: 2 });
+  await cli.line('map update k __proto__=a=b n:=3 gone:=null {"tags":["x"]} -', { input: '{"in":true}' });
+  await cli.line('map remove k gone in absent');
+  const json = '{"__proto__":"a=b","n":3,"tags":["x"]}';
+  expect((await cli.line('map get k')).out).toBe(`${json}\n`);
+  expect((await cli.line('map get k -o json')).out).toContain(`"view":{"type":"map","fields":${json}}`);
+  expect((await cli.line('kv ls')).out).toMatch(/k +map /);
+  expect((await cli.line('kv get k')).err).toContain('skerry map get k');
+  for (const [argument, problem] of [
+    ['name', 'expected NAME=TEXT'],
+    ['name:=Ana', 'write name=TEXT'],
+    ['name:=1,"other":2', 'not valid JSON'],
+    ['id:=9007199254740993', 'write it as a string'],
+    ['{"a":', 'must be a JSON object'],
+  ] as const)
+    expect(await cli.line(`map update k ${argument}`)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining(problem),
+    });
+  expect((await cli.line('map get k')).out).toBe(`${json}\n`);
+});
+
+test('an import gives each map exactly the exported fields', async () => {
+  const cli = await startCli();
+  const json = '{"__proto__":{"a":1},"large":1152921504606847000,"n":1}';
+  await cli.line(`map update full ${json}`);
+  await cli.line('map update empty {}');
+  const { out: input } = await cli.line('kv export -');
+  expect(input).toContain(`{"key":"full","type":"map","fields":${json}}\n`);
+  await cli.line('map update full n:=2 extra=x');
+  await cli.line('map remove full __proto__ large');
+  await cli.db.delete('empty');
+  expect(await cli.line('kv import -', { input })).toMatchObject({ code: 0 });
+  expect((await cli.line('kv export -')).out).toBe(input);
+  for (const fields of ['[]', '{"id":9007199254740993}'])
+    expect((await cli.line('kv import -', { input: `{"key":"bad","type":"map","fields":${fields}}\n` })).code).toBe(1);
+  expect(await cli.keys()).toEqual(['empty', 'full']);
+});
+
+test('restoring a conflict writes only the field that lost', async () => {
+  const cli = await startCli({ nodes: [1, 1] });
+  await writeConcurrently(cli, [
+    (db) => db.map('k').update({ plan: 'free', name: 'Ana' }),
+    (db) => db.map('k').update({ plan: 'pro' }),
+  ]);
+  await cli.db.map('k').update({ name: 'Bo' });
+  expect((await cli.line('conflicts explain k')).out).toContain('lost: the fields {"plan":"free"}, written');
+  expect((await cli.line('conflicts ls -o json')).out).toContain('"field":"plan"');
+  expect(await cli.line('conflicts restore k')).toMatchObject({ code: 0 });
+  expect((await cli.db.map('k').get()).value).toEqual({ plan: 'free', name: 'Bo' });
+});
