@@ -29,8 +29,11 @@ export function needsUpgrade(error: unknown): boolean {
   return (error instanceof ApiError ? error.problem.code : isTypedError(error) && error.code) === 'UPGRADE_FIRST';
 }
 
-/** Refuses a restore that would stop at its first live value with a deadline. `latestMs` is the backup's latest deadline. */
-export async function requireDeadlines(
+/**
+ * Refuses a restore that would stop at its first live map or value with a deadline. `latestMs` is the latest deadline of those
+ * values, which is infinite for a map without one.
+ */
+export async function requireVersion7(
   db: Client,
   latestMs: number,
   { isNew, signal }: { readonly isNew: boolean; readonly signal: AbortSignal },
@@ -41,7 +44,7 @@ export async function requireDeadlines(
     if (acceptsDeadlines === true || latestMs <= timeMs) return;
     if (performance.now() >= untilMs)
       throw new CliError(
-        'UPGRADE_FIRST: the backup has keys with a deadline, which need cluster version 0.7. Nothing was changed. ' +
+        'UPGRADE_FIRST: the backup has maps or keys with a deadline, which need cluster version 0.7. Nothing was changed. ' +
           'Upgrade all nodes and run skerry upgrade finalize, or select other keys with --prefix',
         exitCode.refused,
       );

@@ -10,7 +10,7 @@ import {
   ruleCounts,
   type SavedDelivery,
 } from '../delivery/backup-records.ts';
-import { requireDeadlines } from '../backup/finalization.ts';
+import { requireVersion7 } from '../backup/finalization.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
 import {
@@ -299,10 +299,10 @@ async function restoreFrom(
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
   let latestDeadlineMs = 0;
-  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key, expiresAtMs = 0 }) => {
+  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, ({ key, stored, expiresAtMs }) => {
     if (!key.startsWith(prefix)) return;
     keys++;
-    latestDeadlineMs = Math.max(latestDeadlineMs, expiresAtMs);
+    latestDeadlineMs = Math.max(latestDeadlineMs, expiresAtMs ?? (stored.type === 'map' ? Infinity : 0));
   });
   if (flags.as === 'new') await requireNew(session);
   else if (flags.otherCluster !== true) requireSameCluster(session, input.name, head);
@@ -317,7 +317,7 @@ async function restoreFrom(
     );
   const isNew = flags.as === 'new';
   if (latestDeadlineMs > 0)
-    await requireDeadlines(session.db, latestDeadlineMs, { isNew, signal: terminal.interrupted });
+    await requireVersion7(session.db, latestDeadlineMs, { isNew, signal: terminal.interrupted });
   const endpoint = session.db.connection?.url ?? null;
   const api = { endpoints: endpoint === null ? [] : [endpoint], credentials: context.credentials ?? {} };
   const missing = withAccess ? await missingAccess(access, api, context) : [];
