@@ -42,6 +42,18 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     { kind: 'set', id, key: 'k', value: text('v'), expiresAtMs: 9, lease: null },
   ],
   setDeadline: [{ kind: 'setDeadline', id, key: 'k', expiresAtMs: 9 }],
+  restore: [
+    {
+      kind: 'restore',
+      id,
+      key: 'k',
+      expiresAtMs: 9,
+      upload: { id: 2, part: 3 },
+      mode: 'replace',
+      isLimited: true,
+      requests: [{ type: 'set', action: 'add', element: text('e') }],
+    },
+  ],
   deleteHidden: [{ kind: 'deleteHidden', id, keys: ['k'] }],
   publishExpiries: [{ kind: 'publishExpiries', limits: { countMax: 2, bytesMax: 3 } }],
   correctTime: [{ kind: 'correctTime' }],
