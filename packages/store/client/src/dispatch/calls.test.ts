@@ -482,13 +482,14 @@ describe('a local read', () => {
   });
 
   it('is not flagged as "behind" if a quorum confirms that the key has been deleted', async () => {
-    const value = await read([keyAnswer({}), keyAnswer({})]);
+    const value = await read([keyAnswer({}), keyAnswer({}), keyAnswer({})]);
     expect(value).toMatchObject({ valid: true, value: null });
     expect(value).not.toHaveProperty('behind');
   });
 
   it('is flagged as "behind" if even a consistent read lacks a quorum-less write of this client', async () => {
-    expect(await read([keyAnswer({}), keyAnswer({})], withReceipt)).toMatchObject({
+    const olderDelete = keyAnswer({ version: version(3) });
+    expect(await read([keyAnswer({}), olderDelete, olderDelete], withReceipt)).toMatchObject({
       valid: true,
       value: null,
       behind: true,

@@ -143,10 +143,27 @@ export class CallRunner {
       this.#seen.noteTime(key, expect(settlement.answer, 'status').status.timeMs ?? 0);
       if (!this.#seen.isBehind(key, null)) return local;
     }
-    const answer = await this.call({ ...operation, consistent: true }, options, itself);
+    if (local.version === null) {
+      // Only its tombstone tells a deleted key from one whose pending write has not reached the node.
+      const { regions: _regions, ...localOptions } = options;
+      await this.#readWithDeleted(operation, localOptions);
+      if (!this.#seen.isBehind(key, null)) return local;
+    }
+    const repeated = { ...operation, consistent: true };
+    const answer = await (local.version === null
+      ? this.#readWithDeleted(repeated, options)
+      : this.call(repeated, options, itself));
     if (!answer.valid) return { ...local, behind: true };
     this.#seen.note(key, answer, true);
     return this.#seen.isBehind(key, answer.version) ? { ...answer, behind: true } : answer;
+  }
+
+  /** Reads a key, and records the version of its delete if it has one. */
+  async #readWithDeleted(operation: ReadOfKey, options: CallOptions): Promise<KeyResult> {
+    const answer = await this.call({ ...operation, withDeleted: true }, options, itself);
+    if (answer.version === null || answer.value !== null || answer.view !== undefined) return answer;
+    this.#seen.noteDelete(operation.key, answer.version);
+    return { ...answer, version: null };
   }
 
   call<T>(
@@ -173,6 +190,7 @@ export class CallRunner {
     if (behind && !given.timeout) answer.behind = true;
     if (operation.kind !== 'get' && operation.kind !== 'read' && answer.version !== null)
       this.#seen.note(operation.key, answer, answer.receipt === undefined && answer.behind !== true);
+    if (operation.kind === 'delete' && answer.valid) this.#seen.noteDelete(operation.key, null);
     if (!isQuorumless(operation)) {
       if (ticket !== null) answer.ticket ??= ticket;
     } else if (answer.ticket !== undefined) delete answer.ticket;

@@ -6,8 +6,8 @@ interface Seen {
   committed: boolean;
   /** The deadline of that version, if it has one. */
   expiresAtMs: number | undefined;
-  /** True once a node's clock has passed the deadline. "No such key" is then the newer state. */
-  hasExpired: boolean;
+  /** True once that version has been deleted, or a node's clock has passed its deadline. "No such key" is then the newer state. */
+  isGone: boolean;
 }
 
 /** The fields of a response that identify the state of a key. */
@@ -44,7 +44,7 @@ export class SeenVersions {
       return;
     }
     if (known === undefined) {
-      this.#remember(key, { version, committed, expiresAtMs, hasExpired: false });
+      this.#remember(key, { version, committed, expiresAtMs, isGone: false });
       return;
     }
     // Most reads return the known version, and need no allocation.
@@ -53,10 +53,11 @@ export class SeenVersions {
     } else if (compareText(known.version, version) < 0) {
       known.version = version;
       known.committed = committed;
+      known.isGone = false;
     }
     if (known.expiresAtMs !== expiresAtMs && known.version === version) {
       known.expiresAtMs = expiresAtMs;
-      known.hasExpired = false;
+      known.isGone = false;
     }
     if (young === undefined) this.#remember(key, known);
   }
@@ -65,7 +66,13 @@ export class SeenVersions {
   isBehind(key: string, version: string | null): boolean {
     const known = this.#find(key);
     if (known === undefined || known.version === version) return false;
-    return version === null ? !known.hasExpired : compareText(version, known.version) < 0;
+    return version === null ? !known.isGone : compareText(version, known.version) < 0;
+  }
+
+  /** Records a delete with this version, or one of this client if that is null. An older delete says nothing. */
+  noteDelete(key: string, version: string | null): void {
+    const known = this.#find(key);
+    if (known !== undefined && (version === null || compareText(version, known.version) >= 0)) known.isGone = true;
   }
 
   hasDeadline(key: string): boolean {
@@ -75,7 +82,7 @@ export class SeenVersions {
   /** Records the wall clock of a node that does not show the key. */
   noteTime(key: string, timeMs: number): void {
     const known = this.#find(key);
-    if (known?.expiresAtMs !== undefined) known.hasExpired = timeMs >= known.expiresAtMs;
+    if (known?.expiresAtMs !== undefined) known.isGone ||= timeMs >= known.expiresAtMs;
   }
 
   #find(key: string): Seen | undefined {

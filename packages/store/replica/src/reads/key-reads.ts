@@ -4,7 +4,7 @@ import type { Responder } from '../turn/responder.ts';
 import type { Partition } from '../partition.ts';
 import type { ReadMessage } from '../messages/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
-import { deadlineOf, valueAsOf, type Value } from '@skerry/crdt';
+import { deadlineOf, stampToText, valueAsOf, valueVersion, type Value } from '@skerry/crdt';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { Turn } from '../turn/turn.ts';
 import { ReplicaReads, type ReplicaReadParts } from './replica-reads.ts';
@@ -85,7 +85,7 @@ export class KeyReads {
     if (this.#turn.storageFull && !partition.isLeader && partition.pending.ofKey(operation.key).length === 0)
       return this.#readAtLeader(partition, operation, responder);
     const respond = (value: Value | null): void =>
-      responder.answer(readAnswer(valueAsOf(value, partition.expiryBarrier.timeMs), typeOf(operation)));
+      responder.answer(consistentAnswer(operation, valueAsOf(value, partition.expiryBarrier.timeMs)));
     readLinearizably(partition, operation.key, { isOpen: responder.isOpen, respond });
   }
 
@@ -100,7 +100,7 @@ export class KeyReads {
         applied: response.applied,
         positions: new Map(),
       });
-      responder.answer(readAnswer(valueAsOf(response.value, response.timeMs ?? 0), typeOf(operation)));
+      responder.answer(consistentAnswer(operation, valueAsOf(response.value, response.timeMs ?? 0)));
     };
     const ask = this.#peerRequests.add({ onResponse });
     this.#peerRequests.repeat(ask, responder.isOpen, () => {
@@ -133,7 +133,17 @@ function isLocal({ consistent, r = 1 }: KeyRead): boolean {
 }
 
 function localAnswer({ views, staleness }: Partition, operation: KeyRead): Answer {
-  return localReadAnswer(views.shown(views.durableView(operation.key)), typeOf(operation), staleness.ms);
+  const value = views.shown(views.durableView(operation.key));
+  return withDeletion(operation, value, localReadAnswer(value, typeOf(operation), staleness.ms));
+}
+
+function consistentAnswer(operation: KeyRead, value: Value | null): Answer {
+  return withDeletion(operation, value, readAnswer(value, typeOf(operation)));
+}
+
+function withDeletion({ withDeleted }: KeyRead, value: Value | null, answer: Answer): Answer {
+  if (withDeleted !== true || value === null || answer.kind !== 'key' || answer.version !== null) return answer;
+  return { ...answer, version: stampToText(valueVersion(value)) };
 }
 
 function typeOf(operation: KeyRead): Extract<KeyRead, { kind: 'read' }>['type'] | null {
