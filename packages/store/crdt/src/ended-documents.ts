@@ -2,8 +2,9 @@
 import { isExpired } from './expiry/rules.ts';
 import type { JoinSide } from './join.ts';
 import type { Operation } from './operation.ts';
-import { isOfCollectedDocument, lacksBase } from './types/document.ts';
-import { partOf, valueType, type Value } from './value.ts';
+import type { Loss } from './type-description.ts';
+import { isOfCollectedDocument, lacksBase, withoutCollectedDocument, type DocumentState } from './types/document.ts';
+import { partOf, valueType, type Discarded, type Value } from './value.ts';
 
 /**
  * True if the key's document lacks the changes that `changes` depend on. Once a tombstone is collected, a deleted
@@ -18,4 +19,18 @@ export function editsMissingDocument(state: Value | null, changes: Uint8Array, t
 export function editsCollectedDocument({ body }: Operation, { value, seen }: Omit<JoinSide, 'collected'>): boolean {
   if (body.type !== 'document') return false;
   return isOfCollectedDocument(body.chunk, { state: partOf(value, 'document'), applied: seen });
+}
+
+/** Before a join, moves the changes to `discarded` that {@link editsCollectedDocument} would refuse on the other side. */
+export function withoutCollectedEdits(
+  value: Value | null,
+  other: Omit<JoinSide, 'collected'>,
+  discarded: Discarded[],
+): Value | null {
+  const part = partOf(value, 'document');
+  if (value === null || part === null) return value;
+  const losses: Loss<DocumentState>[] = [];
+  const kept = withoutCollectedDocument(part, { state: partOf(other.value, 'document'), applied: other.seen }, losses);
+  for (const loss of losses) discarded.push(loss);
+  return kept === part ? value : { parts: value.parts.map((one) => (one === part ? kept : one)) };
 }

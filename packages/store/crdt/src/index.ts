@@ -101,8 +101,8 @@ export {
   setHas,
   setValues,
 } from './views.ts';
-export { editsCollectedDocument, editsMissingDocument } from './ended-documents.ts';
-export { documentHistory, historyPercent, isCompactable, type DocumentHistory } from './document-history.ts';
+export { editsCollectedDocument, editsMissingDocument, withoutCollectedEdits } from './ended-documents.ts';
+export { documentHistory, isCompactable, type DocumentHistory } from './document-history.ts';
 export type { DocumentConflict } from './document-conflicts.ts';
 export type { DocumentBytes, LoadedDocument } from './loaded-document.ts';
 export { documentDepthMax, documentPathText, type TextEdits } from './document-content.ts';

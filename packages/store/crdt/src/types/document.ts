@@ -284,6 +284,23 @@ export function isOfCollectedDocument(chunk: DocumentChunk, { state, applied }: 
   return isGone && lacksDependency(chunk.bytes, chunksOf(state), true);
 }
 
+/** For a join: ends the generations of `part` that {@link isOfCollectedDocument} finds to be gone on the other side. */
+export function withoutCollectedDocument(
+  part: DocumentState,
+  other: Receiver<DocumentState>,
+  losses: Loss<DocumentState>[],
+): DocumentState {
+  if (other.state === null) return part;
+  const living = CausalContext.of(generationsOf(other.state));
+  const unseen = withoutSeenChunks(part, other.state, other.applied);
+  const ended = CausalContext.empty();
+  for (const chunk of chunksOf(unseen)) {
+    const gone = chunk.generations.filter((dot) => other.applied.has(dot) && !living.has(dot) && !ended.has(dot));
+    if (gone.length > 0 && isOfCollectedDocument(chunk, other)) for (const dot of gone) ended.add(dot);
+  }
+  return ended.isEmpty ? part : withoutEnded(unseen, (dot) => ended.has(dot), losses);
+}
+
 /** The totals and generations of all live chunks. */
 class ChunkIndex implements EntryIndex<DocumentChunk> {
   count = 0;

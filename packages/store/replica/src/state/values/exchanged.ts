@@ -9,6 +9,7 @@ import {
   stampMax,
   undoStaleWrites,
   valueStamp,
+  withoutCollectedEdits,
   withoutSeen,
   expiredForm,
   losesRenewedContent,
@@ -92,9 +93,12 @@ function withoutStaleEffects(
 ): Sides & { readonly discarded: readonly Discarded[] } {
   const discarded: Discarded[] = [];
   if (!isAtLeast(header.clusterVersion, 4)) return { own, other, discarded };
+  const mine = undoStaleWrites(own, { confirmed: header.context, other, seen: context, discarded });
+  const theirs = undoStaleWrites(other, { confirmed: context, other: own, seen: header.context, discarded });
+  if (!isAtLeast(header.clusterVersion, 7)) return { own: mine, other: theirs, discarded };
   return {
-    own: undoStaleWrites(own, { confirmed: header.context, other, seen: context, discarded }),
-    other: undoStaleWrites(other, { confirmed: context, other: own, seen: header.context, discarded }),
+    own: withoutCollectedEdits(mine, { value: theirs, seen: context }, discarded),
+    other: withoutCollectedEdits(theirs, { value: mine, seen: header.context }, discarded),
     discarded,
   };
 }
