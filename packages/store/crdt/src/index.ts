@@ -114,7 +114,7 @@ export { isOrphan, joinValues, knowsWrite, type JoinResult, type JoinSide } from
 export { skippedDotsMin, undoStaleWrites } from './stale-writes.ts';
 export { prepareRemoteRemoval } from './remote-removal.ts';
 export { hasLostTarget } from './expiry/changes.ts';
-export { prepareExpiryDelete, removesContent } from './expiry/clearing.ts';
+export { isTombstoneOfExpiry, prepareExpiryDelete, removesContent } from './expiry/clearing.ts';
 export { neverMs } from './expiry/deadlines.ts';
 export { deadlineOf, expiredForm, isExpired, valueAsOf, valueVersion } from './expiry/rules.ts';
 export { inheritsPassedDeadline, isUnawareOfExpiry, losesRenewedContent } from './expiry/losses.ts';

@@ -53,6 +53,11 @@ export function prepareExpiryDelete(expired: Value): { readonly stamp: Stamp; re
   return { stamp, body: { ...prepareDelete(expired), isExpiry: true } };
 }
 
+/** True if the value is the tombstone that {@link prepareExpiryDelete} leaves of a register. */
+export function isTombstoneOfExpiry({ parts: [part] }: Value): boolean {
+  return part?.type === 'register' && part.value === null && part.expiresAtMs === 0;
+}
+
 /** True if the delete removes some of the content of a live part. */
 export function removesContent({ parts }: DeleteOperation, part: Part, dot: Dot): boolean {
   const deleted = parts.find(({ type }) => type === part.type);

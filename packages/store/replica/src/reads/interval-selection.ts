@@ -112,6 +112,9 @@ function* selectFromParts(operation: RangeOperation, context: SelectionContext):
     if (lastChange && part.end !== undefined && (matchCount > 0 || parts.length > 1))
       removed = Math.max(removed, yield* state.values.history.removals.latestIn(part, matchCount > 0));
   }
+  // This comes last, because a summary can replace markers during any pause.
+  for (const { key, end } of lastChange ? parts : [])
+    if (end !== undefined) removed = Math.max(removed, state.values.history.removals.latestSummaryOver(key));
   const { entries, more, count: visited } = selector.result();
   const count = visited + unvisited;
   if (fullInterval.end !== undefined && within === undefined && directories === null)

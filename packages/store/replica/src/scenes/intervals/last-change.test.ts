@@ -1,6 +1,8 @@
 import { prefixInterval } from '@skerry/api';
+import { utf8Encode } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { expiring } from '../../testing/deadlines.ts';
 import { answerOf } from '../../testing/history.ts';
 import { select, withRevisions, writeAll } from '../../testing/intervals.ts';
 import type { WorldOptions } from '../../testing/world.ts';
@@ -24,7 +26,7 @@ function region(options: WorldOptions = {}) {
   };
   const markerCount = (): number => [...state().store.scan(state().keys.range('D'))].length;
   const indexOf = (prefix: string, within?: string[]) => summary(prefix, within).lastChange;
-  return { world, state, put, erase, indexOf, markerCount };
+  return { world, ask, state, put, erase, indexOf, markerCount };
 }
 
 describe("the last-change revision of a prefix (Consul's index)", () => {
@@ -50,6 +52,31 @@ describe("the last-change revision of a prefix (Consul's index)", () => {
     put('app/a', 'other');
     const unrelated = erase('other');
     expect([indexOf('app/'), markerCount()]).toEqual([unrelated, 0]);
+  });
+
+  it('never falls when many expired keys are dropped, and stays exact for their directory and outside it', () => {
+    const { world, ask, state, put, erase, indexOf, markerCount } = region({ nodeCount: 1 });
+    const numbers = Array.from({ length: 100 }, (_, at) => at);
+    const lasting = numbers.map((number) => `session/${number}-stays`);
+    const sessions = numbers.map((number) => `session/${number}-expires`);
+    const config = put('config/a', 'session/7-logout', ...lasting);
+    erase('session/7-logout');
+    const then = sessions.map((key) => expiring(100, { kind: 'set', key, value: utf8Encode('x') } as const));
+    ask({ kind: 'txn', compares: [], then, otherwise: [] });
+    world.until(() => sessions.every((key) => state().values.read(key)?.hiddenAtMs !== undefined));
+    const prefixes = ['session/1', 'session/7', 'session/99-'];
+    const before = { directory: indexOf('session/'), inside: prefixes.map((prefix) => indexOf(prefix)!) };
+
+    world.until(() => sessions.every((key) => state().values.read(key) === null));
+    expect([indexOf('config/'), indexOf('session/')]).toEqual([config, before.directory]);
+    for (const [at, prefix] of prefixes.entries()) {
+      expect(indexOf(prefix)).toBeGreaterThanOrEqual(before.inside[at]!);
+      expect(indexOf('', ['config/', prefix])).toBeGreaterThanOrEqual(before.inside[at]!);
+    }
+    expect(markerCount()).toBe(1);
+
+    const last = erase(...lasting);
+    expect([indexOf(''), indexOf('config/'), markerCount()]).toEqual([last, config, 1]);
   });
 
   it('is exact for every prefix that has a key, and deletion markers are removed with the keys', () => {

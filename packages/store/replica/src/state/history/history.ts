@@ -1,6 +1,7 @@
 import { equalBytes, type RegionId } from '@skerry/base';
 import {
   equalStamps,
+  isTombstoneOfExpiry,
   partOf,
   registerValue,
   visiblePart,
@@ -192,17 +193,18 @@ export class History {
   /**
    * Call when a record without a visible register is dropped, because the revision of its deletion is dropped with it.
    */
-  onCollected(key: string, { revisions }: KeyRecord): void {
-    this.#recordRemoval(key, revisions?.modRevision ?? 0);
+  onCollected(key: string, { value, revisions }: KeyRecord): void {
+    this.#recordRemoval(key, revisions?.modRevision ?? 0, isTombstoneOfExpiry(value));
   }
 
   /**
    * Remembers the revision of a dropped deletion. Release 0.3 keeps one revision for all keys, which also suffices
    * where no front end can run: without history, and after a split.
    */
-  #recordRemoval(key: string, revision: number): void {
+  #recordRemoval(key: string, revision: number, hadExpired = false): void {
     const { clusterVersion, split } = this.#header;
-    if (isAtLeast(clusterVersion, 4) && this.meta.isEnabled && split.modulus <= 1) this.removals.add(key, revision);
+    if (isAtLeast(clusterVersion, 4) && this.meta.isEnabled && split.modulus <= 1)
+      this.removals.add(key, revision, hadExpired);
     else this.meta.lastRemoval = Math.max(this.meta.lastRemoval, revision);
   }
 

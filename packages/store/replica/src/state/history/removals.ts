@@ -7,6 +7,10 @@ import type { KeyBlocks, KeyChange } from './key-blocks.ts';
 
 /** A read visits this many markers between two pauses. */
 const markersPerStep = 256;
+/** An entry that drops this many expired keys of one directory leaves a summary instead of exact markers. */
+const summarizedKeysMin = 16;
+/** Ends the name of a summary. Keys that have a history do not contain it. */
+const summaryMark = '\0';
 
 /**
  * Remembers the revisions of deletions whose tombstones are gone, so that Consul's index of a prefix reflects exactly the deletions under
@@ -15,6 +19,9 @@ const markersPerStep = 256;
  * A *marker* holds the latest such revision for a prefix. When a key's record is dropped, its revision moves to the longest prefix that
  * the key shares with a remaining record, together with the markers that only this key needed. Every marker therefore has a record under
  * it, which bounds their number. A prefix that has a record contains the markers of all its deletions, and no others.
+ *
+ * Finding a key's neighbors takes two scans, which would be a third of the cost of a short session. Expired keys that are dropped in
+ * bulk therefore leave a *summary*: a marker at their common prefix that also counts for every longer prefix.
  */
 export class RemovalMarkers {
   readonly #parts: MachineParts;
@@ -22,6 +29,8 @@ export class RemovalMarkers {
   readonly #markerRange: { readonly from: string; readonly to: string };
   /** The records that the current Raft entry has dropped, with the revisions of their deletions (0: none). */
   readonly #dropped = new Map<string, number>();
+  /** The keys among them whose values had expired, by directory. */
+  readonly #expired = new Map<string, string[]>();
   /**
    * No record has a key after `before` and up to `last`. When many adjacent keys are dropped in order, each search would
    * otherwise pass the deletions of all earlier ones. This affects no result.
@@ -34,8 +43,13 @@ export class RemovalMarkers {
     this.#markerRange = parts.keys.range('D');
   }
 
-  add(key: string, revision: number): void {
+  add(key: string, revision: number, hadExpired: boolean): void {
     this.#dropped.set(key, Math.max(revision, this.#dropped.get(key) ?? 0));
+    if (!hadExpired) return;
+    const directory = key.slice(0, Math.max(key.lastIndexOf('/'), key.lastIndexOf(':')) + 1);
+    const keys = this.#expired.get(directory);
+    if (keys === undefined) this.#expired.set(directory, [key]);
+    else keys.push(key);
   }
 
   /** Call it for every record that is written. */
@@ -48,6 +62,8 @@ export class RemovalMarkers {
   /** Writes the markers at the end of a Raft entry. Adjacent keys share the search for their neighbors, and their markers. */
   flush(): void {
     if (this.#dropped.size === 0) return;
+    for (const keys of this.#expired.values()) if (keys.length >= summarizedKeysMin) this.#summarize(keys);
+    this.#expired.clear();
     const revisions = new Map<string, number>();
     const emptied = new Map<string, string>();
     let neighbors: readonly [before: string | null, after: string | null] | null = null;
@@ -65,15 +81,23 @@ export class RemovalMarkers {
     const { store } = this.#parts;
     for (const [child, prefix] of emptied) {
       for (const [name, revision] of this.#scanMarkers(this.#rangeOf(prefixInterval(child)))) {
+        if (name === this.#markerRange.from + prefix + summaryMark) continue;
         revisions.set(prefix, Math.max(revision, revisions.get(prefix) ?? 0));
         store.deferDelete(name);
       }
     }
-    for (const [prefix, revision] of revisions) {
-      if (revision <= this.#markerAt(prefix)) continue;
-      store.defer(this.#markerRange.from + prefix, encoded(count, revision));
-      this.#blocks.onChange({ key: prefix, revision }, 0);
+    for (const [prefix, revision] of revisions) this.#raiseMarker(prefix, revision);
+  }
+
+  /** The latest revision of the summaries that count for the keys from `key` on, although they precede it. */
+  latestSummaryOver(key: string): number {
+    if (this.#parts.header.expiry === undefined) return 0;
+    let [latest, prefix] = [0, ''];
+    for (const character of key) {
+      prefix += character;
+      latest = Math.max(latest, this.#markerAt(prefix + summaryMark));
     }
+    return latest;
   }
 
   /**
@@ -110,6 +134,32 @@ export class RemovalMarkers {
       key: name.slice(length),
       revision,
     }));
+  }
+
+  /** Replaces these dropped keys and the markers among them with a summary, if their common prefix still has a record. */
+  #summarize(keys: readonly string[]): void {
+    const prefix = keys.reduce((common, key) => common.slice(0, commonPrefixLength(common, key)));
+    const { store, keys: names } = this.#parts;
+    const interval = prefixInterval(prefix);
+    const to = interval.end ? names.user(interval.end) : names.userTo;
+    const [remaining] = prefix === '' ? [] : store.scan({ from: names.user(prefix), to, limit: 1 });
+    if (remaining === undefined) return;
+    let latest = 0;
+    for (const [name, revision] of this.#scanMarkers({ ...this.#rangeOf(interval), limit: markersPerStep })) {
+      latest = Math.max(latest, revision);
+      store.deferDelete(name);
+    }
+    for (const key of keys) {
+      latest = Math.max(latest, this.#dropped.get(key) ?? 0);
+      this.#dropped.delete(key);
+    }
+    this.#raiseMarker(prefix + summaryMark, latest);
+  }
+
+  #raiseMarker(prefix: string, revision: number): void {
+    if (revision <= this.#markerAt(prefix)) return;
+    this.#parts.store.defer(this.#markerRange.from + prefix, encoded(count, revision));
+    this.#blocks.onChange({ key: prefix, revision }, 0);
   }
 
   /** The nearest keys with a record. A key that was written again is its own successor. */
