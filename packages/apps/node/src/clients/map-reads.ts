@@ -20,8 +20,11 @@ export class MapReads {
   onAnswer(requestId: RequestId, answer: NodeAnswer): RequestMessage | null {
     const message = this.#gets.get(requestId);
     if (message?.operation.kind !== 'get') return null;
+    const type = answer.kind === 'error' && answer.code === 'WRONG_TYPE' ? answer.details?.type : undefined;
+    if (type === 'map') return { ...message, operation: { ...message.operation, kind: 'read', type } };
+    // The map was replaced between the two reads.
+    if (type === 'register') return message;
     this.#gets.delete(requestId);
-    if (answer.kind !== 'error' || answer.code !== 'WRONG_TYPE' || answer.details?.type !== 'map') return null;
-    return { ...message, operation: { ...message.operation, kind: 'read', type: 'map' } };
+    return null;
   }
 }
