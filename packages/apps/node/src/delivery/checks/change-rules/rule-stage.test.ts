@@ -154,6 +154,31 @@ it("a promotion passes only with its candidate's value, and only while the start
   expect(passed).toMatchObject([{ id: { sequence: 2 }, operation: { compares: pinned } }]);
 });
 
+it('a transaction can read a protected key of any type, but no update passes, not even as the delete of a promotion', async () => {
+  const { table, region, send, sequences, answers } = setUp();
+  table.apply([protection]);
+  const keys = rolloutKeys('prod/');
+  const start = utf8Encode(JSON.stringify({ changes: [{ key: 'prod/a', value: null, replaces: null }] }));
+  region.keys.set(keys.start('r1'), { ...found, value: start, version: '0' } as Answer);
+  const compares: Compare[] = [
+    { kind: 'value', key: keys.current, equals: utf8Encode('{"id":"r1"}') },
+    { kind: 'version', key: keys.start('r1'), relation: '>', version: null },
+    { kind: 'version', key: keys.abort('r1'), relation: '=', version: null },
+    { kind: 'version', key: keys.promotion('r1'), relation: '=', version: null },
+  ];
+  const read = { kind: 'read', key: 'prod/a', type: 'flag' } as const;
+  const update = { kind: 'update', key: 'prod/a', change: { type: 'flag', action: 'enable' } } as const;
+  const promotion = set(keys.promotion('r1'));
+  send({ kind: 'txn', compares: [], then: [read], otherwise: [] });
+  send({ kind: 'txn', compares: [], then: [], otherwise: [update] });
+  send({ kind: 'txn', compares, then: [promotion, update], otherwise: [] });
+  send({ kind: 'txn', compares, then: [promotion, read], otherwise: [] });
+  await pass(100);
+  expect(sequences()).toEqual([1]);
+  const reasons = ['direct', 'not-a-promotion', 'not-a-promotion'];
+  expect(answers).toMatchObject(reasons.map((reason) => ({ code: 'PROTECTED', details: { reason } })));
+});
+
 describe('a retry that a rule refuses (I8)', () => {
   async function retried(operation: Operation, change: Partial<ReturnType<typeof setUp>['region']>) {
     const node = setUp();

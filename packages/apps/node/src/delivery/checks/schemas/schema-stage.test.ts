@@ -99,6 +99,17 @@ it.each<[string, Operation]>([
   });
 });
 
+it('a step cannot give another type to a key with a schema, but it can read one', async () => {
+  const { table, send, finish, sequences, answers } = setUp();
+  const record = { keys: ['json/*'], format: 'json', schema: null, secret: false };
+  table.apply([{ key: `${schemaPrefix}json`, value: utf8Encode(JSON.stringify(record)) }]);
+  const update = { kind: 'update', key: 'json/a', change: { type: 'flag', action: 'enable' } } as const;
+  send({ kind: 'txn', compares: [], then: [], otherwise: [update] });
+  send({ kind: 'txn', compares: [], then: [{ kind: 'read', key: 'json/b', type: 'flag' }], otherwise: [] });
+  await finish();
+  expect([sequences(), answers.get(1)]).toMatchObject([[2], { code: 'SCHEMA_VIOLATION' }]);
+});
+
 it('the writes of one key keep their order, whatever their kind and the order of their validations', async () => {
   const { send, finish, sequences } = setUp();
   send(set('app/a', 'first'));
