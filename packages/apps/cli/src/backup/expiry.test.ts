@@ -36,7 +36,7 @@ async function deadlines(): Promise<(number | undefined)[]> {
   return (await cli.entries()).map(({ expiresAtMs }) => expiresAtMs);
 }
 
-/** Runs `happens` when the restore has added the element `a`, and before it adds any other. */
+/** Runs `happens` when the import has added the element `a`, and before it adds any other. */
 function afterFirstElement(happens: () => void): void {
   let first: Promise<void> | undefined;
   cli.script = (db) => ({
@@ -88,17 +88,24 @@ test.each(modes)('a restore with %o replaces a hidden value', async (how) => {
   expect([(await cli.db.setOf('cart').values()).value, await deadlines()]).toEqual([['a', 'b', 'c'], [undefined]]);
 });
 
-test('a restore that fails in the middle of a value leaves it with its deadline', async () => {
+function importWithoutQuorum(): ReturnType<TestCli['line']> {
+  const input = `${JSON.stringify({ key: 'cart', ...cart.view, expiresAtMs: soon })}\n`;
+  return cli.line('kv import - --local', { input });
+}
+
+test('an import without a quorum that fails in the middle of a value leaves it with its deadline', async () => {
   afterFirstElement(() => {
     throw new Error('interrupted');
   });
-  await expect(restored([{ ...cart, expiresAtMs: soon }], { cli })).rejects.toThrow('interrupted');
+  expect(await importWithoutQuorum()).toMatchObject({ code: 1, err: expect.stringContaining('interrupted') });
+  await cli.cluster.converged();
   expect(await cli.db.setOf('cart').values()).toMatchObject({ value: ['a'], expiresAtMs: soon });
 });
 
-test('nothing remains of a value whose deadline passes in the middle of its restore', async () => {
+test('nothing remains of a value whose deadline passes in the middle of an import without a quorum', async () => {
   afterFirstElement(() => cli.cluster.moveClock(soon - wallMs));
-  expect(await restored([{ ...cart, expiresAtMs: soon }], { cli })).toMatchObject({ written: 0, expired: 1 });
+  expect(await importWithoutQuorum()).toMatchObject({ code: 0, err: 'left out 1: the deadline has passed\n' });
+  await cli.cluster.converged();
   expect(await storedKeys()).toEqual([]);
 });
 

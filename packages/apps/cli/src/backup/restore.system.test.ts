@@ -19,22 +19,22 @@ function meanwhile(cli: TestCli, happens: () => Promise<unknown>): void {
   });
 }
 
-test('a merge restore keeps a key that another client concurrently creates with a different type', async () => {
-  const cli = await startCli();
+test('below cluster version 0.7, a merge restore keeps a key that another client concurrently creates with a different type', async () => {
+  const cli = await startCli({ release: 6 });
   meanwhile(cli, () => cli.db.set('k', 'theirs'));
   expect(await restored([counter], { cli })).toEqual({ written: 0, kept: 1, held: 0, expired: 0, deleted: 0 });
   expect(await cli.text('k')).toBe('theirs');
 });
 
-test('a merge restore adds nothing to a counter that a concurrent restore creates', async () => {
-  const cli = await startCli();
+test('below cluster version 0.7, a merge restore adds nothing to a counter that a concurrent restore creates', async () => {
+  const cli = await startCli({ release: 6 });
   meanwhile(cli, () => cli.db.counter('k').add(3n));
   expect(await restored([counter], { cli })).toMatchObject({ written: 0, kept: 1 });
   expect((await cli.db.counter('k').get()).value).toBe(3n);
 });
 
-test('an interrupted restore completes the sets that it has started, and starts no others', async () => {
-  const cli = await startCli();
+test('below cluster version 0.7, an interrupted restore completes the sets that it has started, and starts no others', async () => {
+  const cli = await startCli({ release: 6 });
   const abort = new AbortController();
   const elements = Array.from({ length: 20 }, (_, index) => String(index).padStart(3, '0'));
   const sets = Array.from({ length: 300 }, (_, index) => ({

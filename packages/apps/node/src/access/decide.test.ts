@@ -30,6 +30,7 @@ const named: readonly (readonly [string, (key: string) => Operation])[] = [
   ['swap', (key) => ({ kind: 'swap', key, newValue: bytes, oldValue: null })],
   ['update', (key) => ({ kind: 'update', key, change: { type: 'counter', action: 'reset' }, consistent: true })],
   ['expire', (key) => ({ kind: 'expire', key, expiry: { kind: 'never' }, consistent: true })],
+  ['restore', (key) => ({ kind: 'restore', key, changes: [], mode: 'replace' })],
   ['leaseGrant', (key) => ({ kind: 'leaseGrant', lease: 'l', ttlMs: 1, key })],
   ['watch', (key) => ({ kind: 'watch', key, prefix: false, cursor: null })],
   [
@@ -191,6 +192,18 @@ test('a caller sees the lock-region rules that concern its keys, and an operator
   };
   expect(shown(writer)).toMatchObject({ rules: rules.slice(0, 2) });
   expect(shown(operator)).toMatchObject({ rules });
+});
+
+test('only a caller that may operate restores beyond the limits, but any writer compacts in parts', () => {
+  const restore = { kind: 'restore', key: 'app/a', changes: [], mode: 'create' } as const;
+  const staged = { ...restore, mode: 'stage', upload: { id: 1, part: 0 } } as const;
+  const compaction = { type: 'document', action: 'compact', bytes, operations: 1, context: '' } as const;
+  expect(ask({ ...restore, key: 'shared/a' }, app)).toMatchObject({ kind: 'refuse', action: 'write' });
+  for (const operation of [restore, { ...staged, changes: [compaction] }])
+    expect(ask(operation, writer)).toMatchObject({ kind: 'pass', request: { operation: { limited: true } } });
+  expect(ask(staged, writer)).toMatchObject({ answer: { code: 'LIMIT_EXCEEDED' } });
+  expect(ask(staged, allRights)).toMatchObject({ kind: 'pass', request: { operation: staged } });
+  expect(ask(staged, allRights)).not.toHaveProperty('request.operation.limited');
 });
 
 test('a change of a deadline needs the right to write, and its ticket shows the deadline to no stranger', () => {

@@ -108,6 +108,7 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
     ['FORBIDDEN', setOf(own, 'changed', lease)],
   ],
   delete: [['FORBIDDEN', { kind: 'delete', key, consistent: true }]],
+  restore: [['FORBIDDEN', { kind: 'restore', key, changes: [{ type: 'flag', action: 'enable' }], mode: 'replace' }]],
   expire: [['FORBIDDEN', { kind: 'expire', key, expiry: { kind: 'in', ms: 1 }, consistent: true }]],
   update: [['FORBIDDEN', { kind: 'update', key, change: { type: 'counter', action: 'reset' }, consistent: true }]],
   swap: [

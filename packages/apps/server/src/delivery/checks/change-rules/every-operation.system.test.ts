@@ -42,6 +42,7 @@ const native: Readonly<Record<Operation['kind'], Rows<Operation> | null>> = {
     ...bothWays({ kind: 'delete', key } as const),
     { kind: 'delete', key, consistent: true, remoteOnly: true },
   ],
+  restore: (key) => [{ kind: 'restore', key, changes: [{ type: 'flag', action: 'enable' }], mode: 'replace' }],
   expire: (key) => bothWays({ kind: 'expire', key, expiry: { kind: 'in', ms: 1 } } as const),
   update: (key) => bothWays({ kind: 'update', key: `${key}-new`, change: { type: 'flag', action: 'enable' } } as const),
   swap: (key) => [value, null].map((newValue) => ({ kind: 'swap', key, newValue, oldValue: utf8Encode('second') })),

@@ -1,0 +1,7 @@
+import fc from 'fast-check';
+import { test } from 'vitest';
+import { mergedValuesProperty } from './property.ts';
+
+test('values of every type that merges have grown beyond the limits pass every operation of I33', async () => {
+  await fc.assert(mergedValuesProperty, { numRuns: 2, endOnFailure: true });
+}, 120_000);
