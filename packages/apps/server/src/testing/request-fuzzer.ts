@@ -201,6 +201,13 @@ export class RequestFuzzer {
       delete: () => ({ ...access(), ...copies('w') }),
       expire: () => ({ ...access(), ...copies('w'), expiry: expiry() }),
       update: () => ({ ...access(), ...expiring(), ...copies('w'), change: this.#change() as never }),
+      restore: () => ({
+        key: key(),
+        changes: this.#few(() => this.#change() as never),
+        mode: this.#pick('create', 'update', 'replace', 'stage'),
+        ...this.#pick({}, { upload: { id: 1, part: this.#pick(0, 1, this.#count()) } }),
+        ...expiring(),
+      }),
       swap: () => ({ key: key(), newValue: value(), oldValue: value(), ...leased() }),
       txn: () => ({ compares: this.#few(compare), then: this.#few(step), otherwise: this.#few(step) }),
       leaseGrant: () => ({
