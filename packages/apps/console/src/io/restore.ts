@@ -1,4 +1,12 @@
-import type { BypassOptions, Client, Conflict, UpdateOptions } from '@skerry/client';
+import type {
+  BypassOptions,
+  Client,
+  Conflict,
+  RestoreOptions,
+  SkerryError,
+  UpdateOptions,
+  ValueChange,
+} from '@skerry/client';
 import { restoredDeadline } from '@skerry/protocol';
 import { readKey } from './keys.ts';
 
@@ -38,11 +46,33 @@ export async function restore(
     return (await db.swap(key, loser.value, current?.value ?? null, options)).outcome ?? 'applied';
   }
   const expiresAtMs = restoredDeadline(loserExpiresAtMs, current);
-  const outcome = await update(db, { key, loser }, { ...bounded, expiresAtMs });
+  const options = { ...bounded, expiresAtMs };
+  const outcome =
+    (await restoreWhole(db, { key, loser }, { ...options, mode: current === null ? 'create' : 'update' })) ??
+    (await update(db, { key, loser }, options));
   if (expiresAtMs === undefined || outcome !== 'applied' || (await readKey(db, key, true)) !== null) return outcome;
   // The deadline passed between two writes, so only a part of the value is hidden, and an extension would show it.
   await remove(null);
   return 'expired';
+}
+
+/** Writes several elements or values in one step. Returns null if the loser needs one write, or the cluster is below 0.7. */
+async function restoreWhole(
+  db: Client,
+  { key, loser }: Pick<Record, 'key' | 'loser'>,
+  options: RestoreOptions,
+): Promise<string | null> {
+  let changes: ValueChange[] = [];
+  if (loser?.type === 'set') changes = loser.elements.map((element) => ({ type: 'set', action: 'add', element }));
+  if (loser?.type === 'multiRegister')
+    changes = loser.values.map((value) => ({ type: 'multiRegister', value, context: null }));
+  if (changes.length < 2) return null;
+  try {
+    return (await db.restore(key, changes, options)).outcome ?? 'applied';
+  } catch (error) {
+    if ((error as Partial<SkerryError>).code === 'UPGRADE_FIRST') return null;
+    throw error;
+  }
 }
 
 async function update(
