@@ -39,6 +39,9 @@ export const expiryFeature = 'expiry';
 /** The node accepts the steps `read` and `update` in a transaction. Responses have `view` and `short` only in reply to them. */
 export const typedStepsFeature = 'typedSteps';
 
+/** The node accepts the operation `restore`. */
+export const restoreFeature = 'restore';
+
 /** A client can read maps, and the `field` of a conflict. A node accepts reads and updates of maps. */
 export const mapsFeature = 'maps';
 
@@ -87,6 +90,7 @@ export const nodeFeatures: FeaturesMessage = {
     localWatchFeature,
     mapsFeature,
     typedStepsFeature,
+    restoreFeature,
   ],
 };
 

@@ -48,6 +48,7 @@ export {
   renewalTimeIn,
   rulesFeature,
   schemasFeature,
+  restoreFeature,
   typedStepsFeature,
   knowsAddedFields,
   nodeFeatures,

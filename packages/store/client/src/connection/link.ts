@@ -19,6 +19,7 @@ import {
   rulesFeature,
   schemasFeature,
   smallPiecesFeature,
+  restoreFeature,
   typedStepsFeature,
   votersIn,
   type AnnouncedVoters,
@@ -119,6 +120,8 @@ export class Link {
   knowsLocalWatch = false;
   /** False for a node of 0.6, whose transactions use only registers. */
   knowsTypedSteps = false;
+  /** True if the node accepts the operation `restore`. */
+  knowsRestore = false;
   readonly url: string;
   readonly #host: Host;
   readonly #options: LinkOptions;
@@ -401,6 +404,7 @@ export class Link {
       this.voters = votersIn(message.features);
       this.knowsExpiry = message.features.includes(expiryFeature);
       this.knowsLocalWatch = message.features.includes(localWatchFeature);
+      this.knowsRestore = message.features.includes(restoreFeature);
       this.knowsTypedSteps = message.features.includes(typedStepsFeature);
       this.knowsMaps = message.features.includes(mapsFeature);
       this.life = lifeIn(message.features);

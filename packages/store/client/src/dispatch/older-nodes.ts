@@ -12,6 +12,7 @@ export function operationFor(
   link: Link,
   operation: Operation | ControlOperation,
 ): Operation | ControlOperation | string {
+  if (operation.kind === 'restore' && !link.knowsRestore) return 'restoring a value in one step';
   if (operation.kind === 'txn' && !link.knowsTypedSteps && hasTypedSteps(operation))
     return 'a transaction that reads or updates a data type';
   if (!link.knowsMaps && concernsMap(operation)) return 'a map';

@@ -102,16 +102,13 @@ export class Restores {
     return parts;
   }
 
-  async #send(operation: RestoreOperation, options: CallOptions): Promise<KeyResult> {
+  #send(operation: RestoreOperation, options: CallOptions): Promise<KeyResult> {
     try {
       checkOperation(operation);
-      return await this.#calls.call(operation, options, itself);
     } catch (error) {
-      if (error instanceof ProtocolError) throw new SkerryError({ code: error.code, detail: error.detail });
-      if (!(error instanceof SkerryError) || error.code !== 'UNKNOWN_OPERATION') throw error;
-      const detail = 'a restore in one step needs cluster version 0.7, but the node runs Skerry 0.6';
-      throw new SkerryError({ code: 'UPGRADE_FIRST', detail });
+      throw error instanceof ProtocolError ? new SkerryError({ code: error.code, detail: error.detail }) : error;
     }
+    return this.#calls.call(operation, options, itself);
   }
 }
 
