@@ -134,7 +134,8 @@ export class JoinedWatch {
   }
 
   #open(to: NodeId, partitions: readonly PartitionId[], cursor: string | null): void {
-    if (this.#local !== null && (this.#context.turn.versions.releaseOf(to) ?? 0) < 7) return this.#refuse(to);
+    const { versions } = this.#context.turn;
+    if (this.#local !== null && (versions.releaseOf(to) ?? versions.cluster.release) < 7) return this.#refuse(to);
     this.#local?.hints.stop(partitions);
     const sent = this.#context.subRequests.send({
       to,

@@ -6,7 +6,9 @@ import type { ClusterOptions } from './api.ts';
 
 /** The further options that Skerry's own tests have. */
 export interface VirtualClusterOptions
-  extends ClusterOptions, Pick<MachineSettings, 'timing' | 'limits' | 'clientLimits' | 'bootstrapToken'> {
+  extends
+    ClusterOptions,
+    Pick<MachineSettings, 'timing' | 'limits' | 'clientLimits' | 'bootstrapToken' | 'replication'> {
   /** The cluster version until an upgrade is finalized. The default is the current release. */
   readonly release?: Release;
   /** What the wall clocks read once the cluster has started. The default is the real time. */
