@@ -16,10 +16,8 @@ export interface TextEdits {
  */
 export const documentDepthMax = 500;
 
-const stepsShownMax = 12;
-
 /** Formats a path as `a.b[0]["x.y"]`. A very long path is truncated. */
-export function documentPathText(path: DocumentPath): string {
+export function documentPathText(path: DocumentPath, stepsShownMax = 12): string {
   const steps = path.slice(0, stepsShownMax).map((step, i) => {
     if (typeof step === 'number') return `[${step}]`;
     if (/[.[\]:=]|^$/.test(step)) return `[${JSON.stringify(step)}]`;

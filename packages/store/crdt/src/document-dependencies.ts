@@ -2,7 +2,6 @@
  * Decides whether a document has the changes that a new change depends on. A client sends only Automerge's bytes, and
  * replicas do not run Automerge, so they compare the checksums in the headers.
  */
-import { DecodeError } from '@skerry/base';
 import {
   checksumOf,
   checksumOfHash,
@@ -12,6 +11,7 @@ import {
   originOf,
   savedDocumentType,
   savedHeaderOf,
+  unlessMalformed,
   type Frame,
 } from './document-frames.ts';
 
@@ -122,16 +122,6 @@ function newActorOf(frame: Frame): string[] {
   if (!isChange(frame)) return [];
   const { actor, earlierActors } = originOf(frame);
   return earlierActors.includes(actor) ? [] : [actor];
-}
-
-/** Replicas store chunks without validating them. */
-function unlessMalformed<T>(fallback: T, decide: () => T): T {
-  try {
-    return decide();
-  } catch (error) {
-    if (error instanceof DecodeError) return fallback;
-    throw error;
-  }
 }
 
 function viewOf(bytes: Uint8Array): DataView {

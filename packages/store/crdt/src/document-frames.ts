@@ -115,3 +115,13 @@ export function concatChunks(parts: readonly Uint8Array[]): Uint8Array {
   }
   return bytes;
 }
+
+/** Replicas store chunks without validating them. */
+export function unlessMalformed<T>(fallback: T, decide: () => T): T {
+  try {
+    return decide();
+  } catch (error) {
+    if (error instanceof DecodeError) return fallback;
+    throw error;
+  }
+}

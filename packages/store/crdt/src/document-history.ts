@@ -1,8 +1,10 @@
-import { framesOf } from './document-frames.ts';
+import { framesOf, unlessMalformed } from './document-frames.ts';
 import { defaultLimits } from './limits.ts';
 
 /** How full a document's history is. A change that would exceed either limit is refused. */
 export interface DocumentHistory {
+  /** The used share of the limit that is closer, rounded down. Merges can take it above 100. */
+  readonly percent: number;
   readonly operations: number;
   readonly operationsMax: number;
   readonly bytes: number;
@@ -15,15 +17,12 @@ export function documentHistory(
   bytesMax: number,
 ): DocumentHistory {
   const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
-  return { operations, operationsMax: defaultLimits.documentOperationsMax, bytes, bytesMax };
-}
-
-/** The used share of the limit that is closest, in percent. Merges can take it above 100. */
-export function historyPercent({ operations, operationsMax, bytes, bytesMax }: DocumentHistory): number {
-  return Math.floor(Math.max((100 * operations) / operationsMax, (100 * bytes) / bytesMax));
+  const operationsMax = defaultLimits.documentOperationsMax;
+  const percent = Math.floor(Math.max((100 * operations) / operationsMax, (100 * bytes) / bytesMax));
+  return { percent, operations, operationsMax, bytes, bytesMax };
 }
 
 /** True if a compaction has anything to combine. A restore joins all chunks into one, without combining their contents. */
 export function isCompactable(chunks: readonly Uint8Array[]): boolean {
-  return chunks.length > 1 || chunks.flatMap(framesOf).length > 1;
+  return chunks.length > 1 || unlessMalformed(false, () => chunks.flatMap(framesOf).length > 1);
 }

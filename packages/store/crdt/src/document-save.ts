@@ -61,7 +61,12 @@ class Differences {
       this.#writeText(path, before, after);
     else if (Array.isArray(before) && Array.isArray(after)) this.#writeList(path, before, after);
     else if (isMap(before) && isMap(after)) this.writeMap(path, before, after);
-    else this.#at(path.slice(0, -1))[path.at(-1) as string | number] = after;
+    else {
+      const [parent, step] = [this.#at(path.slice(0, -1)), path.at(-1) as string | number];
+      // Automerge skips a write of -0 over 0.
+      if (before === 0 && after === 0) parent[step] = null;
+      parent[step] = after;
+    }
   }
 
   #editsInPlace(before: string, after: string): boolean {
@@ -134,9 +139,9 @@ function scalarText(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
   const kind = kindOf(value);
   if (kind === 'Uint8Array') return `bytes ${toHex(value as Uint8Array)}`;
-  return kind === 'Date'
-    ? `date ${Number(value)}`
-    : `${value.constructor.name} ${JSON.stringify(Object.values(value))}`;
+  if (kind === 'Date') return `date ${Number(value)}`;
+  // Automerge's own values, such as counters, are told apart by a symbol.
+  return `${Object.getOwnPropertySymbols(value).map(String).join()} ${Object.values(value).join()}`;
 }
 
 /** Scripts without spaces have no words, so every character outside a Latin word counts as one. */

@@ -77,6 +77,8 @@ export class LoadedDocument {
    * if they lack one of this document's changes, or have new ones in compacted form.
    */
   advance(chunks: readonly Uint8Array[]): boolean {
+    // An application may have kept a draft, and written to it after its edit.
+    if (this.#handle.pendingOps() > 0) return false;
     const frames = chunks.flatMap(framesOf);
     const heads = frames.filter(isSaved).flatMap((frame) => savedHeaderOf(frame).heads.map(toHex));
     if (!heads.every((head) => this.has(head))) return false;
@@ -149,7 +151,7 @@ export class LoadedDocument {
   /** Like {@link change}, with the edit that makes the document equal to the saved content. It also creates an empty document. */
   save(actor: string, saved: SavedContent, initial: Readonly<Draft> = saved.content): DocumentBytes | null {
     const isNew = this.#frames.size === 0;
-    const edit: Edit = (draft, text) => saveContent({ draft, text, current: this.#doc }, saved);
+    const edit: Edit = (draft, text) => saveContent({ draft, text, current: this.read() as Draft }, saved);
     return this.change(actor, edit, initial) ?? (isNew ? this.compact() : null);
   }
 

@@ -166,7 +166,7 @@ export const httpDocumentResponseSchema: z.ZodType = keyResponse.extend({
   content: z.looseObject({}).nullable().exactOptional(),
   contentError: z.strictObject({ code: errorCode, detail: z.string() }).exactOptional(),
   history: z
-    .strictObject({ operations: z.int(), operationsMax: z.int(), bytes: z.int(), bytesMax: z.int() })
+    .strictObject({ percent: z.int(), operations: z.int(), operationsMax: z.int(), bytes: z.int(), bytesMax: z.int() })
     .exactOptional(),
   conflicts: z
     .array(

@@ -1,5 +1,5 @@
 /* The results that commands print. Values are bytes, because a key can hold anything. */
-import type { Conflict, Page } from '@skerry/client';
+import type { Conflict, DocumentHistory, Page } from '@skerry/client';
 import type { Outcome, ReceiptState } from '@skerry/protocol';
 import type { Shown } from '../output/shown.ts';
 
@@ -33,6 +33,8 @@ export interface KeyResult extends Answered {
 export interface ViewResult extends Answered {
   /** Null if the key does not exist, or if the response omits the value. */
   readonly view: Shown | null;
+  /** Present in the read of a document. */
+  readonly history?: DocumentHistory;
 }
 
 export interface DeleteResult extends KeyResult {

@@ -1,7 +1,5 @@
-import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { DocumentEdit } from '../types/change.ts';
-import { applyJson, type JsonObject } from './apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from './edits.ts';
 
 /** Runs an edit on plain JSON. Returns the string edits that it made, which Automerge would merge. */
@@ -28,95 +26,12 @@ function plainEdit(edit: DocumentEdit, draft: Record<string, unknown>): unknown[
   return made;
 }
 
-function edited(draft: JsonObject, ...edits: readonly string[]): unknown {
+function edited(draft: Record<string, unknown>, ...edits: readonly string[]): unknown {
   plainEdit((target, text) => {
     for (const edit of edits) applyEdit(target, parseEdit(edit), text);
   }, draft);
   return draft;
 }
-
-/** Records the writes to an object and its descendants. */
-function counted(value: unknown, writes: string[], path = ''): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  for (const [key, child] of Object.entries(value))
-    (value as JsonObject)[key] = counted(child, writes, `${path}/${key}`);
-  return new Proxy(value, {
-    set: (target, key, next) => {
-      writes.push(`${path}/${String(key)}`);
-      return Reflect.set(target, key, next);
-    },
-    deleteProperty: (target, key) => {
-      writes.push(`-${path}/${String(key)}`);
-      return Reflect.deleteProperty(target, key);
-    },
-  });
-}
-
-describe('applyJson', () => {
-  // A real draft rejects this name, and the plain object in these tests would treat it as its prototype.
-  const json = fc.jsonValue({ maxDepth: 3 }).filter((value) => !JSON.stringify(value).includes('"__proto__":'));
-  const object = fc.dictionary(fc.constantFrom('a', 'b', 'c'), json, { maxKeys: 3 });
-
-  test('turns any object into any other object', () => {
-    fc.assert(
-      fc.property(object, object, (from, wanted) => {
-        const draft = structuredClone(from) as JsonObject;
-        plainEdit((target, text) => applyJson(target, wanted as JsonObject, text), draft);
-        expect(JSON.parse(JSON.stringify(draft))).toEqual(JSON.parse(JSON.stringify(wanted)));
-      }),
-    );
-  });
-
-  test.each([
-    ['one key of many', { a: 1, b: { c: 1, d: 2 }, e: [1] }, { a: 1, b: { c: 1, d: 3 }, e: [1] }, ['/b/d']],
-    ['nothing', { a: [{ b: 1, c: 2 }] }, { a: [{ c: 2, b: 1 }] }, []],
-    ['a key that goes and one that comes', { a: 1, b: 2 }, { b: 2, c: 3 }, ['-/a', '/c']],
-    ['one item between equal ones', { l: [1, { n: 1 }, 3] }, { l: [1, { n: 2 }, 3] }, ['/l/1/n']],
-    ['an item at the end', { l: [1, 2] }, { l: [1, 2, 3] }, ['/l/2', '/l/length']],
-  ])('writes only what differs: %s', (_, from, wanted, expected) => {
-    const writes: string[] = [];
-    const draft = counted(structuredClone(from), writes) as JsonObject;
-    plainEdit((target, text) => applyJson(target, wanted, text), draft);
-    expect(writes).toEqual(expected);
-  });
-
-  test('does not rewrite the list items that follow an inserted or removed item', () => {
-    for (const [from, wanted] of [
-      [
-        [1, 2],
-        [0, 1, 2],
-      ],
-      [
-        [0, 1, 2],
-        [1, 2],
-      ],
-    ] as const) {
-      const writes: string[] = [];
-      const items = (list: readonly number[]): JsonObject => ({ l: list.map((n) => ({ n })) });
-      const draft = counted(items(from), writes) as JsonObject;
-      plainEdit((target, text) => applyJson(target, items(wanted), text), draft);
-      expect(draft).toEqual(items(wanted));
-      expect(writes.filter((path) => path.endsWith('/n'))).toEqual([]);
-    }
-  });
-
-  test('treats a number and a bigint of equal value as unchanged, but not 0 and -0', () => {
-    const writes: string[] = [];
-    const draft = counted({ a: 2 ** 53, b: 2n ** 60n, c: 0, d: 5n }, writes) as JsonObject;
-    const wanted = { a: 2n ** 53n, b: 2n ** 60n, c: -0, d: 5 };
-    plainEdit((target, text) => applyJson(target, wanted, text), draft);
-    expect(writes).toEqual(['/c']);
-  });
-
-  test('edits a string in place, at any depth', () => {
-    const draft = { t: 'old bread', l: ['x', { t: 'a' }] };
-    const made = plainEdit((target, text) => applyJson(target, { t: 'rye bread', l: ['x', { t: 'b' }] }, text), draft);
-    expect(made).toEqual([
-      ['update', 't', 'rye bread'],
-      ['update', 'l.1.t', 'b'],
-    ]);
-  });
-});
 
 describe('edits of a document', () => {
   test('assign text and JSON, append, replace characters, and create missing parents', () => {

@@ -149,7 +149,7 @@ function malformed(text: string): CliError {
   );
 }
 
-function pathText(path: readonly Step[]): string {
+export function pathText(path: readonly Step[]): string {
   return path
     .map((step, i) => {
       if (typeof step === 'number') return `[${step}]`;

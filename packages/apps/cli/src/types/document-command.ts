@@ -4,7 +4,6 @@ import { Command } from 'commander';
 import { CliError, exitCode } from '@skerry/processes';
 import { jsonText, parseJson } from '../base/json.ts';
 import { watchUntilAborted } from '../cluster/client-session.ts';
-import { applyJson, type JsonObject } from '../documents/apply-json.ts';
 import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';
 import { expiryJson, removalText } from '../output/expiry.ts';
 import { formatJson, visible } from '../output/format.ts';
@@ -24,6 +23,7 @@ import { withExpiry } from '../session/expiry-flags.ts';
 import { printUpdate, printView } from '../session/print-responses.ts';
 import type { ConnectionFlags } from '../session/settings.ts';
 import type { Change } from './change.ts';
+import { conflictsCommand, copyCommand, infoCommand, warnOfFullHistory } from './document-history-commands.ts';
 import type { TypeContext } from './type.ts';
 
 /** Nodes limit a document to 100,000 operations, so larger input is most likely the wrong file. */
@@ -44,7 +44,8 @@ Examples:
   skerry doc edit app/note 'lines[0][0:0]=rye ' count:=2
   skerry doc get app/note`,
   );
-  for (const make of [getCommand, setCommand, editCommand, watchCommand]) doc.addCommand(make(context));
+  for (const make of [getCommand, setCommand, editCommand, watchCommand, infoCommand, conflictsCommand, copyCommand])
+    doc.addCommand(make(context));
   return doc;
 }
 
@@ -54,6 +55,7 @@ function getCommand(context: TypeContext): Command {
     .argument('<key>');
   return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '']) => {
     const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
+    if (session.output !== 'json') warnOfFullHistory(session, result.history);
     return printView(session, result, async (shown) => {
       // Control characters are printed as JSON escapes, so that they cannot affect the terminal.
       const lines = jsonText(await contentOf(shown), 2).split('\n');
@@ -72,7 +74,7 @@ function setCommand(context: TypeContext): Command {
     .addHelpText(
       'after',
       `
-The command compares objects by field, lists from both ends, and strings by character, so concurrent edits to other
+The command compares objects by field, lists by item, and strings by character, so concurrent edits to other
 parts are preserved. If several clients create a document concurrently, their documents and lists are merged.
 To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
     );
@@ -80,11 +82,7 @@ To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
     context.cli,
     command,
     directWrite(async (session, flags, [key = '', json]) => {
-      const wanted = parseObject(await readDocument(session, json, flags));
-      const edit = (draft: JsonObject, text: Parameters<typeof applyJson>[2]): void => {
-        applyJson(draft, wanted, text);
-      };
-      const change = { type: 'document', edit, initial: wanted } as const;
+      const change = { type: 'document', content: parseObject(await readDocument(session, json, flags)) } as const;
       const result = session.checkOrigin(
         await context.type.update(session.db, { key, change }, writeOptions(flags, session)),
       );
@@ -185,7 +183,7 @@ async function readDocument(
   );
 }
 
-function parseObject(text: string): JsonObject {
+function parseObject(text: string): Record<string, unknown> {
   let value: unknown;
   try {
     value = parseJson(text);
@@ -194,5 +192,5 @@ function parseObject(text: string): JsonObject {
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw new CliError('a document must be a JSON object, such as {"title":"Hello"}');
-  return value as JsonObject;
+  return value as Record<string, unknown>;
 }

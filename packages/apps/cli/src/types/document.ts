@@ -10,9 +10,9 @@ export const document: CliTypeOf<'document'> = {
   read: async (client, key, options) => viewResult(await client.document(key).get(options), shown),
   async update(client, { key, change }, options) {
     if ('changes' in change) return viewResult(await client.document(key).apply(change.changes, options), () => null);
-    const { edit, initial } = change;
-    const handle = client.document(key, initial === undefined ? {} : { initial });
-    return viewResult(await handle.change(edit, options), shown);
+    const handle = client.document(key);
+    if ('edit' in change) return viewResult(await handle.change(change.edit, options), shown);
+    return viewResult(await handle.save(change.content, { ...options, mergeStrings: true }), shown);
   },
   /** A listing has the chunks, and does not load the document, which may not fit in memory. */
   async readStored(client, key, options) {

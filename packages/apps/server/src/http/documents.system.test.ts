@@ -1,3 +1,4 @@
+import { loadDocumentEngine } from '@skerry/crdt';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { HttpRegion, type CallOptions, type HttpResult } from '../testing/http-region.ts';
 
@@ -107,3 +108,36 @@ test.each(['true', 'false'])(
     }
   },
 );
+
+const put = (key: string, body: string): Promise<HttpResult> =>
+  region.call(`PUT /v1/doc/${key}`, { body, headers: { 'content-type': 'application/json' } });
+
+test('a full document names the remedy, and PUT copies its content exactly', async () => {
+  const text = '{"big":9007199254740993,"list":[null,{"none":null}],"none":null,"text":"é😀"}';
+  await put('source', text);
+  const { view } = (await region.call('GET /v1/doc/source')).body as { view: { chunks: string[] } };
+  const engine = await loadDocumentEngine();
+  const { bytes } = engine.compact(view.chunks.map((chunk) => Buffer.from(chunk, 'base64')));
+  await region.call('POST /v1/doc/worn', {
+    body: { change: Buffer.from(bytes).toString('base64'), operations: 100_000 },
+  });
+  expect((await region.call('GET /v1/doc/worn')).body['history']).toMatchObject({ percent: 100, bytesMax: 524_288 });
+  const refused = await patch('worn', { more: 1 });
+  expect([refused.status, refused.body['detail']]).toEqual([413, expect.stringContaining('skerry doc copy')]);
+
+  const { version } = (await put('copy', (await region.call('GET /v1/doc/worn?raw')).text)).body;
+  expect((await region.call('GET /v1/doc/copy?raw')).text).toBe(text);
+  expect((await put('copy', text)).body['version']).toBe(version);
+  expect([(await put('copy', '[1]')).status, (await put('copy', '{')).status]).toEqual([400, 400]);
+});
+
+test('?conflicts adds the values that lost concurrent assignments', async () => {
+  const engine = await loadDocumentEngine();
+  for (const actor of ['aa', 'bb']) {
+    const { bytes, operations } = engine.change([], actor, (draft) => (draft['by'] = actor)).change!;
+    await region.call('POST /v1/doc/both', { body: { change: Buffer.from(bytes).toString('base64'), operations } });
+  }
+  const { body } = await region.call('GET /v1/doc/both?conflicts');
+  expect(body).toMatchObject({ content: { by: 'bb' }, conflicts: [{ path: ['by'], value: 'bb', lost: ['aa'] }] });
+  expect((await region.call('GET /v1/doc/both?conflicts&raw')).status).toBe(400);
+});

@@ -1,7 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import type { Answer } from '@skerry/protocol';
-import { describe, expect, it } from 'vitest';
-import { documentEngine, documentOperationsMax } from './document-engine.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { documentEngine } from './document-engine.ts';
 import type { Client } from '../client.ts';
 import { errorAnswer, FakeCluster, keyAnswer, track } from '../testing/fake-cluster.ts';
 
@@ -301,27 +301,30 @@ describe('a document', () => {
     expect(changed.value).toMatchObject({ valid: false, timeout: true, outcome: 'notApplied', value: null });
   });
 
-  it('rejects with LIMIT_EXCEEDED if its history is too long to load', async () => {
-    const { cluster, db } = await setUp();
-    cluster.onRequest = () =>
-      keyAnswer({
-        view: {
-          type: 'document',
-          chunks: [new Uint8Array(1), new Uint8Array(1)],
-          operations: documentOperationsMax + 1,
-          context: '',
-        },
-        version: '1',
-      });
-    for (const call of [
-      () => db.document('d').get(),
-      () => db.document('d').change(() => {}),
-      () => db.document('d').compact(),
-    ]) {
-      const called = track(call());
-      await cluster.host.settle();
-      expect(called.error).toMatchObject({ code: 'LIMIT_EXCEEDED', definite: true });
+  it('is loaded once for many changes by two clients, and again only after a refused change', async () => {
+    const { cluster, db, document, run } = await setUp();
+    const [note, other] = [db, await cluster.connect()].map((client) => client.document<Note>('d'));
+    const count = (handle: typeof note): Promise<unknown> =>
+      run(handle!.change((draft) => (draft.n = (draft.n ?? 0) + 1)));
+    await count(note);
+    await count(other);
+    using load = vi.spyOn(await documentEngine(), 'load');
+    for (let round = 0; round < 5; round++) {
+      await count(note);
+      await run(note!.compact());
+      await count(note);
+      await run(note!.get());
     }
+    expect(load).toHaveBeenCalledTimes(0);
+    await count(other);
+    await count(note);
+    expect(load).toHaveBeenCalledTimes(1);
+
+    cluster.onRequest = ({ request: { operation } }) =>
+      operation.kind === 'read' ? document.answer(operation as never) : errorAnswer('NOT_FOUND');
+    await expect(count(note)).rejects.toMatchObject({ code: 'NOT_FOUND' });
+    expect(await run(note!.get())).toMatchObject({ value: { n: 14 } });
+    expect(load).toHaveBeenCalledTimes(2);
   });
 
   it('yields its current value from watch()', async () => {

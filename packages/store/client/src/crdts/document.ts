@@ -125,7 +125,10 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     if (typeof edit !== 'function') return Promise.reject(wrongKind('edit', 'a function', edit));
     const checked = (draft: Json, text: TextEdits): void => {
       const result: unknown = edit(draft as T, text);
-      if (result instanceof Promise) throw new TypeError('the edit function of a document must not be async');
+      if (!(result instanceof Promise)) return;
+      // The function fails when it continues with the discarded draft. The caller gets the cause instead.
+      result.catch(() => {});
+      throw new TypeError('the edit function of a document must not be async');
     };
     return this.#change((document, actor) => document.change(actor, checked, this.#initial), options);
   }

@@ -2,7 +2,11 @@ import type { DocumentEngine, LoadedDocument } from '@skerry/crdt';
 import { loadChunks } from './document-engine.ts';
 
 /** The limits on what one client keeps loaded. The memory of a document grows with its operations and its bytes. */
-export const loadedMax = { documents: 16, operations: 500_000, bytes: 16 * 2 ** 20 } as const;
+export const loadedMax: Readonly<Record<'documents' | 'operations' | 'bytes', number>> = {
+  documents: 16,
+  operations: 500_000,
+  bytes: 16 * 2 ** 20,
+};
 
 interface Entry {
   readonly document: LoadedDocument;

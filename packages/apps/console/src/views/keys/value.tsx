@@ -1,13 +1,10 @@
 import type { View } from '@skerry/client';
 import { encryptionOfValues } from '@skerry/delivery';
 import type { JSX } from 'preact';
-import { contentOf } from '../../model/value.ts';
 import { viewOf } from '../../model/views.ts';
-import { useAsked } from '../../parts/asked.ts';
-import { ContentOf } from '../../parts/content.tsx';
 import { EncryptedFile } from '../../parts/encrypted.tsx';
 import { Secret } from '../../parts/secret.tsx';
-import { numberText } from '../../model/text.ts';
+import { DocumentValue } from './document.tsx';
 import { encryptedAdvice } from './editor/check.ts';
 import { MapEditor } from './map.tsx';
 import type { OpenKey } from './open-key.ts';
@@ -60,31 +57,6 @@ function mergingValue(open: OpenKey, view: View<Uint8Array>): JSX.Element {
     case 'multiRegister':
       return <MultiEditor {...open} values={view.values} context={view.context} />;
     case 'document':
-      return <DocumentValue operations={view.operations} version={open.entry?.version ?? ''} read={view.read} />;
+      return <DocumentValue {...open} read={view.read} />;
   }
-}
-
-interface DocumentProps {
-  readonly operations: number;
-  readonly version: string;
-  readonly read: () => Promise<unknown>;
-}
-
-function DocumentValue({ operations, version, read }: DocumentProps): JSX.Element {
-  const asked = useAsked(read, [version]);
-  if (asked.state === 'waiting') return <p class="hint">Loading the document…</p>;
-  if (asked.state === 'failed') return <p role="alert">The document cannot be read: {asked.why}.</p>;
-  const text = JSON.stringify(
-    asked.value,
-    (_, value: unknown) => (typeof value === 'bigint' ? Number(value) : value),
-    2,
-  );
-  return (
-    <>
-      <ContentOf content={contentOf(new TextEncoder().encode(text))} />
-      <p class="hint">
-        {numberText(operations)} operations. To edit the document, use a client, or run: skerry doc edit
-      </p>
-    </>
-  );
 }

@@ -1,0 +1,85 @@
+import { deflateRawSync } from 'node:zlib';
+import { ByteWriter } from '@skerry/base';
+import fc from 'fast-check';
+import { beforeAll, expect, it } from 'vitest';
+import { indexOfCompaction, lacksDependency, type IndexedChunk } from './document-dependencies.ts';
+import { loadDocumentEngine, type DocumentEngine } from './document-engine.ts';
+import { framesOf } from './document-frames.ts';
+
+let engine: DocumentEngine;
+let a: IndexedChunk, b: IndexedChunk, merge: IndexedChunk;
+
+function edit(chunks: readonly IndexedChunk[], actor: string, name = actor, value: unknown = 1): IndexedChunk {
+  return engine.change(bytesOf(chunks), actor, (draft) => (draft[name] = value)).change!;
+}
+
+const bytesOf = (chunks: readonly IndexedChunk[]): Uint8Array[] => chunks.map(({ bytes }) => bytes);
+
+function compacted(chunks: readonly IndexedChunk[]): IndexedChunk {
+  const compaction = engine.compact(bytesOf(chunks));
+  return { ...compaction, index: indexOfCompaction(compaction, chunks)! };
+}
+
+function compressed(change: Uint8Array): Uint8Array {
+  const contents = deflateRawSync(framesOf(change)[0]!.contents);
+  return new ByteWriter().raw(change.subarray(0, 8)).u8(2).bytes(contents).finish();
+}
+
+beforeAll(async () => {
+  engine = await loadDocumentEngine();
+  [a, b] = [edit([], 'aa'), edit([], 'bb')];
+  merge = edit([a, b], 'cc');
+});
+
+it('a change lacks a dependency unless the chunks or the change itself hold it, also if it is compressed', () => {
+  for (const bytes of [merge.bytes, compressed(merge.bytes)]) {
+    const lacks = [[], [a], [b], [b, a]].map((chunks) => lacksDependency(bytes, chunks, false));
+    expect(lacks).toEqual([true, true, true, false]);
+    expect(lacksDependency(Uint8Array.of(...bytes, ...a.bytes), [b], false)).toBe(false);
+  }
+});
+
+it('the index of repeated and overlapping compactions lists each change once', () => {
+  const later = edit([a, b], 'dd');
+  const twice = compacted([compacted([a, b]), compacted([a, b, later]), edit([a, b, later], 'dd', 'x')]);
+  expect(twice.index).toMatchObject({ isComplete: true, checksums: { length: 16 } });
+  expect(lacksDependency(merge.bytes, [twice], true)).toBe(false);
+  expect(lacksDependency(merge.bytes, [compacted([a, edit([a], 'dd')])], false)).toBe(true);
+});
+
+it('an index is incomplete if a change has arrived only in compacted form', () => {
+  const imported = engine.compact(bytesOf([a, b, merge]));
+  expect(compacted([imported, edit([imported], 'dd')]).index?.isComplete).toBe(false);
+  expect(indexOfCompaction(imported, [a])?.isComplete).toBe(false);
+});
+
+it('without a complete index, a change lacks its base if a predecessor has ended or an actor is unknown', () => {
+  const imported = [engine.compact(bytesOf([a, b, merge]))];
+  expect([false, true].map((has) => lacksDependency(edit([a], 'dd').bytes, imported, has))).toEqual([false, true]);
+  expect(lacksDependency(edit(imported, 'aa', 'x').bytes, imported, true)).toBe(false);
+  const other = edit([], 'ee');
+  expect(lacksDependency(edit([other], 'ee', 'x').bytes, imported, false)).toBe(true);
+});
+
+it('a container, which depends only on its parent, can be added to an imported document', () => {
+  const parent = edit([], 'aa', 'parent', { n: 1 });
+  const imported = [engine.compact(bytesOf([parent, edit([parent], 'bb')]))];
+  const { change } = engine.change(bytesOf(imported), 'cc', (draft) => Object.assign(draft['parent']!, { list: [] }));
+  expect(lacksDependency(change!.bytes, imported, true)).toBe(false);
+});
+
+it('damaged bytes never throw, in a change or in a stored chunk', () => {
+  const imported = engine.compact(bytesOf([a, b, merge]));
+  const source = fc.constantFrom(merge.bytes, compressed(merge.bytes), imported.bytes);
+  fc.assert(
+    fc.property(source, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }), (intact, damages) => {
+      const bytes = intact.slice();
+      for (const [at, byte] of damages) bytes[at % bytes.length] = byte;
+      const chunk = { bytes, operations: 1 };
+      expect(lacksDependency(bytes, [imported], false)).toBeTypeOf('boolean');
+      expect(lacksDependency(merge.bytes, [imported, chunk], false)).toBeTypeOf('boolean');
+      expect((indexOfCompaction(chunk, [chunk])?.checksums.length ?? 0) % 4).toBe(0);
+    }),
+    { numRuns: 500 },
+  );
+});
