@@ -71,7 +71,7 @@ export async function expectJourney(journey: Journey): Promise<void> {
   const first = source.region(0);
   const elements = await elementsIn(first);
   expect(elements).toHaveLength(10 * source.regions.length);
-  const refused = await request(first, 'POST /v1/set/m/set', { action: 'add', element: 'more' });
+  const refused = await request(first, 'POST /v1/set/m/set', { add: 'more' });
   expect(await refused.json()).toMatchObject({ detail: expect.stringContaining('remove elements from "m/set"') });
   const listed = (await (await request(first, 'GET /v1/kv?prefix=m/set')).json()) as object;
   expect(listed).toMatchObject({ entries: [{ view: { elements } }] });
@@ -79,7 +79,7 @@ export async function expectJourney(journey: Journey): Promise<void> {
   const { out: backup } = await run(first, 'backup save -');
   const { out: exported } = await run(first, 'kv export -');
   expect((await run(first, 'backup verify -', { input: backup })).out).toMatch(/^whole/);
-  expect((await request(first, 'POST /v1/set/m/set', { action: 'remove', element: elements[0] })).status).toBe(200);
+  expect((await request(first, 'POST /v1/set/m/set', { remove: elements[0] })).status).toBe(200);
   for (const key of ['m/set', 'm/doc']) expect((await request(first, `DELETE /v1/kv/${key}`)).status).toBe(200);
 
   await expectRefusedWithoutOperate(first, backup);

@@ -44,7 +44,7 @@ export const restoreLimits: { readonly bytesMax: number; readonly partsMax: numb
   /** Each replica holds the whole value in memory, and other regions receive it as one entry of the region log. */
   bytesMax: 256 * 1_024 * 1_024,
   partsMax: 65_536,
-  /** For a multi-value register or a counter, where the cost of a change grows with the earlier ones. */
+  /** For every type except the set, because the cost of a change may grow with the earlier ones. */
   changesMax: 1_024,
 };
 

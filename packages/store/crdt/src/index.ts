@@ -77,6 +77,7 @@ export {
   type OperationBody,
 } from './operation.ts';
 export { liftedLimits, prepareSequence } from './prepare-sequence.ts';
+export { applySetWrites, isSetWrite } from './set-writes.ts';
 export { DotAliases } from './dot-aliases.ts';
 export {
   decodeRequest,

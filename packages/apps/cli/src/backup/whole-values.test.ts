@@ -112,8 +112,10 @@ test('a discarded set is restored from the conflict ledger whole, even into a se
   await writeConcurrently(cli, [(db) => db.restore('k', changes), (db) => db.set('k', 'won')]);
   await cli.db.setOf('copy').add('d'.repeat(80));
   const { entries } = await cli.db.conflicts('k');
-  const losers = entries.flatMap(({ id, loser }) => (loser?.type === 'set' ? [{ id, elements: loser.elements }] : []));
-  expect(new Set(losers.flatMap((loser) => loser.elements))).toEqual(new Set(elements));
-  for (const { id } of losers) expect(await cli.line(`conflicts restore ${id} --as copy`)).toMatchObject({ code: 0 });
+  expect(entries).toMatchObject([{ loser: { elements } }]);
+  expect((await (await cli.cluster.connect('region-2')).conflicts('k')).entries).toMatchObject([
+    { loser: { elements } },
+  ]);
+  expect(await cli.line('conflicts restore k --as copy')).toMatchObject({ code: 0 });
   expect((await cli.db.setOf('copy').values()).value).toEqual([...elements, 'd'.repeat(80)]);
 });

@@ -18,6 +18,7 @@ import { storedValueAt, valueAt, type Machine, type WriteDefinitions } from '../
 import { bool, count, deadline, decoded, encoded, list, oneOf, optional, record, text } from '../record.ts';
 import type { CommandResult, Rejection } from '../result.ts';
 import { stagePart, takeParts } from '../uploads.ts';
+import { joinedRequests } from '../values/joined-requests.ts';
 import { refusalOfEdit, withCompactionRules } from './document-writes.ts';
 
 /** See {@link RestoreOperation}. It needs cluster version 0.7. */
@@ -57,28 +58,15 @@ export const restoreCommands: WriteDefinitions<RestoreCommand> = {
       const staged = name === null ? [] : takeParts(machine, name);
       if (staged === null)
         return reject('NOT_FOUND', 'parts of the value are missing after a split or a new session; repeat the restore');
-      const requests = joined([...staged.flatMap((part) => decoded(requestsLayout, part)), ...command.requests]);
+      const requests = joinedRequests([
+        ...staged.flatMap((part) => decoded(requestsLayout, part)),
+        ...command.requests,
+      ]);
       const bytes = staged.reduce((sum, { length }) => sum + length, data.length);
       return refusalOfRequests(key, requests, bytes) ?? restore(machine, { ...command, requests });
     },
   },
 };
-
-/** Joins the pieces of a document into one change. */
-function joined(requests: readonly UpdateRequest[]): readonly UpdateRequest[] {
-  const pieces = requests.filter((request) => request.type === 'document');
-  const last = pieces.at(-1);
-  if (last === undefined || pieces.length === 1 || pieces.length < requests.length) return requests;
-  if (pieces.some(({ action }) => action !== last.action)) return requests;
-  const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.bytes.length, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    bytes.set(piece.bytes, at);
-    at += piece.bytes.length;
-  }
-  const operations = pieces.reduce((sum, piece) => Math.min(sum + piece.operations, 2 ** 42), 0);
-  return [{ ...last, bytes, operations }];
-}
 
 function refusalOfRequests(key: string, requests: readonly UpdateRequest[], bytes: number): Rejection | null {
   const { bytesMax, changesMax } = restoreLimits;
@@ -89,7 +77,7 @@ function refusalOfRequests(key: string, requests: readonly UpdateRequest[], byte
     return reject('BAD_REQUEST', 'a restore cannot both change and compact a document');
   const size = restoredBytes(key, { count: requests.length, bytes });
   if (size > bytesMax) return reject('LIMIT_EXCEEDED', `the restore has ${size} bytes, the limit is ${bytesMax}`);
-  if (type === 'set' || type === 'map' || requests.length <= changesMax) return null;
+  if (type === 'set' || requests.length <= changesMax) return null;
   return reject(
     'LIMIT_EXCEEDED',
     `the restore of a ${type} has ${requests.length} changes, the limit is ${changesMax}`,

@@ -1,6 +1,7 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import {
   applyOperation,
+  applySetWrites,
   clampStamp,
   compactValue,
   compareStamps,
@@ -73,6 +74,7 @@ import { OwnLog, type EntryPosition } from '../regions/own-log.ts';
 import type { RegionEntry } from '../regions/region-entry.ts';
 import { RegionLog } from '../regions/region-log.ts';
 import { requestComparisons } from '../regions/uncompared.ts';
+import { runsOf, type Run } from './set-runs.ts';
 import { Tombstones } from './tombstones.ts';
 import { ExpiryIndex } from './expiry-index.ts';
 
@@ -92,6 +94,8 @@ interface ApplyContext {
   readonly given?: Stamp;
   /** A lease will delete the value. */
   readonly isLeased?: boolean;
+  /** See {@link Run}. */
+  readonly earlier?: readonly Operation[] | undefined;
 }
 
 interface ValuesParts extends MachineParts {
@@ -256,7 +260,13 @@ export class Values {
   /** Applies consecutive writes of one key, which were prepared from {@link nextIdentity}. Watchers see one change. */
   writeTogether(key: string, operations: readonly Operation[]): Exclude<WriteResult, { readonly error: unknown }> {
     const from = this.#changes.length;
-    for (const op of operations) this.writePrepared(key, op);
+    for (const op of operations) {
+      this.own.useDot();
+      this.own.add(key, op);
+    }
+    const effects = operations.map((op) => ({ key, op }));
+    for (const { op, earlier } of runsOf(effects, () => true))
+      this.#apply(key, op, { current: this.read(key), earlier });
     dropIntermediate(this.#changes, from);
     const record = this.read(key);
     return record === null ? { kind: 'applied', stamp: this.nextStamp() } : resultOf(publishedValue(record));
@@ -416,7 +426,7 @@ export class Values {
     this.history.note = note;
     if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
     const changeCount = this.#changes.length;
-    for (const { key, op } of entry.effects) {
+    for (const { key, op, earlier } of this.#runsOf(entry)) {
       if (op.stamp.wallMs > this.#batch.clampMs) this.#stampsAhead++;
       if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
       // The write already arrived by another route, and may have been deleted and collected since.
@@ -444,7 +454,7 @@ export class Values {
         this.conflicts.recordLostWrite(op, { key, reason: 'superseded', winnerStamp: header.collected });
       } else {
         const isLeased = leasedDots?.has(op.dot.sequence) === true;
-        const { value } = this.#apply(key, remainder, { current, at, region, isLeased });
+        const { value } = this.#apply(key, remainder, { current, at, region, isLeased, earlier });
         if (compareStamps(op.stamp, header.collected) <= 0 && !isTombstone(value)) requestComparisons(header);
         if (region !== this.#parts.region) this.applyFollowUp(key, value);
       }
@@ -453,6 +463,13 @@ export class Values {
     this.history.endRevision();
     for (const dot of entry.settled) header.context.add(dot);
     return entry.effects.map(({ key, op }) => ({ dot: op.dot, key }));
+  }
+
+  /** Joins only the writes that need none of the checks for duplicate and late writes. */
+  #runsOf({ effects }: RegionEntry): Iterable<Run> {
+    const { header } = this.#parts;
+    if (effects.length < 2 || !isAtLeast(header.clusterVersion, 7) || !usesCausalMerge(header)) return effects;
+    return runsOf(effects, ({ dot, stamp }) => !header.context.has(dot) && compareStamps(stamp, header.collected) > 0);
   }
 
   /** Returns `op`, or if another write removed it before it arrived, the delete that remains of it (or null). */
@@ -516,13 +533,30 @@ export class Values {
   #apply(
     key: string,
     op: Operation,
-    { current, lease = null, at, region = this.#parts.region, given = op.stamp, isLeased = false }: ApplyContext,
+    {
+      current,
+      lease = null,
+      at,
+      region = this.#parts.region,
+      given = op.stamp,
+      isLeased = false,
+      earlier,
+    }: ApplyContext,
   ): { value: Value; changed: boolean; discarded: readonly Discarded[] } {
     const { header } = this.#parts;
+    if (earlier !== undefined)
+      for (const { dot, body } of earlier) {
+        header.takenAway.record(key, body, header.context);
+        header.context.add(dot);
+      }
     header.takenAway.record(key, op.body, header.context);
     if (current !== null && current.hiddenAtMs === undefined)
       this.conflicts.recordIfExpiredElsewhere(op, { key, value: current.value, region });
-    const merged = applyOperation(current?.value ?? null, withOwnBytes(op), header.context);
+    const before = current?.value ?? null;
+    const merged =
+      earlier === undefined
+        ? applyOperation(before, withOwnBytes(op), header.context)
+        : applySetWrites(before, [...earlier, op]);
     header.context.add(op.dot);
     header.clock = stampMax(header.clock, op.stamp);
     if (merged.discarded.length > 0)
