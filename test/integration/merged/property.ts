@@ -65,14 +65,15 @@ async function merged(shares: readonly Share[], partitions: number): Promise<Tes
   const { cluster } = cli;
   cluster.stop('region-1-3');
   cluster.cut('region-4');
-  await cluster.advance(5_000);
   await cluster.finish(cli.db.evictRegion('region-4'));
-  await cluster.advance(2_000);
+  await cluster.advance(1_000);
   for (const region of writers) cluster.cut(region);
   for (const [at, region] of writers.entries())
     await cluster.finish(writeShare(await cluster.connect(region), shares[at] as Share, valueBytesMax));
   for (const region of writers) for (const other of writers) if (region < other) cluster.heal(region, other);
-  await cluster.advance(15_000);
+  await cluster.finish(cli.db.replicated({ regions: 3 }));
+  for (const region of writers.slice(1))
+    await cluster.finish((await cluster.connect(region)).replicated({ regions: 3 }));
   return cli;
 }
 
@@ -102,13 +103,13 @@ async function expectReplicated({ cluster, db }: TestCli, contents: Contents): P
   for (const { firstIndex } of (await db.status()).partitions) expect(firstIndex).toBeGreaterThan(20);
   await cluster.restart('region-1-3');
   cluster.heal();
-  await cluster.advance(15_000);
   await cluster.converged({ timeoutMs: 120_000 });
   expect(await contentsOf(await cluster.connect('region-4'))).toEqual(contents);
 }
 
 async function backupOf({ cluster }: TestCli): Promise<string> {
-  await cluster.advance(5_000);
+  // A node saves its applied state with a delay.
+  await cluster.advance(2_000);
   const machine = [...(cluster.regions[0]?.machines.values() ?? [])].at(-1);
   const view = machine?.storage.view();
   if (view === undefined) throw new Error('the region has no node');

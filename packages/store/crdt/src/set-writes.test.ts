@@ -1,9 +1,12 @@
 import { ByteWriter, replicaId } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { defaultLimits, LimitError } from './limits.ts';
 import { applyOperation, type Operation } from './operation.ts';
-import { prepareOperation } from './prepare.ts';
+import { prepareSequence } from './prepare-sequence.ts';
+import { prepareOperation, type WriteRequest } from './prepare.ts';
 import { applySetWrites } from './set-writes.ts';
+import { stampAfter } from './stamp.ts';
 import { encodeValue, type Value } from './value.ts';
 
 const request = fc.record({
@@ -36,4 +39,48 @@ it('writes of a set that are applied together give the same state as one by one'
     expect(bytesOf(state)).toEqual(bytesOf(states.at(-1) as Value));
   });
   fc.assert(property);
+});
+
+it('a sequence of writes is prepared and limited like the same writes one by one', () => {
+  const replica = replicaId(1);
+  const first = {
+    dot: { replica, sequence: 1 },
+    stamp: { wallMs: 1, counter: 0, replica },
+    // Three elements fit.
+    limits: { ...defaultLimits, valueBytesMax: 60 },
+    home: { region: 'r', isGone: () => false },
+    timeMs: 0,
+  };
+  const oneByOne = (requests: readonly WriteRequest[]): Operation[] => {
+    const operations: Operation[] = [];
+    let [state, identity] = [null as Value | null, first];
+    for (const one of requests) {
+      const operation = prepareOperation(state, one, identity);
+      if (operation === null) continue;
+      const sequence = operations.push(operation) + 1;
+      state = applyOperation(state, operation).state;
+      identity = { ...first, dot: { replica, sequence }, stamp: stampAfter(operation.stamp, 0, replica) };
+    }
+    return operations;
+  };
+  const outcomeOf = (prepare: () => unknown): unknown => {
+    try {
+      return prepare();
+    } catch (error) {
+      return error instanceof LimitError ? error.limit : error;
+    }
+  };
+  const run = fc
+    .tuple(fc.constantFrom('add' as const, 'remove' as const), fc.subarray([0, 1, 2, 3, 4]))
+    .map(([action, bytes]) => bytes.map((byte) => ({ type: 'set', action, element: Uint8Array.of(byte) }) as const));
+  const steps = fc.array(fc.oneof(run, run, fc.tuple(request), fc.constant([{ type: 'delete' } as const])), {
+    maxLength: 5,
+  });
+  fc.assert(
+    fc.property(steps, (all) => {
+      const requests: readonly WriteRequest[] = all.flat();
+      expect(outcomeOf(() => prepareSequence(null, requests, first))).toEqual(outcomeOf(() => oneByOne(requests)));
+    }),
+    { numRuns: 300 },
+  );
 });

@@ -98,6 +98,11 @@ export function setHasElement(state: SetState, element: Uint8Array): boolean {
   return elementIndexOf(state).addsOf(element).length > 0;
 }
 
+/** The size that counts toward the limit of a value. */
+export function setBytes(state: SetState | null): number {
+  return elementIndexOf(state).bytes;
+}
+
 /** Added to each element's length for the size limit, so that empty elements count too. */
 const elementOverheadBytes = 16;
 
