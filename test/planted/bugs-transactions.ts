@@ -116,4 +116,70 @@ export const transactionBugs: readonly PlantedBug[] = [
       'consistent reads and lists wait for it to finish, and local reads return the previous value',
     ),
   },
+  {
+    name: 'step-applied-twice',
+    what: 'A partition runs the retry of a transaction with typed steps, although it has applied the first attempt.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/state-machine.ts',
+        find: 'if (session.done.has(id.sequence)) {',
+        replace: "if (session.done.has(id.sequence) && !('added' in command)) {",
+      },
+    ],
+    caughtBy: plan('sales-70774386'),
+  },
+  {
+    name: 'reserved-share-moves',
+    what: 'A partition gives a share to another region between its vote on a take and the commit.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/transactions/cross-partition-state.ts',
+        find: 'return this.#reservedKeys.has(key);',
+        replace: 'return this.#reservedKeys.has(key) && this.prepared.size === 0;',
+      },
+    ],
+    caughtBy: plan('sales-70774386'),
+  },
+  {
+    name: 'order-without-increment',
+    what: 'A region takes any newer write of a counter for the increment of a transaction that has not arrived.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/regions/arrivals.ts',
+        find: 'if (written.marker !== undefined) return header.context.has(written.marker);',
+        replace: 'if (written.marker !== undefined && header.context.has(written.marker)) return true;',
+      },
+    ],
+    caughtBy: plan('sales-70774386'),
+  },
+  {
+    name: 'share-moves-between-steps',
+    what: 'A step gives away a share that a later step of its transaction takes.',
+    edits: [
+      {
+        file: 'packages/store/crdt/src/types/bounded/bounded-counter.ts',
+        find: 'if (writer.holdsShare !== true) next',
+        replace: 'if (writer.holdsShare !== true || left >= 0n) next',
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/regions/typed-steps.test.ts',
+      'gives no share away between its steps',
+    ),
+  },
+  {
+    name: 'unchanged-step-awaited',
+    what: 'Other regions wait for a step that has changed nothing.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/transactions/cross-partition-txn.ts',
+        find: "if (effect === 'none') continue;",
+        replace: "if (effect === 'none' && (kind === 'letIn' || isReadStep(step))) continue;",
+      },
+    ],
+    caughtBy: test(
+      'packages/store/replica/src/scenes/regions/typed-steps.test.ts',
+      'does not wait for a step that changes nothing',
+    ),
+  },
 ];
