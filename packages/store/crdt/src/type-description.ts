@@ -93,6 +93,8 @@ export interface WriterRegion {
   isGone(log: ReplicaId): boolean;
   /** True if the log is gone only because its region was evicted, so that the region may rejoin. Defaults to false. */
   mayReturn?(log: ReplicaId): boolean;
+  /** True if every request for a share is written, even if it equals the previous one. Defaults to false, as before cluster version 0.7. */
+  repeatsDemand?(): boolean;
 }
 
 /** The replica that receives a part: its own state of that part, and all dots that it has applied, of any key. */

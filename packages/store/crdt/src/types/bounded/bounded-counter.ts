@@ -199,18 +199,22 @@ function prepare(
   const { left } = credited;
   let next = credited;
   let isUserChange = false;
+  let hasAsked = false;
   if (request.action !== 'settle') {
     const amount = amountOf(request, left, writer);
     if (amount === null) return null;
     isUserChange = request.action === 'add' || (request.action === 'take' && left >= amount);
+    hasAsked = !isUserChange && left < amount;
     if (request.action === 'add') next = { ...credited, left: left + amount };
     else if (isUserChange) next = take(credited, amount);
-    else if (left < amount) next = recordDemand(credited, others, amount);
+    else if (hasAsked) next = recordDemand(credited, others, amount);
   }
   next = dropImpossibleDemand(next, others);
   if (writer.holdsShare !== true) next = transferToOthers(next, others);
   // Write even an empty new account, because other regions can transfer only to an account that exists.
   const mustOpen = isNew && others.length > 0;
-  if (next === mine && !isUserChange && !mustOpen) return null;
+  // Other regions give only when a write arrives, and they have ignored the demand if this region was evicted at that time.
+  const mustRepeat = hasAsked && next.demand > next.left && writer.home?.repeatsDemand?.() === true;
+  if (next === mine && !isUserChange && !mustOpen && !mustRepeat) return null;
   return { type: 'boundedCounter', account: next, usedAt: isUserChange ? null : usedAt, observed };
 }

@@ -115,6 +115,26 @@ it("no other region takes an evicted region's share of a bounded counter, and th
   expect(shop.world.regions.reduce((sum, region) => sum + shop.sell(region, 10), 0)).toBe(lost);
 });
 
+it('a region that requested a share while it was evicted gets it when it asks again after its return', () => {
+  const shop = new Shop({ nodes: [1, 1, 1] });
+  shop.ask('r1', change('add', 30));
+  shop.world.until(() => shop.left('r3').here >= 3 && shop.world.isConverged());
+  for (const region of ['r1', 'r2']) shop.world.cut(region, 'r3');
+  for (let attempt = 0; attempt < 4; attempt++) {
+    expect(shop.ask('r1', change('take', 30)).outcome).toBe('refused');
+    shop.world.run(200);
+  }
+  evict(shop.world, 'r3', 'r1');
+  // The requests reach r3 through r2, but r3 gives nothing to an evicted region.
+  shop.world.heal();
+  for (const region of ['r2', 'r3']) shop.world.cut('r1', region);
+  shop.world.run(3_000);
+  healed(shop.world);
+  shop.ask('r1', change('gather', 30));
+  shop.world.run(1_000);
+  expect(shop.ask('r1', change('take', 30)).outcome).toBe('applied');
+});
+
 it.each([1, 2])(
   'a bounded counter neither loses nor duplicates units while regions are partitioned, evicted and return (seed %i)',
   (seed) => {

@@ -138,6 +138,7 @@ export class Values {
       region: parts.region,
       isGone: (log) => isGone(log, parts),
       mayReturn: (log) => parts.header.features.has(safeEvictionFeature) && !isReplaced(log, parts),
+      repeatsDemand: () => isAtLeast(parts.header.clusterVersion, 7),
     };
     this.log = new RegionLog(parts.keys, parts.store);
     this.own = new OwnLog(this.log, parts);
