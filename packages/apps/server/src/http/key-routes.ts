@@ -94,7 +94,7 @@ async function putKey(dispatcher: HttpDispatcher, request: FastifyRequest, reply
 async function writeKey(
   dispatcher: HttpDispatcher,
   reply: FastifyReply,
-  write: Exclude<TxnOperation, { kind: 'get' }>,
+  write: Extract<TxnOperation, { kind: 'set' | 'delete' }>,
 ): Promise<unknown> {
   const { key } = write;
   const setParameters = write.kind === 'set' ? (['ttl', 'lease', ...expiryNames, 'skipSchema'] as const) : [];

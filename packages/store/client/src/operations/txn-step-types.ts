@@ -56,9 +56,9 @@ export interface TypedTxn<Then extends Steps = Steps, Else extends Steps = Steps
   readonly else?: Else;
 }
 
-/** The type of the value that each kind of update returns. A set and a map can be large, so only a `read` step returns them. */
+/** The type of the value that each kind of update returns. The other types can be large, so only a `read` step returns them. */
 interface UpdateValues extends Pick<TxnValues, 'counter' | 'boundedCounter' | 'flag'> {
-  readonly multi: TxnValues['multiRegister'];
+  readonly multi: never;
   readonly setOf: never;
   readonly map: never;
 }

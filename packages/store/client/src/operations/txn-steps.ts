@@ -2,7 +2,7 @@
 import { valueTypes, type TxnOperation, type ValueChange, type ValueType, type ValueView } from '@skerry/protocol';
 import { checkKinds, wrongKind } from '../arguments.ts';
 import { sharesOf } from '../crdts/bounded-counter.ts';
-import { mapRemoval, mapUpdate, objectOfMap } from '../crdts/map-of.ts';
+import { mapRemoval, mapUpdate, objectOfMap, type MapFields } from '../crdts/map-of.ts';
 import { checkAmount } from '../crdts/typed.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
@@ -93,7 +93,7 @@ function changeOf(step: Fields, verb: string): ValueChange {
 /** Converts a view to the value that the type's handle returns. If that would not be text, `view` holds it for `notText()`. */
 export function typedValueOf(view: ValueView, region: string | null): Pick<TxnResult, 'value' | 'view'> {
   if (view.type === 'boundedCounter') return { value: sharesOf(view, region) };
-  if (view.type === 'map') return { value: objectOfMap(view) };
+  if (view.type === 'map') return { value: objectOfMap<MapFields>(view) };
   const shown = toShown(view, 'text');
   if (notText(shown) !== null) return { value: null, view: shown };
   switch (shown.type) {

@@ -7,13 +7,13 @@ import type { RunViolation } from '../violation.ts';
 export const prefix = 'sales/';
 export const keys = {
   /** A bounded counter. */
-  stock: `${prefix}stock`,
+  stock: 'sales/stock',
   /** Counters of the amount that was sold, and of the sales that ran `else`. */
-  sold: `${prefix}sold`,
-  missed: `${prefix}missed`,
+  sold: 'sales/sold',
+  missed: 'sales/missed',
   /** A set of the keys of all orders, and a map with a field for each. */
-  paid: `${prefix}paid`,
-  amounts: `${prefix}amounts`,
+  paid: 'sales/paid',
+  amounts: 'sales/amounts',
   /** Registers that hold the amount of a sale or a delivery. */
   order: (number: number): string => `${prefix}order/${number}`,
   delivery: (number: number): string => `${prefix}delivery/${number}`,

@@ -1,5 +1,5 @@
 import { randomChance, randomInt, randomShuffle, utf8Encode, type SeededRandom } from '@skerry/base';
-import type { Answer, Compare, ListEntry, TxnOperation, ValueChange } from '@skerry/replica';
+import type { Answer, Compare, ListEntry, Operation, TxnOperation, ValueChange } from '@skerry/replica';
 import { Requests } from '../clients/requests.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
@@ -87,7 +87,7 @@ export class Shop {
   async list(world: World): Promise<Books> {
     const entries: ListEntry[] = [];
     for (let after: string | null = ''; after !== null;) {
-      const operation = { kind: 'list', prefix, after, limit: 100, consistent: true, keysOnly: false } as const;
+      const operation: Operation = { kind: 'list', prefix, after, limit: 100, consistent: true, keysOnly: false };
       const answer: Answer | undefined = (await this.requests.read({ world }, operation))?.answer;
       if (answer?.kind !== 'list') throw new Error(`a listing has returned ${JSON.stringify(answer)}`);
       entries.push(...answer.entries);
