@@ -14,7 +14,7 @@ import { runCli } from './folders.ts';
 const eventually = { timeout: 30_000 };
 const hourMs = 3_600_000;
 
-async function releasedClient({ nodes }: Region): Promise<Client> {
+export async function releasedClient({ nodes }: Region): Promise<Client> {
   const open = await loadConnect(previousRelease);
   const db = await open({ endpoints: nodes.map(({ clientUrl }) => clientUrl), failover: false });
   onTestFinished(() => db.close());

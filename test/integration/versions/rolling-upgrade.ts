@@ -10,6 +10,7 @@ import type { Region } from '../../support/harness/region.ts';
 import { until } from '../../support/harness/until.ts';
 import { Callers } from './callers.ts';
 import { expectDeadlinesPreserved, expectDeadlinesRefused, expectExpiryFollowed } from './expiry-beside-release.ts';
+import { expectFieldConflictRead, expectMapsRefused, expectMapsShownAsRegisters } from './maps-beside-release.ts';
 import { readJson, runCli, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 
@@ -44,6 +45,7 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
     new RegExp(`exited with 2\\n[^]*UPGRADE_FIRST.*${returning.name}.* runs 0\\.6`),
   );
   await expectDeadlinesRefused(region);
+  await expectMapsRefused(region);
   await restart(skerryBin, returning);
   await expectDeadlinesRefused(region);
   expect(await versionsIn(region)).toEqual([clusterVersion, clusterVersion, clusterVersion]);
@@ -55,6 +57,7 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   await callers.finish();
   expect(await missing(region, readJson<Kept>(fixture, 'kept.json'))).toEqual([]);
   await expectDeadlinesPreserved(region);
+  await expectMapsShownAsRegisters(region);
   region.requireNoCrash();
 }
 
@@ -104,5 +107,6 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
     .poll(async () => (await inOld.history('new')).entries, eventually)
     .toMatchObject([{ message: 'finalized' }]);
   await expectExpiryFollowed(cluster);
+  await expectFieldConflictRead(cluster);
   for (const region of cluster.regions) region.requireNoCrash();
 }
