@@ -8,6 +8,7 @@ import { identityBugs } from './bugs-identity.ts';
 import { instanceBugs } from './bugs-instances.ts';
 import { loadBugs } from './bugs-load.ts';
 import { lockBugs } from './bugs-locks.ts';
+import { mapBugs } from './bugs-maps.ts';
 import { mergeBugs } from './bugs-merge.ts';
 import { placementBugs } from './bugs-placement.ts';
 import { raftBugs } from './bugs-raft.ts';
@@ -32,6 +33,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...transactionBugs,
   ...placementBugs,
   ...mergeBugs,
+  ...mapBugs,
   ...historyBugs,
   ...backupBugs,
   ...frontEndBugs,

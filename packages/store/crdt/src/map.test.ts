@@ -12,6 +12,7 @@ import {
   prepareOperation,
   stampZero,
   undoStaleWrites,
+  valueDigest,
   visiblePart,
   type Operation,
   type Value,
@@ -142,6 +143,15 @@ describe('map', () => {
     cluster.write(0, { type: 'delete' });
     expect(cluster.write(0, remove('a'))).toBeNull();
     expect(outcome(cluster)).toBeNull();
+  });
+
+  it('the digest shows which fields of a write remain', () => {
+    const [first, second] = ['a', 'b'].map((name) => {
+      const cluster = settledWith({ a: 1, b: 1 }, 1);
+      cluster.write(0, remove(name));
+      return valueDigest('k', cluster.member(0).state!);
+    });
+    expect(first).not.toEqual(second);
   });
 
   it('a write replicates only its own fields', () => {
