@@ -1,9 +1,10 @@
 import { test, type PlantedBug } from './lib/bug.ts';
 
 const cli = 'packages/apps/cli/src';
+const restoreTests = 'packages/store/replica/src/scenes/restore.test.ts';
 const tests = `${cli}/backup/expiry.test.ts`;
 
-/** Restores that mishandle deadlines (I34). */
+/** Restores that mishandle deadlines (I34) and merged values (I33). */
 export const backupBugs: readonly PlantedBug[] = [
   {
     name: 'restore-writes-expired-keys',
@@ -28,5 +29,29 @@ export const backupBugs: readonly PlantedBug[] = [
     what: 'A rewind leaves hidden values, which an extension can bring back.',
     edits: [{ file: `${cli}/backup/restore.ts`, find: 'withExpired: true', replace: 'withExpired: false' }],
     caughtBy: test(tests, 'a rewind removes hidden values, and keys whose saved value has expired'),
+  },
+  {
+    name: 'restore-ignores-missing-parts',
+    what: 'The last request of an upload applies the parts that it finds, although one is missing.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/uploads.ts',
+        find: 'return isComplete ?',
+        replace: 'return isComplete || records.length > 0 ?',
+      },
+    ],
+    caughtBy: test(restoreTests, 'an upload that %s writes nothing'),
+  },
+  {
+    name: 'restore-lifts-limits-for-all',
+    what: 'A caller that may not operate restores a value beyond the limits.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/writes/to-command.ts',
+        find: 'isLimited: limited === true',
+        replace: 'isLimited: limited === true && false',
+      },
+    ],
+    caughtBy: test(restoreTests, 'a limited restore that exceeds the %s names the right'),
   },
 ];
