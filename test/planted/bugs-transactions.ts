@@ -153,6 +153,18 @@ export const transactionBugs: readonly PlantedBug[] = [
     caughtBy: plan('sales-70774386'),
   },
   {
+    name: 'demand-not-repeated',
+    what: 'A region stops writing its demand for a share, although another region ignored it during an eviction.',
+    edits: [
+      {
+        file: 'packages/store/replica/src/state/values/values.ts',
+        find: 'repeatsDemand: () => isAtLeast(parts.header.clusterVersion, 7),',
+        replace: 'repeatsDemand: () => false,',
+      },
+    ],
+    caughtBy: plan('sales-3'),
+  },
+  {
     name: 'share-moves-between-steps',
     what: 'A step gives away a share that a later step of its transaction takes.',
     edits: [
