@@ -1,0 +1,50 @@
+import { describe, expect, it } from 'vitest';
+import { pendingKeysMax, type ControlOperation } from '@skerry/api';
+import { features } from '../../state/features.ts';
+import { k1, region } from '../../testing/spanning.ts';
+import { filled, goes, isSplit, split } from '../../testing/splits.ts';
+import { set, World, type Call } from '../../testing/world.ts';
+
+function watch(key: string, pendingKeys: readonly string[] = []): ControlOperation {
+  return { kind: 'watch', key, prefix: true, cursor: null, pendingKeys };
+}
+
+function eventsOf({ answers }: Call): { key: string; pending?: true }[] {
+  return answers.flatMap((answer) => (answer.kind === 'watch' ? answer.events : []));
+}
+
+describe('a local watch', () => {
+  it('is refused by a node that would have to forward it to a node of 0.6', () => {
+    const featuresOf = (): string[] => [...features, 'release=0.6'];
+    const world = region({ nodeCount: 2, replication: 1, initialRelease: 6, featuresOf });
+    const lacking = (): string | undefined =>
+      world.names.find((name) => world.replica(name).partitionsForTests.some(({ hasState }) => !hasState));
+    world.until(() => lacking() !== undefined, 60_000);
+    world.run(500);
+    const call = world.call(lacking() ?? '', watch(k1));
+    world.run(100);
+    expect(call.answer).toMatchObject({ kind: 'error', code: 'UPGRADE_FIRST' });
+  });
+
+  it('still follows the pending writes of a key that a split has moved', () => {
+    const world = filled();
+    const call = world.call('n1', watch(goes));
+    split(world, 2);
+    world.until(() => isSplit(world, 2));
+    world.isolate('n1');
+    world.settle(world.call('n1', { kind: 'delete', key: goes, consistent: false }));
+    world.run(20);
+    expect(eventsOf(call)).toMatchObject([{ key: goes, value: null, pending: true }]);
+  });
+
+  it('reports only on the listed keys that it watches, and refuses a list beyond the limits', () => {
+    const world = new World({ nodeCount: 1 });
+    world.awaitLeader();
+    world.settle(world.call('n1', set('secret', 'v')));
+    const lists = [['secret', 'app/a'], [''], Array.from({ length: pendingKeysMax + 1 }, () => 'app/a')];
+    const [valid, ...invalid] = lists.map((keys) => world.call('n1', watch('app/', keys)));
+    world.run(20);
+    expect(eventsOf(valid as Call)).toEqual([{ key: 'app/a', value: null, version: '' }]);
+    expect(invalid.map(({ answer }) => answer)).toMatchObject([{ code: 'KEY_EMPTY' }, { code: 'BAD_REQUEST' }]);
+  });
+});
