@@ -6,6 +6,7 @@ import type { Release } from '../../support/harness/builds.ts';
 import { missing, type Kept } from '../../scenarios/lib/kept.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import { Region } from '../../support/harness/region.ts';
+import { recordDocuments } from './documents.ts';
 import { recordExpiry } from './expiry.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordMaps } from './maps.ts';
@@ -30,7 +31,7 @@ afterEach(async () => {
  * 4. Run this file with `SKERRY_RECORD_FIXTURE=frames-VERSION`, which records the client protocol for `frames.test.ts`.
  *
  * For a new format between releases, give a name such as `format-9-NAME` instead, which records linked regions of this version.
- * A name that ends in `-expiry` records values with deadlines, and one that ends in `-maps` records maps.
+ * A name that ends in `-expiry` records values with deadlines, and `-maps` or `-documents` records values of that type.
  * Never record an existing fixture again to make a test pass.
  */
 const wanted = process.env['SKERRY_RECORD_FIXTURE'];
@@ -39,6 +40,7 @@ if (wanted !== undefined) test(`the fixture ${wanted} is recorded`, () => record
 function record(name: string): Promise<void> {
   if (name.startsWith('frames-')) return recordFrames(name.slice('frames-'.length) as Release);
   if (name.endsWith('-expiry')) return recordExpiry(name);
+  if (name.endsWith('-documents')) return recordDocuments(name);
   if (name.endsWith('-maps')) return recordMaps(name);
   return name.startsWith('format-') ? recordLinkedRegions(name, null) : recordRelease(name as Release);
 }

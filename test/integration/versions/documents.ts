@@ -1,0 +1,36 @@
+// The fixture `format-9-documents`: a node with a compacted document, whose chunk has an index of its changes.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { loadDocumentEngine } from '../../../packages/store/crdt/src/index.ts';
+import { outputIn } from '../../support/harness/in-process.ts';
+import { withRegion } from '../../support/harness/region.ts';
+import { fixturePath, pack } from './folders.ts';
+import { mapsRegion } from './maps.ts';
+
+export async function recordDocuments(fixture: string): Promise<void> {
+  const directory = fixturePath(fixture);
+  mkdirSync(directory);
+  await withRegion(mapsRegion, async (region) => {
+    await outputIn(region, ['upgrade', 'finalize']);
+    const db = await region.client();
+    const engine = await loadDocumentEngine();
+    const changes: Record<string, unknown> = {};
+    // Each document gets a change that is not written: one before the delete, and one after the recreation.
+    for (const name of ['deleted', 'current']) {
+      await db.delete('note');
+      await db.document('note').save({ name });
+      const view = (await db.list('note')).entries[0]?.view;
+      const { change } = engine.change(
+        view?.type === 'document' ? view.chunks : [],
+        'ab',
+        (draft) => (draft['late'] = 1),
+      );
+      changes[name] = { change: Buffer.from(change?.bytes ?? []).toString('base64'), operations: 1 };
+    }
+    await db.document('note').save({ name: 'current', n: 1 });
+    await db.document('note').compact();
+    writeFileSync(join(directory, 'changes.json'), `${JSON.stringify(changes, null, 2)}\n`);
+    await region.stop();
+    pack(region, fixture);
+  });
+}
