@@ -7,6 +7,7 @@ import {
   type DocumentPath,
   type TextEdits,
 } from './document-content.ts';
+import type { DocumentHandle } from './document-containers.ts';
 import { guardDraft, removeGuards } from './document-draft.ts';
 
 export type Draft = Record<string, unknown>;
@@ -15,9 +16,15 @@ export type Edit = (draft: Draft, text: TextEdits) => void;
 /** Runs `edit` on a guarded draft, and returns the successor of `doc`. If it throws, `doc` may keep part of the edit. */
 export function runEdit(automerge: typeof Automerge, doc: Automerge.Doc<Draft>, edit: Edit): Automerge.Doc<Draft> {
   const handle = automerge.getBackend(doc);
+  let hasIncremented = false;
   // Without `time`, Automerge would read the wall clock for a field that Skerry never uses.
   const after = automerge.change(doc, { time: 0 }, (draft) => {
     const flush = guardDraft(automerge, handle, draft);
+    const increment = handle.increment.bind(handle);
+    handle.increment = (...args) => {
+      hasIncremented = true;
+      increment(...args);
+    };
     try {
       catchStackOverflow(() => {
         edit(draft, textEdits(automerge, draft));
@@ -27,8 +34,17 @@ export function runEdit(automerge: typeof Automerge, doc: Automerge.Doc<Draft>, 
       removeGuards(handle);
     }
   });
+  if (hasIncremented) return readAgain(handle);
   // `guardDraft` may have applied changes directly to the handle, even if the draft itself changed nothing.
   return after === doc ? automerge.applyChanges(doc, [])[0] : after;
+}
+
+/**
+ * Builds a document's JavaScript objects from scratch. Automerge otherwise patches them, which is faster, but can pick the
+ * wrong value of a conflict when it merges concurrent changes or increments a counter.
+ */
+export function readAgain(handle: DocumentHandle): Automerge.Doc<Draft> {
+  return handle.materialize('/', undefined, { handle }) as Automerge.Doc<Draft>;
 }
 
 function textEdits(automerge: typeof Automerge, draft: Automerge.Doc<Draft>): TextEdits {

@@ -96,3 +96,11 @@ it('a write to a draft after its edit makes the document load again', () => {
   kept.n = 2;
   expect(document.advance([bytes])).toBe(false);
 });
+
+it('an increment of a counter that was assigned concurrently shows the total that a new load has', () => {
+  const chunks = ['aa', 'bb'].map((actor, at) =>
+    engine.edit([], actor, (draft) => (draft['n'] = new Automerge.Counter(10 * at)))!,
+  );
+  const { change, value } = engine.change(chunks, 'cc', (draft) => (draft['n'] as Automerge.Counter).increment(1));
+  expect(value).toEqual(engine.read([...chunks, change!.bytes]));
+});

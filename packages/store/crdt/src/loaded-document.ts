@@ -2,7 +2,7 @@ import type * as Automerge from '@automerge/automerge';
 import { DecodeError, equalBytes, toHex } from '@skerry/base';
 import { conflictsOf, type DocumentConflict } from './document-conflicts.ts';
 import { actorFromHash, placeholderActor, type DocumentHandle } from './document-containers.ts';
-import { runEdit, type Draft, type Edit } from './document-edit.ts';
+import { readAgain, runEdit, type Draft, type Edit } from './document-edit.ts';
 import {
   checksumOf,
   checksumOfHash,
@@ -90,7 +90,12 @@ export class LoadedDocument {
       return known !== undefined && !waiting.has(checksumOf(frame)) && equalBytes(known.bytes, frame.bytes);
     };
     this.#orphans = [];
-    this.#apply(frames.filter((frame) => !isSaved(frame) && !isApplied(frame)));
+    const added = frames.filter((frame) => !isSaved(frame) && !isApplied(frame));
+    const isComplete = orphansAmong(added, (hash) => this.has(hash)).size === 0;
+    if (added.length > 0 && isComplete && isSequence(added, this.#handle.getHeads())) {
+      const changes = added.map(({ bytes }) => bytes);
+      this.#doc = decoding(() => this.#automerge.applyChanges(this.#doc, changes)[0]);
+    } else this.#apply(added);
     this.#frames = new Map();
     this.#remember(frames);
     return true;
@@ -199,7 +204,7 @@ export class LoadedDocument {
     const saved = frames.filter(isSaved);
     if (changes.length + saved.length === 0) return;
     const handle = this.#handle;
-    // Without a cursor, Automerge computes no patches, which for a long text take far longer than reading it again.
+    // Without a cursor, Automerge computes no patches.
     handle.resetDiffCursor();
     decoding(() => {
       for (const { bytes } of saved) {
@@ -210,7 +215,7 @@ export class LoadedDocument {
       const orphans = orphansAmong(changes, (hash) => this.has(hash));
       handle.applyChanges(changes.filter((frame) => !orphans.has(frame)).map(({ bytes }) => bytes));
       this.#orphans = [...new Map([...orphans].map((frame) => [checksumOf(frame), frame])).values()];
-      this.#doc = handle.materialize('/', undefined, { handle }) as Automerge.Doc<Draft>;
+      this.#doc = readAgain(handle);
     });
   }
 
@@ -229,6 +234,18 @@ export class LoadedDocument {
 
 function isSaved({ type }: Frame): boolean {
   return type === savedDocumentType;
+}
+
+/** True if each change depends on the whole state before it, so that none is concurrent and patches are safe (see `readAgain`). */
+function isSequence(changes: readonly Frame[], heads: readonly string[]): boolean {
+  let latest = heads.map(checksumOfHash);
+  return changes.every((frame) => {
+    if (!isChange(frame)) return false;
+    const needed = dependenciesOf(frame).map(checksumOfHash);
+    const follows = latest.every((checksum) => needed.includes(checksum));
+    latest = [checksumOf(frame)];
+    return follows;
+  });
 }
 
 /** The changes that depend, directly or through others, on a change that is neither among them nor loaded. */
