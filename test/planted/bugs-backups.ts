@@ -52,6 +52,9 @@ export const backupBugs: readonly PlantedBug[] = [
         replace: 'isLimited: limited === true && false',
       },
     ],
-    caughtBy: test(restoreTests, 'a limited restore that exceeds the %s names the right'),
+    caughtBy: test(
+      restoreTests,
+      'a limited restore that exceeds the %s names the right, and leaves the old value (I14)',
+    ),
   },
 ];

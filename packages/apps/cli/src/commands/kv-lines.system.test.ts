@@ -88,8 +88,8 @@ describe('a JSON Lines export', () => {
     expect(readFileSync(join(target, 'k'), 'utf8')).toBe('x');
   });
 
-  test('is imported with concurrent but bounded writes for the elements of a large set', async () => {
-    const cli = await startCli();
+  test('is imported below cluster version 0.7 with concurrent but bounded writes for the elements of a large set', async () => {
+    const cli = await startCli({ release: 6 });
     const elements = Array.from({ length: 700 }, (_, i) => String(10_000 + i));
     const line = JSON.stringify({ key: 's', type: 'set', elements });
     expect(await kv(cli, ['import', '-'], line)).toMatchObject({ code: 0 });

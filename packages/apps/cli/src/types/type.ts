@@ -13,7 +13,7 @@ type StoredOf<Type extends TypedValueType> = Extract<ExportedValue, { readonly t
 /** The CLI's support for one value type. Each type has its own file, and an entry in `registry.ts`. */
 export interface CliType<OneChange, OneStored> {
   command(context: CliContext): Command;
-  read(client: Client, key: string, options: ReadOptions): Promise<ViewResult>;
+  readonly read: (client: Client, key: string, options: ReadOptions) => Promise<ViewResult>;
   /** Replaces `read` in imports and restores, if reading is costly. */
   readonly readStored?: (client: Client, key: string, options: ReadOptions) => Promise<ViewResult>;
   update(

@@ -99,13 +99,7 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
     case 'changes':
       return refusalOfHistory(operation, limits);
     case 'watch':
-      if (operation.whole !== undefined && !arePartsOf(operation, operation.whole.prefixes))
-        return { code: 'BAD_REQUEST', detail: `a watch takes at most ${wholePrefixesMax} prefixes, all under its own` };
-      if (operation.prefix)
-        return isWellFormed(operation.key)
-          ? refusalOfPendingKeys(operation.pendingKeys ?? [], limits)
-          : { code: 'KEY_NOT_UTF8', detail: 'prefix contains a lone surrogate' };
-      return refusalOfKey(operation.key, limits) ?? refusalOfPendingKeys(operation.pendingKeys ?? [], limits);
+      return refusalOfWatch(operation, limits);
     case 'setLockRegion':
       return operation.prefix === '' ? null : refusalOfKey(operation.prefix, limits);
     case 'changeMembers':
@@ -116,6 +110,19 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
     default:
       return null;
   }
+}
+
+function refusalOfWatch(
+  operation: Extract<ControlOperation, { kind: 'watch' }>,
+  limits: ReplicaLimits,
+): Refusal | null {
+  if (operation.whole !== undefined && !arePartsOf(operation, operation.whole.prefixes))
+    return { code: 'BAD_REQUEST', detail: `a watch takes at most ${wholePrefixesMax} prefixes, all under its own` };
+  if (operation.prefix)
+    return isWellFormed(operation.key)
+      ? refusalOfPendingKeys(operation.pendingKeys ?? [], limits)
+      : { code: 'KEY_NOT_UTF8', detail: 'prefix contains a lone surrogate' };
+  return refusalOfKey(operation.key, limits) ?? refusalOfPendingKeys(operation.pendingKeys ?? [], limits);
 }
 
 function refusalOfRenewals(
