@@ -9,11 +9,12 @@ import {
   type ValueView,
 } from '@skerry/api';
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import { onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
 import { valueAt } from '../state/machine.ts';
 import { viewOf } from '../state/values/view.ts';
 import { TransactionRelay } from '../transactions/transaction-relay.ts';
 import { RegionsWorld, type RegionsOptions } from './regions-world.ts';
+import { untilFinalized } from './upgrades.ts';
 import type { World } from './world.ts';
 
 /* Helpers for tests of transactions with typed steps, in regions with two partitions. */
@@ -70,9 +71,11 @@ export function contentsAt(world: World, keys: readonly string[], node = 'n1'): 
 }
 
 export function twoPartitions(options: RegionsOptions = {}): RegionsWorld {
-  const world = new RegionsWorld({ nodes: [1, 1], partitionCount: 2, ...options });
+  const world = new RegionsWorld({ nodes: [1, 1], partitionCount: 2, timing: { linkRetryMs: 200 }, ...options });
   world.awaitLeaders();
-  world.run(2_500);
+  untilFinalized(world);
+  // Let the partitions subscribe to the logs of the other regions.
+  world.run(400);
   return world;
 }
 
@@ -96,4 +99,23 @@ export function delayDecisions(): () => void {
 
 export function hasVoted(world: World, node = 'n1'): boolean {
   return world.replica(node).partitionsForTests.every(({ state }) => state.crossPartition.prepared.size > 0);
+}
+
+export function blockLog(world: RegionsWorld, partition: number): void {
+  world.passes = (from, _, { kind }, at) =>
+    from !== 'r1' || at !== partition || (kind !== 'entries' && kind !== 'trimmed');
+}
+
+export function shownIn(world: RegionsWorld, region: string, keys: readonly string[]): (string | null)[] {
+  return contentsAt(world.world(region), keys);
+}
+
+export function expectEverywhere(
+  world: RegionsWorld,
+  keys: readonly string[],
+  contents: readonly (string | null)[],
+): void {
+  world.passes = () => true;
+  world.until(() => world.isConverged(), 5_000);
+  for (const region of world.regions) expect(shownIn(world, region, keys)).toEqual(contents);
 }

@@ -1,12 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { header } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
-import { txn } from '../../testing/spanning.ts';
+import { put, txn } from '../../testing/spanning.ts';
 import { isSplit } from '../../testing/splits.ts';
 import {
   add,
   alone,
+  blockLog,
   contentsAt,
+  expectEverywhere,
+  shownIn,
   delayDecisions,
   gather,
   hasVoted,
@@ -20,6 +23,7 @@ import {
 import { set } from '../../testing/world.ts';
 
 const [stock, sold] = [keyIn(0, 'stock'), keyIn(1, 'sold')];
+const [order, buyers] = [keyIn(0, 'order'), keyIn(1, 'buyers')];
 
 function expectSold(world: RegionsWorld): void {
   world.until(() => world.isConverged());
@@ -70,6 +74,48 @@ describe('the share that a vote has reserved', () => {
     expect(world.settle(call)).toMatchObject({ succeeded: true });
     world.until(() => world.regions.every((region) => isSplit(world.world(region), 4)), 60_000);
     expectSold(world);
+  });
+});
+
+describe('another region', () => {
+  it('accepts a newer register for a missing one, and applies that part when it arrives', () => {
+    const world = twoPartitions();
+    blockLog(world, 0);
+    world.ask('r1', txn([put(order, 'paid'), add(sold, 1)]));
+    world.ask('r2', set(order, 'newer'));
+    world.run(500);
+    expect(shownIn(world, 'r2', [order, sold])).toEqual(['newer', '1']);
+    expectEverywhere(world, [order, sold], ['newer', '1']);
+    world.until(
+      () =>
+        world
+          .world('r2')
+          .replica('n1')
+          .partitionsForTests.every(({ state }) => state.isSettled),
+      3_000,
+    );
+  });
+
+  it('accepts anti-entropy for a missing part', () => {
+    const world = twoPartitions({ limits: { regionLogBytesMax: 2_000 } });
+    blockLog(world, 1);
+    world.ask('r1', txn([put(order, 'paid'), add(sold, 1)]));
+    for (let count = 0; count < 6; count++) world.ask('r1', set(buyers, 'x'.repeat(1_000)));
+    world.run(1_500);
+    expect(shownIn(world, 'r2', [order, sold])).toEqual([null, null]);
+    expectEverywhere(world, [order, sold], ['paid', '1']);
+    expect(world.world('r2').replica('n1').metrics()['region_exchanges_total']).toBeGreaterThan(0);
+  });
+
+  it('has all steps when a call with the option regions returns', () => {
+    const world = twoPartitions();
+    blockLog(world, 1);
+    const call = world.call('r1', txn([add(order, 1), add(sold, 1)]), { regions: 'all' });
+    world.run(300);
+    expect(call.answer).toBeUndefined();
+    world.passes = () => true;
+    expect(world.settle(call)).toMatchObject({ succeeded: true, replicatedTo: ['r1', 'r2'] });
+    expectEverywhere(world, [order, sold], ['1', '1']);
   });
 });
 

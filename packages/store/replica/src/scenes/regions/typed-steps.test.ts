@@ -6,7 +6,9 @@ import { k0, k1, k2, put, txn } from '../../testing/spanning.ts';
 import {
   add,
   alone,
-  contentsAt,
+  blockLog,
+  expectEverywhere,
+  shownIn,
   delayDecisions,
   element,
   gather,
@@ -20,19 +22,6 @@ import { set } from '../../testing/world.ts';
 
 const [stock, order] = [keyIn(0, 'stock'), keyIn(0, 'order')];
 const [sold, buyers] = [keyIn(1, 'sold'), keyIn(1, 'buyers')];
-
-function blockLog(world: RegionsWorld, partition: number): void {
-  world.passes = (from, _, { kind }, at) =>
-    from !== 'r1' || at !== partition || (kind !== 'entries' && kind !== 'trimmed');
-}
-
-const shownIn = (world: RegionsWorld, region: string, keys: readonly string[]) => contentsAt(world.world(region), keys);
-
-function expectEverywhere(world: RegionsWorld, keys: readonly string[], contents: readonly (string | null)[]): void {
-  world.passes = () => true;
-  world.until(() => world.isConverged(), 5_000);
-  for (const region of world.regions) expect(shownIn(world, region, keys)).toEqual(contents);
-}
 
 /** Each of the two regions has a share of 5. */
 function stocked(options: Parameters<typeof twoPartitions>[0] = {}): RegionsWorld {
@@ -151,35 +140,6 @@ describe('another region', () => {
     expectEverywhere(world, [order, sold], ['paid', final]);
   });
 
-  it('accepts a newer register for a missing one, and applies that part when it arrives', () => {
-    const world = twoPartitions();
-    blockLog(world, 0);
-    world.ask('r1', txn([put(order, 'paid'), add(sold, 1)]));
-    world.ask('r2', set(order, 'newer'));
-    world.run(500);
-    expect(shownIn(world, 'r2', [order, sold])).toEqual(['newer', '1']);
-    expectEverywhere(world, [order, sold], ['newer', '1']);
-    world.until(
-      () =>
-        world
-          .world('r2')
-          .replica('n1')
-          .partitionsForTests.every(({ state }) => state.isSettled),
-      3_000,
-    );
-  });
-
-  it('accepts anti-entropy for a missing part', () => {
-    const world = twoPartitions({ limits: { regionLogBytesMax: 2_000 } });
-    blockLog(world, 1);
-    world.ask('r1', txn([put(order, 'paid'), add(sold, 1)]));
-    for (let count = 0; count < 6; count++) world.ask('r1', set(buyers, 'x'.repeat(1_000)));
-    world.run(1_500);
-    expect(shownIn(world, 'r2', [order, sold])).toEqual([null, null]);
-    expectEverywhere(world, [order, sold], ['paid', '1']);
-    expect(world.world('r2').replica('n1').metrics()['region_exchanges_total']).toBeGreaterThan(0);
-  });
-
   it('does not wait for a step that changes nothing', () => {
     const world = twoPartitions();
     blockLog(world, 1);
@@ -194,16 +154,5 @@ describe('another region', () => {
     world.run(300);
     const { partitionsForTests } = world.world('r2').replica('n1');
     expect(partitionsForTests.map(({ state }) => state.isSettled)).toEqual([true, true, true]);
-  });
-
-  it('has all steps when a call with the option regions returns', () => {
-    const world = twoPartitions();
-    blockLog(world, 1);
-    const call = world.call('r1', txn([add(order, 1), add(sold, 1)]), { regions: 'all' });
-    world.run(300);
-    expect(call.answer).toBeUndefined();
-    world.passes = () => true;
-    expect(world.settle(call)).toMatchObject({ succeeded: true, replicatedTo: ['r1', 'r2'] });
-    expectEverywhere(world, [order, sold], ['1', '1']);
   });
 });

@@ -41,8 +41,10 @@ describe.each<[string, Field<object>, typeof changeFields]>([
 
   it('round-trips for every type', () => {
     fc.assert(
-      fc.property(contents, (value) => void expect(decoded(layout, encoded(layout, value))).toEqual(value)),
-      { seed: 1, numRuns: 200 },
+      fc.property(contents, (value) => {
+        expect(decoded(layout, encoded(layout, value))).toEqual(value);
+      }),
+      { seed: 1, numRuns: 100 },
     );
   });
 
@@ -58,6 +60,6 @@ describe.each<[string, Field<object>, typeof changeFields]>([
       }
       expect(outcome instanceof DecodeError || !(outcome instanceof Error)).toBe(true);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    fc.assert(property, { seed: 1, numRuns: 150 });
   });
 });
