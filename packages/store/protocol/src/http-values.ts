@@ -97,7 +97,8 @@ export const kinds: { readonly [Kind in keyof JsonKinds]: z.ZodType<JsonKinds[Ki
   jsonObject: z
     .unknown()
     .refine((value) => typeof value === 'object' && value !== null && !Array.isArray(value), 'must be a JSON object')
-    .meta({ type: 'object', additionalProperties: true }) as z.ZodType<JsonFields>,
+    // openapi-python-client drops a body whose union has an unnamed object.
+    .meta({ $ref: '#/components/schemas/MapFields' }) as z.ZodType<JsonFields>,
   names: z.union([z.string(), z.array(z.string())]),
 };
 

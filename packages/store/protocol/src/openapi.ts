@@ -1,4 +1,4 @@
-import type { z } from 'zod';
+import { z } from 'zod';
 import {
   httpDeletedResponseSchema,
   httpKeyResponseSchema,
@@ -79,6 +79,7 @@ const schemas: Readonly<Record<string, z.ZodType>> = {
   WatchEvent: httpWatchEventSchema,
   ReceiptResponse: httpReceiptResponseSchema,
   ...Object.fromEntries(httpValueRoutes.map(({ name, type }) => [`${name}Body`, httpBodySchema(type)])),
+  MapFields: z.looseObject({}),
   ...documentSchemas,
   ...transactionSchemas,
   ...historySchemas,
