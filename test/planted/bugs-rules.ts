@@ -67,8 +67,8 @@ export const ruleBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/apps/node/src/delivery/checks/schemas/schema-stage.ts',
-        find: '[...operation.then, ...operation.otherwise].filter(',
-        replace: 'operation.then.filter(',
+        find: '[...operation.then, ...operation.otherwise].flatMap(',
+        replace: 'operation.then.flatMap(',
       },
     ],
     caughtBy: plan('guards-3033'),

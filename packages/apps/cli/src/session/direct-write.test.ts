@@ -10,6 +10,7 @@ const commands = (await listCommands()).filter(({ command }) => command.commands
 const directWrites: Readonly<Record<string, string>> = {
   'kv set': 'k v',
   'kv swap': 'k v --absent',
+  'kv txn': '{"then":[{"counter":"k","add":1}]}',
   'kv del': 'k',
   'kv expire': 'k 1h',
   'kv import': '- --plain',
