@@ -53,8 +53,9 @@ def watch(prefix):
             fail_over(error)
 
 
-call("POST", "/v1/counter/starts?timeout=5000", b'{"add": 1}')
-call("PUT", "/v1/kv/app%2Fmode?timeout=5000", b"fast")
-print("app/mode =", call("GET", "/v1/kv/app%2Fmode?raw&timeout=5000"), flush=True)
-for change in watch("app%2F"):
-    print(change, flush=True)
+if __name__ == "__main__":
+    call("POST", "/v1/counter/starts?timeout=5000", b'{"add": 1}')
+    call("PUT", "/v1/kv/app%2Fmode?timeout=5000", b"fast")
+    print("app/mode =", call("GET", "/v1/kv/app%2Fmode?raw&timeout=5000"), flush=True)
+    for change in watch("app%2F"):
+        print(change, flush=True)

@@ -67,6 +67,7 @@ export const httpClients: Scenario = {
 };
 
 async function useGenerated(clients: ForeignClients, region: Region): Promise<void> {
+  await region.finalized();
   const description = await fetch(`${urlOf(region)}/openapi.json`);
   writeFileSync(join(clients.folder, 'openapi.json'), await description.text());
   const make = [

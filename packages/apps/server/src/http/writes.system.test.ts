@@ -1,3 +1,4 @@
+import { httpTxnResponseSchema } from '@skerry/protocol';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { HttpRegion } from '../testing/http-region.ts';
 import { until } from '../testing/until.ts';
@@ -5,6 +6,7 @@ import { until } from '../testing/until.ts';
 let region: HttpRegion;
 beforeAll(async () => {
   region = await HttpRegion.start(['a', 'b', 'c'], { partitions: 2 });
+  await region.untilFinalized();
 });
 afterAll(() => region.stop());
 
@@ -34,9 +36,52 @@ describe('POST /v1/txn', () => {
     expect(await valueOf('t/2')).toBeNull();
   });
 
+  test('updates and reads every data type once for an Idempotency-Key, and lists a short share', async () => {
+    const updates = [
+      { boundedCounter: 'all/stock', add: 3 },
+      { counter: 'all/sold', add: 2, expiresInMs: 60_000 },
+      { setOf: 'all/codes', add: '/w==', encoding: 'base64' },
+      { flag: 'all/open', enabled: true },
+      { multi: 'all/note', value: 'a' },
+      { map: 'all/customer', update: { name: 'Ana', coupon: 1 } },
+      { map: 'all/customer', remove: 'coupon' },
+    ];
+    const headers = { 'idempotency-key': 'all' };
+    for (const at of ['a', 'b']) await region.call('POST /v1/txn', { body: { then: updates }, headers, at });
+    const body = {
+      then: [{ boundedCounter: 'all/stock', take: 4 }],
+      else: [
+        { read: 'all/sold', type: 'counter' },
+        { counter: 'all/sold', reset: true, expiresInMs: null },
+        { read: 'all/codes', type: 'set' },
+        { read: 'all/open', type: 'flag' },
+        { read: 'all/note', type: 'multiRegister' },
+        { read: 'all/customer', type: 'map' },
+      ],
+    };
+    const response = (await region.call('POST /v1/txn', { body })).body;
+    expect(response).toMatchObject({
+      succeeded: false,
+      short: ['all/stock'],
+      results: [
+        { view: { total: '2' }, expiresAtMs: expect.any(Number) },
+        expect.not.objectContaining({ expiresAtMs: expect.anything() }),
+        { view: { elements: ['/w=='], encoding: 'base64' } },
+        { view: { enabled: true } },
+        { view: { values: ['a'] } },
+        { view: { type: 'map', fields: expect.toSatisfy((fields) => JSON.stringify(fields) === '{"name":"Ana"}') } },
+      ],
+    });
+    expect(httpTxnResponseSchema.safeParse(response).error).toBeUndefined();
+  });
+
   test.each([
     [{}, 'BAD_REQUEST', 'the transaction is empty'],
-    [{ then: [{ set: 'k', value: 1 }] }, 'BAD_REQUEST', 'then: 0: must be {"get": key}'],
+    [{ then: [{ counter: 'k' }] }, 'BAD_REQUEST', 'needs either "add": integer or "reset": true'],
+    [{ then: [{ set: 'k', add: 'a' }] }, 'BAD_REQUEST', 'use "setOf"'],
+    [{ else: [null] }, 'BAD_REQUEST', 'else: 0: a step must have'],
+    [{ else: [{ boundedCounter: 'k', take: 1 }] }, 'BAD_REQUEST', 'take'],
+    [{ then: [{ set: 'k', value: 1 }] }, 'BAD_REQUEST', 'then: 0: a step with "set": key needs "value": text'],
     [{ if: [{ key: 'k', version: '41' }] }, 'BAD_REQUEST', 'invalid version'],
     [{ otherwise: [] }, 'UNKNOWN_FIELD', 'otherwise'],
   ])('rejects %j', async (body, code, detail) => {
