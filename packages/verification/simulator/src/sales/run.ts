@@ -11,7 +11,7 @@ import { Shop } from './shop.ts';
 const finishMsMax = 90_000;
 const retryMs = 200;
 const saleMax = 4;
-const auditPauseMsMax = 600;
+const auditPauseMsMax = 300;
 
 /**
  * The `--sales` workload. Every region sells from one stock, and reads its books in transactions meanwhile. After the faults, one region
