@@ -167,11 +167,12 @@ describe('map', () => {
     const large = 'x'.repeat(0.6 * defaultLimits.valueBytesMax);
     cluster.write(0, update({ a: large, small: 1 }));
     cluster.write(1, update({ b: large }));
-    expect(Object.keys(outcome(cluster) ?? {})).toEqual(['a', 'b', 'small']);
+    cluster.settle();
+    expect(Object.keys(view(cluster.member(0).state) ?? {})).toEqual(['a', 'b', 'small']);
     expect(() => cluster.write(0, update({ small: 2 }))).toThrow(LimitError);
     expect(cluster.write(0, remove('small'))).not.toBeNull();
     cluster.write(0, update({ a: 'short' }));
-    expect(outcome(cluster)).toEqual({ a: 'short', b: large });
+    expect(view(cluster.member(0).state)).toEqual({ a: 'short', b: large });
   });
 
   it('a join drops the fields of a write that the other side has removed and collected', () => {
