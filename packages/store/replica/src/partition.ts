@@ -116,9 +116,8 @@ export class Partition implements OfflineCore {
     this.id = id;
     this.turn = turn;
     this.clock = clock;
-    this.newerRemoteValues = new NewerRemoteValues(`${turn.options.replica} ${firstRequestNumber(turn)}`, (key) =>
-      events.onLocalChange(key),
-    );
+    const processName = `${turn.options.replica} ${firstRequestNumber(turn)}`;
+    this.newerRemoteValues = new NewerRemoteValues(processName, events.onLocalChange);
     this.regionState = host.regionState;
     this.#host = host;
     this.#events = events;

@@ -2,7 +2,6 @@ import { utf8Decode } from '@skerry/base';
 import {
   encodingOf,
   type HttpConflictsResponse,
-  type HttpEntry,
   type HttpKeyResponse,
   type HttpListResponse,
   type HttpReceiptResponse,

@@ -7,7 +7,7 @@ export interface PartitionEvents<Partition> {
   /** A batch was applied. */
   onApplied(partition: Partition, batch: AppliedBatch): void;
   /** The key's local view may have changed without a change of its committed state. */
-  onLocalChange(key: string): void;
+  readonly onLocalChange: (key: string) => void;
   /** The applied state was replaced by a snapshot. */
   onInstalled(partition: Partition): void;
   /**
