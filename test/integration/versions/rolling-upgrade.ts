@@ -46,6 +46,7 @@ export async function upgradeUnderLoad(clusterVersion: string): Promise<void> {
   );
   await expectDeadlinesRefused(region);
   await expectMapsRefused(region);
+  await expectTypedStepsRefused(region);
   await restart(skerryBin, returning);
   await expectDeadlinesRefused(region);
   expect(await versionsIn(region)).toEqual([clusterVersion, clusterVersion, clusterVersion]);
@@ -109,4 +110,20 @@ export async function upgradeLastRegion(link: 'direct' | 'nats', clusterVersion:
   await expectExpiryFollowed(cluster);
   await expectFieldConflictRead(cluster);
   for (const region of cluster.regions) region.requireNoCrash();
+}
+
+/** Neither a node of 0.6 nor a newer one may apply the steps that it knows, and drop the others. */
+async function expectTypedStepsRefused(region: Region): Promise<void> {
+  for (const node of region.nodes) {
+    const db = await region.pinned(node);
+    const sale = db.txn({
+      then: [
+        { set: 'sale/order', value: 'paid' },
+        { counter: 'sale/sold', add: 1 },
+      ],
+    });
+    await expect(sale).rejects.toMatchObject({ code: 'UPGRADE_FIRST' });
+    expect((await db.list('sale/')).entries).toEqual([]);
+    await db.close();
+  }
 }
