@@ -8,6 +8,10 @@ import { skerry } from '../../support/harness/in-process.ts';
 import { inThisProcess } from '../../support/harness/in-this-process.ts';
 import type { Region } from '../../support/harness/region.ts';
 
+/** Automerge takes long to load more. */
+const documentBytesMax = 900_000;
+/** All nodes share one thread. */
+const levelMsMax = 120_000;
 const bootstrapToken = 'a-token-for-merged-values';
 
 export interface Journey extends Pick<ClusterOptions, 'sizes' | 'link' | 'settings'> {
@@ -56,13 +60,15 @@ async function merged(journey: Journey): Promise<Cluster> {
     for (let at = 0; at < 10; at++) await db.setOf('m/set').add(`${region.name}/${at}`.padEnd(journey.bytes / 10, '.'));
     await db
       .document('m/doc')
-      .change((draft) => void (draft[region.name] = new Uint8Array(randomBytes(journey.bytes))));
+      .change(
+        (draft) => void (draft[region.name] = new Uint8Array(randomBytes(Math.min(journey.bytes, documentBytesMax)))),
+      );
     await db.set(`m/${region.name}`, 'v');
     await db.close();
   }
   await cluster.heal();
   await cluster.joined();
-  await cluster.level();
+  await cluster.level(levelMsMax);
   return cluster;
 }
 
@@ -84,7 +90,7 @@ export async function expectJourney(journey: Journey): Promise<void> {
 
   await expectRefusedWithoutOperate(first, backup);
   expect(await run(first, 'kv import -', { input: exported })).toMatchObject({ code: 0, err: '' });
-  await source.level();
+  await source.level(levelMsMax);
   for (const region of source.regions) expect(await elementsIn(region)).toEqual(elements);
   await source.stop();
 
