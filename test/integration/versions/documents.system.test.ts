@@ -9,9 +9,12 @@ const fixture = 'format-9-documents';
 test("a recorded compaction still tells a change of its own history from one of the key's deleted document", async () => {
   const region = await startRegion({ ...mapsRegion, folder: unpack(fixture), launcher: inThisProcess });
   const db = await region.client();
-  const changes = readJson<Record<string, { change: string; operations: number }>>(fixture, 'changes.json');
-  const send = (name: string): Promise<unknown> => {
-    const { change = '', operations = 0 } = changes[name] ?? {};
+  const changes = readJson<Record<'deleted' | 'current', { change: string; operations: number }>>(
+    fixture,
+    'changes.json',
+  );
+  const send = (name: keyof typeof changes): Promise<unknown> => {
+    const { change, operations } = changes[name];
     return db['typed'].update(
       'note',
       { type: 'document', action: 'change', bytes: Buffer.from(change, 'base64'), operations },

@@ -1,5 +1,5 @@
 import type { DocumentHandle } from './document-containers.ts';
-import type { DocumentPath } from './document-content.ts';
+import { dateOf, type DocumentPath } from './document-content.ts';
 import { isSameContent } from './document-save.ts';
 
 /** A field or list item that several writers assigned concurrently. */
@@ -37,5 +37,5 @@ export function conflictsOf(handle: DocumentHandle): DocumentConflict[] {
 function contentOf(handle: DocumentHandle, [type, value]: ReturnType<DocumentHandle['getAll']>[number]): unknown {
   if (type === 'map' || type === 'list') return handle.materialize(value);
   if (type === 'text') return handle.text(value);
-  return type === 'timestamp' ? new Date(value) : value;
+  return type === 'timestamp' ? dateOf(Number(value)) : value;
 }

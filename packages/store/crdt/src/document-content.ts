@@ -120,3 +120,8 @@ export function isMap(value: unknown): value is Record<string, unknown> {
 export function kindOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
+
+export function dateOf(unixMs: number): object {
+  // oxlint-disable-next-line no-restricted-globals -- This converts a stored value, and reads no clock.
+  return new Date(unixMs);
+}

@@ -2,6 +2,7 @@ import type * as Automerge from '@automerge/automerge';
 import { DecodeError, equalBytes, toHex } from '@skerry/base';
 import { conflictsOf, type DocumentConflict } from './document-conflicts.ts';
 import { actorFromHash, placeholderActor, type DocumentHandle } from './document-containers.ts';
+import { dateOf, kindOf } from './document-content.ts';
 import { readAgain, runEdit, type Draft, type Edit } from './document-edit.ts';
 import {
   checksumOf,
@@ -223,7 +224,7 @@ export class LoadedDocument {
   #copyOf(value: unknown): unknown {
     if (typeof value !== 'object' || value === null) return value;
     if (Array.isArray(value)) return value.map((item) => this.#copyOf(item));
-    if (value instanceof Date) return new Date(value);
+    if (kindOf(value) === 'Date') return dateOf(Number(value));
     if (value instanceof Uint8Array) return value.slice();
     if (this.#automerge.isCounter(value)) return new this.#automerge.Counter(value.value);
     if (this.#automerge.isImmutableString(value)) return new this.#automerge.ImmutableString(value.val);
