@@ -181,6 +181,21 @@ describe.skipIf(chromiumPath === null)(
       expect((await db.setOf('tags').values()).value).toEqual(['green', 'red']);
     });
 
+    test('the fields of a map can be set and removed', async () => {
+      await db.map('profile').update({ '<b>name</b>': 'Ana', coupon: 'A' });
+      await page.goto(`${address}#/keys/profile`);
+      await page.getByRole('table', { name: 'Fields' }).getByText('<b>name</b>').waitFor();
+      await page.getByRole('button', { name: 'Remove coupon' }).click();
+      await page.getByRole('textbox', { name: 'Field' }).fill('plan');
+      await page.getByRole('textbox', { name: 'JSON value' }).fill('pro');
+      await page.getByRole('button', { name: 'Set', exact: true }).click();
+      await page.getByText('The value is not valid JSON').waitFor();
+      await page.getByRole('textbox', { name: 'JSON value' }).fill('"pro"');
+      await page.getByRole('button', { name: 'Set', exact: true }).click();
+      await page.getByRole('button', { name: 'Remove plan' }).waitFor();
+      expect((await db.map('profile').get()).value).toEqual({ '<b>name</b>': 'Ana', plan: 'pro' });
+    });
+
     test('a bounded counter shows the share of each region, and refuses to go below zero', async () => {
       await page.goto(`${address}#/keys/tickets`);
       await page.getByText('bounded counter', { exact: true }).waitFor();
