@@ -62,7 +62,7 @@ import { untilChanged, type MemberChange } from './operations/member-change.ts';
 import { awaitReplication, resolveTicket, trackReceipt } from './operations/outcomes.ts';
 import { listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
-import type { TxnStep, TypedTxn, TypedTxnResponse, WithTypedStep } from './operations/txn-step-types.ts';
+import type { ResponseTo, TxnStep, TypedTxn, WithTypedStep } from './operations/txn-step-types.ts';
 import { checkTxnNames, runTxn, TxnBuilder, type Txn, type TxnResponse } from './operations/txn.ts';
 import { validateValues, type ValueToValidate } from './operations/validate.ts';
 import { watchBatches } from './operations/watch.ts';
@@ -345,7 +345,7 @@ export class Client extends TypedValues {
   txn<const Then extends readonly TxnStep[] = [], const Else extends readonly TxnStep[] = []>(
     txn: TypedTxn<Then, Else> & WithTypedStep<Then[number] | Else[number]>,
     options?: TxnOptions,
-  ): Promise<TypedTxnResponse<Then, Else>>;
+  ): Promise<ResponseTo<Then, Else>>;
   /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
   txn(txn: Txn, options?: TxnOptions): Promise<TxnResponse>;
   txn(txn?: TypedTxn, options: TxnOptions = {}): TxnBuilder<unknown> | Promise<TxnResponse<unknown>> {

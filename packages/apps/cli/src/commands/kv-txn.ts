@@ -55,7 +55,7 @@ Examples:
           ...bypassOption(flags),
         }),
       );
-      const { succeeded, short = [] } = response;
+      const { succeeded, short } = response;
       const results = await Promise.all(response.results.map(printable));
       if (output === 'json') terminal.out(formatJson({ ...response, results }));
       else

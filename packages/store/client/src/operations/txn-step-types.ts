@@ -90,3 +90,11 @@ export type TypedTxnResponse<Then extends Steps = Steps, Else extends Steps = St
 
 /** Excludes a transaction without typed steps from an overload, so that it keeps the types of earlier releases. */
 export type WithTypedStep<Step> = [Step] extends [TxnAction] ? never : unknown;
+
+/**
+ * The response of that overload. TypeScript erases its type parameters when it checks an application's test double of `txn`, and a
+ * double that was written for an earlier release returns a plain response.
+ */
+export type ResponseTo<Then extends Steps, Else extends Steps> = unknown extends Then & Else
+  ? TxnResponse
+  : TypedTxnResponse<Then, Else>;

@@ -161,10 +161,10 @@ export async function runTxn(calls: CallRunner, txn: TypedTxn, options: TxnOptio
   const result = await calls.ask(operation, options);
   const response = toTxnResponse(result);
   if (response.outcome === 'applied') for (const one of response.results) calls.saw(one.key, one);
-  if (!hasTypedSteps(operation)) return response;
   const { settlement } = result;
   const short = settlement.kind === 'expired' ? undefined : expect(settlement.answer, 'txn').short;
-  return Object.assign(response, { short: short ?? [] });
+  // Without typed steps, the response still compares equal to that of earlier releases.
+  return Object.defineProperty(response, 'short', { value: short ?? [], enumerable: hasTypedSteps(operation) });
 }
 
 /** Converts a transaction to its wire operation. */

@@ -5,6 +5,7 @@ import {
   type Left,
   type Txn,
   type TxnAction,
+  type TxnBuilder,
   type TxnResponse,
   type TxnStep,
 } from '@skerry/client';
@@ -141,7 +142,9 @@ describe('in one region', () => {
     expectTypeOf<Parameters<Client['txn']>[0]>().toEqualTypeOf<Txn>();
     expectTypeOf<ReturnType<Client['txn']>>().resolves.toEqualTypeOf<TxnResponse>();
     expectTypeOf<Exclude<TxnAction, { get: string } | { set: string } | { delete: string }>>().toBeNever();
-    expect(response).not.toHaveProperty('short');
+    expectTypeOf<{ (): TxnBuilder; (txn: Txn): Promise<TxnResponse> }>().toExtend<Client['txn']>();
+    expect(Object.keys(response)).not.toContain('short');
+    expect((await db.txn({ then: [{ get: 'none' }] as TxnStep[] })).short).toEqual([]);
   });
 });
 
