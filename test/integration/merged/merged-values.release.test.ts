@@ -23,6 +23,7 @@ const large = { sizes: [2, 1, 1, 1, 1], restoredSizes: [2], bytes: 1_900_000, se
 test('values beyond every frame can be read, saved and restored over direct links', () => expectJourney(large));
 
 test('values beyond every frame can be read, saved and restored over NATS', (context) => {
+  // The test needs a real broker.
   context.skip(!hasNatsServer, 'nats-server is not installed');
   return expectJourney({ ...large, link: 'nats' });
 });
