@@ -33,7 +33,7 @@ function shrinkRemedyOf(type: ValueType, name: string): string {
     case 'multiRegister':
       return `replace the values of ${name} by writing with the context of a read`;
     case 'document':
-      return `a document keeps its whole history, so copy the content of ${name} to a new key with "skerry doc copy", or read it and write it there with save() or PUT /v1/doc/NEW-KEY; divide content that alone exceeds the limit, and use a map for a record that keeps changing`;
+      return `copy the content of ${name} to a new key, which starts a new history, with "skerry doc copy", or read it and write it there with save() or PUT /v1/doc/NEW-KEY; divide content that alone exceeds the limit, and use a map for a record that keeps changing`;
     default:
       return `write a smaller value to ${name}`;
   }
