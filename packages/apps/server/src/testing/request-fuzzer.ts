@@ -280,7 +280,7 @@ export class RequestFuzzer {
       jsonObject: () => {
         const field = JSON.stringify({ [this.#text()]: this.#text() });
         const odd = ['{}', '[]', '{"a":1e999}', '{"\\ud800":1}', `{"a":${'['.repeat(5_000)}${']'.repeat(5_000)}}`];
-        return this.#pick<Uint8Array>(Buffer.from(field), Buffer.from(this.#pick(...odd)), this.#bytes());
+        return this.#pick<Uint8Array[]>(Buffer.from(field), Buffer.from(this.#pick(...odd)), this.#bytes());
       },
       names: () => this.#few(() => this.#text()),
       contextOrNull: () => this.#pick(null, this.#text()),
