@@ -27,6 +27,9 @@ const directWrites: Readonly<Record<string, string>> = {
   'multi set': 'k a',
   'doc set': 'k {"a":1}',
   'doc edit': 'k a=b',
+  'doc copy': 'original k/copy',
+  'map update': 'k {"a":1}',
+  'map remove': 'k a',
 };
 
 /** These need a history or files, so `protect.system.test.ts` runs them. */
@@ -37,7 +40,7 @@ const withoutWrites = [
   /^(?:plan|agent|changes|resolve|lock|log last|dev|server|status|login|logout|bench)$/,
   /^(?:schema|protect|freeze|history|receipt|member|partitions|region|lock-region|upgrade|access|certs|chaos|check) /,
   / (?:get|ls|watch|has|values|status)$/,
-  /^(?:kv (?:history|diff|export|purge)|conflicts explain|backup (?:save|verify)|rollout (?:abort|diff))$/,
+  /^(?:kv (?:history|diff|export|purge)|doc (?:info|conflicts)|conflicts explain|backup (?:save|verify)|rollout (?:abort|diff))$/,
 ];
 
 const warning = /^Warning: region-2 is down or unreachable from here, and gets this change only later\.[^\n]*\n$/;
@@ -46,6 +49,7 @@ const warning = /^Warning: region-2 is down or unreachable from here, and gets t
 async function startDegraded(): Promise<TestCli> {
   const cli = await startCli({ nodes: [1, 1, 1, 1] });
   await writeConcurrently(cli, [(db) => db.set('k', 'lost'), (db) => db.set('k', 'won')]);
+  await cli.db.document('original').save({ a: 1 });
   await takeDown(cli, 'region-2', 'region-4');
   await cli.cluster.finish(cli.db.evictRegion('region-4'));
   return cli;
