@@ -138,7 +138,7 @@ export const transactionBugs: readonly PlantedBug[] = [
         replace: 'return this.#reservedKeys.has(key) && this.prepared.size === 0;',
       },
     ],
-    caughtBy: plan('sales-70774386'),
+    caughtBy: plan('sales-79832429'),
   },
   {
     name: 'order-without-increment',
