@@ -132,14 +132,16 @@ describe('rules', () => {
       'setTimeout(f, 1);',
       'process.exit();',
       'console.log(1);',
+      'x = new Date();',
     ];
-    expect(linesOf(impureFindings(source('packages/store/raft/src/a.ts', ...bad), layers))).toEqual([1, 2, 3, 4, 5]);
+    expect(linesOf(impureFindings(source('packages/store/raft/src/a.ts', ...bad), layers))).toEqual([1, 2, 3, 4, 5, 6]);
     const good = [
       '// Date',
       "const a = 'Date.now()';",
       'this.process(x);',
       'interface A { readonly process: string }',
       'now.Date',
+      'x = new Date(unixMs);',
     ];
     expect(impureFindings(source('packages/store/raft/src/a.ts', ...good), layers)).toEqual([]);
     expect(impureFindings(source('packages/store/client/src/a.ts', ...bad), layers)).toEqual([]);

@@ -5,8 +5,9 @@ import { codeOnly, findLines, isShipped, isTest, packageOf, type Finding, type S
 export function impureFindings(file: SourceFile, layers: Layers): Finding[] {
   const name = packageOf(file.path);
   if (name === null || layers[name]?.pure !== true || !isShipped(file.path)) return [];
+  // `new Date(time)` converts its argument, and reads no clock.
   const impure =
-    /(?<![.\w$])(Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|fetch|console|crypto)\b(?!\s*[:?](?!:))|Math\.random/;
+    /(?<![.\w$])(?!(?<=new )Date\(\w)(Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|fetch|console|crypto)\b(?!\s*[:?](?!:))|Math\.random/;
   return findLines(
     file,
     codeOnly(file.text),

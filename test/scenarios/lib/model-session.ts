@@ -10,8 +10,10 @@ const sharedElements = 4;
 const elementsMany = 40;
 const fieldsMany = 30;
 
+type WrittenType = Exclude<Action['type'], 'map'>;
+
 /** Documents seldom: an edit of one costs its caller alone four times what a write of another type costs all nodes. */
-const types: readonly { readonly type: Action['type']; readonly weight: number }[] = [
+const types: readonly { readonly type: WrittenType; readonly weight: number }[] = [
   { type: 'register', weight: 31 },
   { type: 'counter', weight: 20 },
   { type: 'set', weight: 18 },
@@ -166,7 +168,7 @@ export class ModelSession {
     }
   }
 
-  #type(): Action['type'] {
+  #type(): WrittenType {
     let at = randomInt(this.#random, 1, 100);
     for (const { type, weight } of types) if ((at -= weight) <= 0) return type;
     throw new Error('the weights of the types do not add up to 100');

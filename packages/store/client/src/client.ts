@@ -63,7 +63,8 @@ import { awaitReplication, resolveTicket, trackReceipt } from './operations/outc
 import { listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
 import type { ResponseTo, TxnStep, TypedTxn, WithTypedStep } from './operations/txn-step-types.ts';
-import { checkTxnNames, runTxn, TxnBuilder, type Txn, type TxnResponse } from './operations/txn.ts';
+import type { Txn, TxnResponse } from './operations/txn-types.ts';
+import { checkTxnNames, runTxn, TxnBuilder } from './operations/txn.ts';
 import { validateValues, type ValueToValidate } from './operations/validate.ts';
 import { watchBatches } from './operations/watch.ts';
 import { WholeWatcher } from './operations/whole-watch.ts';

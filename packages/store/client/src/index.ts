@@ -9,7 +9,8 @@ export { Lease, type LeaseOptions } from './operations/lease.ts';
 export { Receipt } from './operations/receipt.ts';
 export { notText } from './values.ts';
 export type { TxnResult, TxnStep, TxnValues, TypedTxn, TypedTxnResponse } from './operations/txn-step-types.ts';
-export { TxnBuilder, type Txn, type TxnAction, type TxnCompare, type TxnResponse } from './operations/txn.ts';
+export type { Txn, TxnAction, TxnCompare, TxnResponse } from './operations/txn-types.ts';
+export { TxnBuilder } from './operations/txn.ts';
 export type {
   BypassOptions,
   CallOptions,

@@ -37,7 +37,7 @@ export function txnCommand(context: CliContext): Command {
       `
 Examples:
   skerry kv txn '{"then": [{"boundedCounter": "stock/tea", "take": 2}, {"counter": "sold/tea", "add": 2}]}'
-  skerry kv txn - < sale.json`,
+  cat sale.json | skerry kv txn -`,
     );
   return onSession<CallFlags & MessageFlags & SchemaFlags & BypassFlags>(
     context,

@@ -5,7 +5,7 @@
 import type { Left } from '../crdts/bounded-counter.ts';
 import type { Concurrent } from '../crdts/multi.ts';
 import type { ExpiryOptions, View } from '../types.ts';
-import type { TxnAction, TxnCompare, TxnResponse } from './txn.ts';
+import type { TxnAction, TxnCompare, TxnResponse } from './txn-types.ts';
 
 type Amount = number | bigint;
 type Element = string | Uint8Array;

@@ -41,6 +41,8 @@ function contentOf(view: ValueView | null | undefined): unknown {
       return text(view.elements);
     case 'document':
       return text(view.chunks);
+    case 'map':
+      return utf8Decode(view.fields);
     case 'flag':
       return view.enabled;
     case 'counter':

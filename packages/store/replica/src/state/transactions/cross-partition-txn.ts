@@ -21,7 +21,7 @@ import {
 } from '../record.ts';
 import { errorCodes, txnResultLayout, type CommandErrorCode, type TxnResult } from '../result.ts';
 import { compareLayout, crossPartitionOperationLayout, type CrossPartitionOperation } from './txn-layout.ts';
-import { stampOfStep, stepEffects, type StepEffect } from './steps.ts';
+import { stampOfStep, stepEffects, type StepEffect } from './step-effects.ts';
 import type { TxnWriteSet, TxnWrite } from '../regions/write-set.ts';
 
 /**

@@ -18,15 +18,8 @@ import {
 import { storedValueAt, type Machine } from '../machine.ts';
 import { txnResultBytes, type CommandErrorCode, type TxnResult } from '../result.ts';
 import { deadlineFieldOf, viewOf } from '../values/view.ts';
-import {
-  prepareStep,
-  requestOfStep,
-  stampOfStep,
-  type StepEffect,
-  type StepTimes,
-  type TriedSteps,
-  type WriteStep,
-} from './steps.ts';
+import { prepareStep, requestOfStep, type StepTimes, type TriedSteps, type WriteStep } from './steps.ts';
+import { stampOfStep, type StepEffect } from './step-effects.ts';
 import { isTake, lastTakesOf } from './takes.ts';
 import { remedyOf } from '../values/limit-remedies.ts';
 

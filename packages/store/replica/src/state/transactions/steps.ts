@@ -4,7 +4,6 @@ import {
   compareStamps,
   isTombstone,
   prepareOperation,
-  stampCounterMax,
   valueStamp,
   type Operation,
   type Stamp,
@@ -16,6 +15,7 @@ import {
 import { storedValueAt, type Machine } from '../machine.ts';
 import type { TxnResult } from '../result.ts';
 import { deadlineMsOf, updateRequestOf } from '../values/write-request.ts';
+import { stampOfStep, type StepEffect } from './step-effects.ts';
 import { lastTakesOf, shareNeededBy } from './takes.ts';
 
 /*
@@ -24,10 +24,6 @@ import { lastTakesOf, shareNeededBy } from './takes.ts';
  */
 
 export type WriteStep = Exclude<TxnOperation, TxnReadStep>;
-
-/** How a step changes its key: not at all, by a write that any later timestamp replaces, or by one that merges. */
-export const stepEffects = ['none', 'replaces', 'merges'] as const;
-export type StepEffect = (typeof stepEffects)[number];
 
 /** The conditions under which the steps of a branch are both tried and applied. */
 export interface StepTimes {
@@ -41,12 +37,6 @@ export interface StepTimes {
 export interface TriedSteps {
   readonly effects: readonly StepEffect[];
   readonly results: readonly TxnResult[];
-}
-
-/** Each step has its own timestamp, so that it wins over the earlier steps on its key. */
-export function stampOfStep({ wallMs, counter, replica }: Stamp, index: number): Stamp {
-  const perMs = stampCounterMax + 1;
-  return { wallMs: wallMs + Math.floor((counter + index) / perMs), counter: (counter + index) % perMs, replica };
 }
 
 export function requestOfStep(step: WriteStep): WriteRequest {

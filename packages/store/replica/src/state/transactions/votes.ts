@@ -10,7 +10,7 @@ import { partOf, type BranchVote, type Preparation, type Vote } from './cross-pa
 import { Draft } from './draft.ts';
 import { nextMarker } from './markers.ts';
 import { validityOf } from './one-time.ts';
-import { stampOfStep } from './steps.ts';
+import { stampOfStep } from './step-effects.ts';
 import type { CrossPartitionOperation } from './txn-layout.ts';
 
 type Branches<T> = Readonly<Record<'then' | 'otherwise', T>>;
