@@ -59,7 +59,7 @@ import {
 import type { Lease, LeaseOptions } from './operations/lease.ts';
 import { Leases } from './operations/leases.ts';
 import { untilChanged, type MemberChange } from './operations/member-change.ts';
-import { awaitReplication, resolveTicket, trackReceipt } from './operations/outcomes.ts';
+import { awaitReplication, resolveTicket, trackReceipt, type ResolvedResponse } from './operations/outcomes.ts';
 import { listConflicts, listKeys } from './operations/pages.ts';
 import type { Receipt } from './operations/receipt.ts';
 import type { ResponseTo, TxnStep, TypedTxn, WithTypedStep } from './operations/txn-step-types.ts';
@@ -408,7 +408,7 @@ export class Client extends TypedValues {
   }
 
   /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
-  resolve(ticket: string, options: { readonly signal?: AbortSignal } = {}): Promise<Response<Uint8Array>> {
+  resolve(ticket: string, options: { readonly signal?: AbortSignal } = {}): Promise<ResolvedResponse> {
     this.#check('resolve()', options, names.callNames);
     return resolveTicket(this.#calls, ticket, options);
   }

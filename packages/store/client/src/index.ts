@@ -9,6 +9,7 @@ export { Lease, type LeaseOptions } from './operations/lease.ts';
 export { Receipt } from './operations/receipt.ts';
 export { notText } from './values.ts';
 export type { TxnResult, TxnStep, TxnValues, TypedTxn, TypedTxnResponse } from './operations/txn-step-types.ts';
+export type { ResolvedResponse } from './operations/outcomes.ts';
 export type { Txn, TxnAction, TxnCompare, TxnResponse } from './operations/txn-types.ts';
 export { TxnBuilder } from './operations/txn.ts';
 export type {

@@ -1,12 +1,16 @@
 /* Requests the outcome of an earlier write, within the command's deadline. */
-import type { Client } from '@skerry/client';
+import type { Client, ResolvedResponse } from '@skerry/client';
 import { isTypedError } from '../base/typed-error.ts';
 import type { CallOptions } from './call-options.ts';
 import type { KeyResult, ReceiptResult } from './results.ts';
 
 const timeoutMsDefault = 1_000;
 
-export async function resolveTicket(db: Client, ticket: string, options: CallOptions): Promise<KeyResult> {
+export async function resolveTicket(
+  db: Client,
+  ticket: string,
+  options: CallOptions,
+): Promise<KeyResult & Pick<ResolvedResponse, 'succeeded'>> {
   const result = await withinDeadline(db, options, (signal) => db.resolve(ticket, { signal }));
   return (
     result ?? { valid: false, timeout: true, value: null, version: null, outcome: 'undecided', ticket, region: null }

@@ -58,6 +58,8 @@ export function resolveCommand(context: CliContext): Command {
     'ticket printed by the command that timed out',
   );
   return onSession<CallFlags>(context, command, async (session, flags, [ticket = '']) => {
-    return printWrite(session, await resolveTicket(session.db, ticket, callOptions(flags, session.terminal)));
+    const result = await resolveTicket(session.db, ticket, callOptions(flags, session.terminal));
+    if (result.succeeded === false) session.terminal.err('The transaction ran else, and not then.\n');
+    return printWrite(session, result);
   });
 }

@@ -28,12 +28,20 @@ export function trackReceipt(calls: CallRunner, text: string, check: CheckOption
   );
 }
 
+/** The outcome of an undecided write. A transaction is `applied` whichever branch it took, so check `succeeded`. */
+export interface ResolvedResponse extends Response<Uint8Array> {
+  /** For an applied transaction, true if `then` ran. */
+  readonly succeeded?: boolean;
+  /** For a transaction that ran `else` because this region's shares were too small, those bounded counters. */
+  readonly short?: readonly string[];
+}
+
 /** Implements `Client.resolve`. It queries the region that issued the ticket. */
 export async function resolveTicket(
   calls: CallRunner,
   ticket: string,
   options: CallOptions,
-): Promise<Response<Uint8Array>> {
+): Promise<ResolvedResponse> {
   checkText(ticket, 'ticket');
   const parsed = parseTicket(ticket);
   const result = await calls.ask({ kind: 'resolve', ticket }, options, parsed?.region ?? null);
@@ -50,6 +58,8 @@ export async function resolveTicket(
     stamp: null,
     region: result.region,
     ...(outcome === undefined ? {} : { outcome }),
+    ...(answer.kind === 'txn' && outcome === 'applied' && { succeeded: answer.succeeded }),
+    ...(answer.kind === 'txn' && answer.short !== undefined && { short: answer.short }),
   };
 }
 

@@ -165,6 +165,27 @@ test('a session reads its sale in another region, or is told that the region is 
   expect([caughtUp.behind, caughtUp.results[0]?.value]).toEqual([undefined, 1n]);
 });
 
+test('the ticket of an undecided sale reports the branch that ran', async () => {
+  const cluster = await startVirtualCluster({ regions: { eu: 2 } });
+  onTestFinished(() => cluster.close());
+  const db = await cluster.connect();
+  await db.boundedCounter('stock/tea').add(1);
+  const outcomes = [];
+  for (const _ of [1, 2]) {
+    const { partitions } = await db.status();
+    const follower = partitions[0]?.leader === 'eu-1' ? 'eu-2' : 'eu-1';
+    cluster.stop(follower);
+    const sale = db.txn({ then: [{ boundedCounter: 'stock/tea', take: 1 }] }, { blocking: false, timeoutMs: 200 });
+    const { ticket } = await cluster.finish(sale);
+    await cluster.restart(follower);
+    outcomes.push(await cluster.finish(db.resolve(ticket!)));
+  }
+  expect(outcomes).toMatchObject([
+    { outcome: 'applied', succeeded: true },
+    { outcome: 'applied', succeeded: false, short: ['stock/tea'] },
+  ]);
+});
+
 test('typed steps are refused until the cluster version is 0.7', async () => {
   const cluster = await startVirtualCluster({ release: 6 });
   onTestFinished(() => cluster.close());
