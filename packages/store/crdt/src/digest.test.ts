@@ -39,7 +39,7 @@ function shown(value: Value): string {
       flagValue(value),
       multiRegisterValues(value)?.siblings,
       documentValue(value)?.chunks,
-      value.parts.map((part) => part.type === 'map' && partView(part)),
+      value.parts.flatMap((part) => (part.type === 'map' ? (partView(part) ?? []) : [])),
     ],
     (_, part: unknown) => (typeof part === 'bigint' ? part.toString() : part),
   );

@@ -131,7 +131,7 @@ describe('an invalid request in a valid frame', () => {
       'an extra field in the operation',
       'UNKNOWN_FIELD',
       (wire) => {
-        wire[4] = [0, 'k', true, null, 'more'];
+        wire[4] = [0, 'k', true, null, true, 'more'];
       },
     ],
     [

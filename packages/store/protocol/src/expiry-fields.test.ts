@@ -27,7 +27,7 @@ it('a request to an older node is refused exactly if it has a deadline, and othe
     expect([sent === null, hasField(sent, /expir/i)]).toEqual([hasField(message.operation, /^expiry$/), false]);
     if (sent === null) refused.add(message.operation.kind);
   }
-  expect([...refused].toSorted()).toEqual(['expire', 'set', 'swap', 'txn', 'update']);
+  expect([...refused].toSorted()).toEqual(['expire', 'restore', 'set', 'swap', 'txn', 'update']);
 });
 
 it('older clients share one copy of a shared list, and a list without deadlines is not copied', () => {

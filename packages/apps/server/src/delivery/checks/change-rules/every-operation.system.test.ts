@@ -55,6 +55,7 @@ const native: Readonly<Record<Operation['kind'], Rows<Operation> | null>> = {
       ],
     },
     { ...txn, otherwise: [{ kind: 'delete', key }] },
+    { ...txn, then: [{ kind: 'update', key: `${key}-new`, change: { type: 'flag', action: 'enable' } }] },
   ],
   program: (key, under) => {
     const steps: ProgramStep[] = [
@@ -95,6 +96,7 @@ const changes: Readonly<Record<string, object>> = {
   flag: { enabled: true },
   doc: { change: 'AAAA', operations: 1 },
   bounded: { add: 1 },
+  map: { update: { a: 1 } },
 };
 const needsQuorum = true;
 
@@ -118,7 +120,12 @@ const http: Readonly<Record<string, Rows<HttpRow> | null>> = {
   'PATCH /v1/doc/*': (key) => [
     { rest: `${key}-new`, body: { a: 1 }, headers: { 'content-type': 'application/merge-patch+json' }, needsQuorum },
   ],
-  'POST /v1/txn': (key) => [{ rest: '', body: { then: [{ set: key, value: 'changed' }] } }],
+  'PUT /v1/doc/*': (key) => [{ rest: `${key}-new`, body: { a: 1 }, needsQuorum }],
+  'POST /v1/txn': (key) =>
+    [
+      { set: key, value: 'changed' },
+      { counter: `${key}-new`, add: 1 },
+    ].map((step) => ({ rest: '', body: { then: [step] } })),
   'POST /v1/rollback/*': (key) => [{ rest: key, needsQuorum }],
   'POST /v1/rollback': (_, under) => [{ rest: `?prefix=${under}&revision=2`, needsQuorum }],
   ...nulls('POST /v1/leases', 'POST /v1/leases/*', 'DELETE /v1/leases/*', 'POST /v1/purge/*', 'POST /v1/validate/*'),
