@@ -34,15 +34,11 @@ function linesOf({ file }: Saved): Line[] {
   return lines.map((line) => JSON.parse(line) as Line);
 }
 
-/**
- * Returns the keys that a restore omits: leased keys, which would have no lease holder, and bounded counters at zero,
- * because a bounded counter is created by adding to it.
- */
+/** Returns the leased keys, which a restore omits because they would have no lease holder. */
 function leftOut(saved: Saved): [string, KeyValue][] {
-  return linesOf(saved).flatMap(({ key = '', value, lease, view }): [string, KeyValue][] => {
-    if (lease !== undefined) return [[key, value ?? '']];
-    return view?.type === 'boundedCounter' && view.total === '0' && key.startsWith('load/') ? [[key, 0]] : [];
-  });
+  return linesOf(saved).flatMap(({ key = '', value, lease }): [string, KeyValue][] =>
+    lease === undefined ? [] : [[key, value ?? '']],
+  );
 }
 
 test('a backup under load is a linearizable snapshot of each partition, with all value types, leases and the conflict ledger', async () => {

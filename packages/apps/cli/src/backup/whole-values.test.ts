@@ -55,6 +55,35 @@ test('below cluster version 0.7, nothing is written of a value beyond the limits
   expect(err).toMatch(/cannot restore set: UPGRADE_FIRST.*skerry upgrade finalize/);
 });
 
+test.for([7, 6] as const)(
+  'empty values are restored and imported as existing keys in release 0.%i',
+  async (release) => {
+    const source = await startCli();
+    await source.db.document('document').save({});
+    const { view } = (await source.entry('document')) ?? {};
+    const chunks = view?.type === 'document' ? view.chunks.map((chunk) => Buffer.from(chunk).toString('base64')) : [];
+    const lines = [
+      lineOf('bounded', { type: 'boundedCounter', total: '0', regions: [] }),
+      lineOf('counter', { type: 'counter', total: '0' }),
+      lineOf('document', { type: 'document', chunks, operations: 0 }),
+      lineOf('flag', { type: 'flag', enabled: false }),
+      lineOf('set', { type: 'set', elements: [] }),
+    ];
+    const keys = ['bounded', 'counter', 'document', 'flag', 'set'];
+    await source.db.delete('document');
+    await restored(lines, { cli: source });
+    expect(await source.keys()).toEqual(keys);
+    if (release === 7) await source.db.map('map').update({});
+    const { out: input } = await source.line('kv export -');
+
+    const cli = await startCli(release === 6 ? { release } : {});
+    const { code, err } = await cli.line('kv import -', { input });
+    if (release === 7) return expect([code, (await cli.line('kv export -')).out]).toEqual([0, input]);
+    expect([code, err, await cli.keys()]).toEqual([4, expect.stringContaining('bounded'), keys.slice(1)]);
+    expect((await errorsOfRestore(cli, lines)).counts).toMatchObject({ written: 0, kept: 4, failed: 1 });
+  },
+);
+
 test('a merge changes no key that another client creates just before its write', async () => {
   const cli = await startCli({ limits });
   cli.script = (db) => ({

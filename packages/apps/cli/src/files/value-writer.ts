@@ -62,6 +62,8 @@ export class ValueWriter {
 
   /** False if a limit would stop single updates halfway, or make them evict each other. */
   #fitsSteps({ base }: ValueWrite, changes: readonly ValueChange[]): boolean {
+    // Between two updates, a client could take the unit that creates a sold-out bounded counter.
+    if (base === null && changes.some((one) => one.type === 'boundedCounter' && one.action === 'take')) return false;
     const { valueBytesMax = Number.POSITIVE_INFINITY } = this.#session.db.limits ?? {};
     const additions = changes.filter((change) => !('action' in change) || change.action !== 'remove');
     if (additions[0]?.type === 'multiRegister' && additions.length > siblingsMax) return false;

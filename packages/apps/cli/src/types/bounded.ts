@@ -13,6 +13,8 @@ export const bounded: CliTypeOf<'boundedCounter'> = {
   update: async (client, { key, change: { action, amount } }, options) =>
     viewResult(await client.boundedCounter(key)[action](amount, options), shown),
   changesTo(stored, now) {
+    // Only an addition creates a bounded counter, so a sold-out one takes its unit back.
+    if (now === null && stored.total === 0n) return [...changesOf('add', 1n), ...changesOf('take', 1n)];
     const difference = stored.total - (now?.type === 'counter' ? now.total : 0n);
     if (difference === 0n) return [];
     return difference > 0n ? changesOf('add', difference) : changesOf('take', -difference);

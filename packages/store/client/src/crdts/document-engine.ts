@@ -35,3 +35,11 @@ export async function readDocument({ chunks }: { readonly chunks: readonly Uint8
     document.free();
   }
 }
+
+/** True if `bytes`, with this many new changes, need not be written. An empty document has none, but it creates a missing key. */
+export function addsNothing(
+  changes: number,
+  { bytes, chunks }: { readonly bytes: Uint8Array; readonly chunks: readonly Uint8Array[] },
+): boolean {
+  return changes === 0 && (chunks.length > 0 || bytes.length === 0);
+}

@@ -10,7 +10,7 @@ import {
 } from '@skerry/crdt';
 import { isBytes, wrongKind, wrongValue } from '../arguments.ts';
 import type { DocumentEditor, DocumentEditors } from './document-editors.ts';
-import { documentEngine } from './document-engine.ts';
+import { addsNothing, documentEngine } from './document-engine.ts';
 import type { LoadedDocuments } from './loaded-documents.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
@@ -104,8 +104,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
   }
 
   /**
-   * Makes the document equal to `content`, and creates it if necessary. It writes only the differences from the content
-   * that it has just read, so concurrent edits of other parts are kept. Otherwise it behaves like {@link change}.
+   * Makes the document equal to `content`, and creates it if necessary. It writes only the differences from the current
+   * content, so it reverts edits that arrived after the caller's own `get`. To keep those, use {@link change}.
    */
   save(content: Readonly<T>, { mergeStrings = false, ...options }: SaveOptions = {}): Promise<Response<T>> {
     if (!isObject(content)) return Promise.reject(wrongKind('content', 'an object', content));
@@ -149,7 +149,8 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
       const bytes = new Uint8Array(changes);
       const engine = await documentEngine();
       const counted = this.#loaded.use(engine, { key: this.key, chunks }, (document) => add(document, bytes));
-      if (counted.changes === 0) return responseOf<never>(await this.#unchanged(answer, deadline()), null);
+      if (addsNothing(counted.changes, { bytes, chunks }))
+        return responseOf<never>(await this.#unchanged(answer, deadline()), null);
       return responseOf<never>(await this.#send({ bytes, operations: counted.operations }, chunks, deadline), null);
     });
   }

@@ -12,7 +12,7 @@ import {
   type RestoreOperation,
   type ValueChange,
 } from '@skerry/protocol';
-import { documentEngine } from '../crdts/document-engine.ts';
+import { addsNothing, documentEngine } from '../crdts/document-engine.ts';
 import { SkerryError } from '../errors.ts';
 import { expiryOf } from '../expiry.ts';
 import type { BypassOptions, CallOptions, ExpiryOptions, SchemaOptions } from '../types.ts';
@@ -120,7 +120,7 @@ export async function documentChange(bytes: Uint8Array, chunks: readonly Uint8Ar
   const engine = await documentEngine();
   try {
     const { changes, operations } = engine.inspect(bytes, chunks);
-    return changes === 0 ? null : { type: 'document', action: 'change', bytes, operations };
+    return addsNothing(changes, { bytes, chunks }) ? null : { type: 'document', action: 'change', bytes, operations };
   } catch (error) {
     throw new SkerryError({ code: 'BAD_REQUEST', detail: (error as Error).message });
   }
