@@ -91,12 +91,16 @@ export const kinds: { readonly [Kind in keyof JsonKinds]: z.ZodType<JsonKinds[Ki
   decimal: z.string(),
   boolean: z.boolean(),
   context: z.string(),
-  contextOrNull: z.string().nullable(),
+  contextOrNull: z.string('must be the context of a read, or null for a first write').nullable(),
   shares: z.array(z.strictObject({ region: z.string(), left: z.string() })),
   // `z.record` would copy the object without a field named `__proto__`.
   jsonObject: z
     .unknown()
-    .refine((value) => typeof value === 'object' && value !== null && !Array.isArray(value), 'must be a JSON object')
+    .refine((value) => typeof value === 'object' && value !== null && !Array.isArray(value), {
+      error: 'must be a JSON object',
+      // Otherwise a union would report only this form, instead of listing all valid ones.
+      abort: true,
+    })
     // openapi-python-client drops a body whose union has an unnamed object.
     .meta({ $ref: '#/components/schemas/MapFields' }) as z.ZodType<JsonFields>,
   names: z.union([z.string(), z.array(z.string())]),

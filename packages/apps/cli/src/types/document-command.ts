@@ -55,7 +55,7 @@ function getCommand(context: TypeContext): Command {
     .argument('<key>');
   return onSession<ReadFlags>(context.cli, command, async (session, flags, [key = '']) => {
     const result = session.checkOrigin(await context.type.read(session.db, key, readOptions(flags, session)));
-    if (session.output !== 'json') warnOfFullHistory(session, result.history);
+    if (session.output !== 'json') warnOfFullHistory(session, key, result.history);
     return printView(session, result, async (shown) => {
       // Control characters are printed as JSON escapes, so that they cannot affect the terminal.
       const lines = jsonText(await contentOf(shown), 2).split('\n');

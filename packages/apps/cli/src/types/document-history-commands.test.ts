@@ -10,7 +10,9 @@ test('doc get warns of a full history, doc info measures it, and doc copy keeps 
   await document.save({ ...content, bytes: new Uint8Array(450).fill(1) });
   await document.save(content);
   const { history } = await document.get();
-  expect((await cli.run(['doc', 'get', 'worn'])).errors()).toMatch(/history is \d+% full.*skerry doc copy/);
+  expect((await cli.run(['doc', 'get', 'worn'])).errors()).toMatch(
+    /history is \d+% full.*skerry doc copy worn NEW-KEY/,
+  );
   expect((await cli.run(['doc', 'info', 'worn'])).printed()).toBe(
     `history ${history?.percent}% full: 6 of 100000 operations, ${history?.bytes} of 2048 bytes\n`,
   );
@@ -25,6 +27,14 @@ test('doc get warns of a full history, doc info measures it, and doc copy keeps 
     const run = await cli.run(['doc', 'copy', from, 'new']);
     expect([run.code, run.errors()]).toEqual([2, expect.stringContaining(problem)]);
   }
+});
+
+test.for([true, false])('content that alone is too large must be divided (consistent: %s)', async (consistent) => {
+  const { db } = await startCli();
+  const change = { type: 'document', action: 'change', bytes: Uint8Array.of(1), operations: 100_001 } as const;
+  await expect(db['typed'].update('new', change, { consistent })).rejects.toThrow(
+    /limit is 100000; divide the content of "new" among several keys\)$/,
+  );
 });
 
 test('doc conflicts lists the values that lost, with control characters escaped', async () => {

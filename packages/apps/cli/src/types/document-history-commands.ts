@@ -1,5 +1,6 @@
 /* The subcommands of `skerry doc` that concern a document's history. */
 import type { DocumentConflict, DocumentHistory, Response } from '@skerry/client';
+import { shellWord } from '@skerry/delivery';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { Command } from 'commander';
 import { jsonText } from '../base/json.ts';
@@ -22,10 +23,10 @@ import type { TypeContext } from './type.ts';
 const warningPercent = 80;
 
 /** Uses standard error, because scripts take all of standard output for the document. */
-export function warnOfFullHistory({ terminal }: Session, history: DocumentHistory | undefined): void {
+export function warnOfFullHistory({ terminal }: Session, key: string, history: DocumentHistory | undefined): void {
   if (history === undefined || history.percent < warningPercent) return;
   terminal.err(
-    `Warning: the history is ${history.percent}% full, and a full document is read-only. To start a new history, run: skerry doc copy KEY NEW-KEY\n`,
+    `Warning: the history is ${history.percent}% full, and a full document is read-only. To start a new history, run: skerry doc copy ${visible(shellWord(key))} NEW-KEY\n`,
   );
 }
 

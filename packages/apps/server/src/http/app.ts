@@ -175,9 +175,11 @@ function sendProblem(
   onError(known);
   if (known.problem.code === 'UNAUTHENTICATED') reply.header('www-authenticate', 'Bearer');
   reply.headers(retryAfter(reply.request.raw, known.problem.code));
-  if (known.problem.code === 'METHOD_NOT_ALLOWED')
-    reply.header('allow', methods.at(pathOf(reply.request.url)).join(', '));
-  return sendJson(reply, known.problem.status, known.problemWithRegion(region));
+  const problem = known.problemWithRegion(region);
+  if (problem.code !== 'METHOD_NOT_ALLOWED') return sendJson(reply, problem.status, problem);
+  const allowed = methods.at(pathOf(reply.request.url)).join(', ');
+  const detail = allowed === '' ? problem.detail : `${problem.detail}; this path allows ${allowed}`;
+  return sendJson(reply.header('allow', allowed), problem.status, { ...problem, detail });
 }
 
 function sendJson(reply: FastifyReply, status: number, problem: object): FastifyReply {

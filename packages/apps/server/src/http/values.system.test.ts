@@ -242,6 +242,13 @@ describe('changing a value', () => {
     expect(harness.requests).toEqual([]);
   });
 
+  test('with the wrong method is refused with the allowed methods', async () => {
+    const { body, headers } = await harness.call('PUT', '/v1/counter/k', { body: { add: 1 } });
+    expect(httpProblemSchema.parse(body).detail).toBe(
+      `PUT /v1/counter/k; this path allows ${String(headers['allow'])}`,
+    );
+  });
+
   test('with an unrecognized body is refused with the valid forms', async () => {
     const { body } = await harness.call('POST', '/v1/counter/k', { body: { plus: 1 } });
     expect(httpProblemSchema.parse(body).detail).toBe('must be {"add": integer} or {"reset": true}');

@@ -160,11 +160,13 @@ export class QuorumlessWrites {
         timeMs: partition.views.timeMs,
       });
     } catch (error) {
-      if (error instanceof WrongTypeError)
-        return { kind: 'error', code: 'WRONG_TYPE', detail: error.message, details: { type: error.actual } };
+      if (error instanceof WrongTypeError) {
+        const detail = `the key ${JSON.stringify(operation.key)} is a ${error.actual}, not a ${error.requested}`;
+        return { kind: 'error', code: 'WRONG_TYPE', detail, details: { type: error.actual } };
+      }
       if (error instanceof LimitError) {
-        const type = operation.kind === 'update' ? operation.change.type : 'register';
-        return { ...limitRefusal(error, { key: operation.key, type }), kind: 'error' };
+        const change = operation.kind === 'update' ? operation.change : null;
+        return { ...limitRefusal(error, operation.key, change), kind: 'error' };
       }
       if (error instanceof RangeError) return { kind: 'error', code: 'LIMIT_EXCEEDED', detail: error.message };
       throw error;

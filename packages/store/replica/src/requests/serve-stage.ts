@@ -30,6 +30,7 @@ import { isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '.
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimitDetail } from '../writes/limit-detail.ts';
+import { withTypeDetail } from '../writes/type-detail.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import { idAtVersion } from './failed-condition.ts';
@@ -106,6 +107,8 @@ export class ServeStage {
     else if (open.request.id?.idempotency === undefined && isResultOfOtherWrite(operation as WriteOperation, outcome))
       answer = reusedIdError;
     else answer = writeAnswer((operation as WriteOperation).kind, ticket, outcome);
+    if (outcome.kind === 'error' && outcome.code === 'WRONG_TYPE' && outcome.detail === undefined)
+      return withTypeDetail(answer, operation as WriteOperation, this.#readValue);
     if (answer.kind === 'error' && operation.kind === 'update')
       return withLimitDetail(answer, operation, { ...options, read: this.#readValue });
     // After a split, include the lease order, which the forwarding node passes on to the other descendants.

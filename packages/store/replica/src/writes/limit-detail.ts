@@ -1,15 +1,25 @@
 import { defaultLimits, LimitError, prepareOperation, stampZero, type Value } from '@skerry/crdt';
 import type { Refusal } from '../validation/refusals.ts';
 import type { ReplicaLimits, ReplicaOptions } from '../replica-api.ts';
-import type { Answer, WriteOperation } from '@skerry/api';
-import { remedyOf, type LimitedKey } from '../state/values/limit-remedies.ts';
+import type { Answer, ValueChange, WriteOperation } from '@skerry/api';
+import { remedyOf } from '../state/values/limit-remedies.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
 
 /** The error for a write that exceeds a limit of its type. Only the limit of bytes has a setting. */
-export function limitRefusal(error: LimitError, subject: LimitedKey): Refusal {
-  const refusal = { code: 'LIMIT_EXCEEDED', detail: `${error.message}; ${remedyOf(error, subject)}` } as const;
+export function limitRefusal(error: LimitError, key: string, change: ValueChange | null): Refusal {
+  const remedy = isTooLargeAlone(change, error)
+    ? `divide the content of ${JSON.stringify(key)} among several keys`
+    : remedyOf(error, { key, type: change?.type ?? 'register' });
+  const refusal = { code: 'LIMIT_EXCEEDED', detail: `${error.message}; ${remedy}` } as const;
   if (error.limit !== 'valueBytesMax') return refusal;
   return { ...refusal, details: { bytesMax: error.max, setting: 'limits.valueBytesMax' } };
+}
+
+/** True if a document's change would exceed the limit even in a new history. */
+function isTooLargeAlone(change: ValueChange | null, { limit, max }: LimitError): boolean {
+  if (change?.type !== 'document' || change.action !== 'change') return false;
+  if (limit === 'valueBytesMax') return change.bytes.length > max;
+  return limit === 'documentOperationsMax' && change.operations > max;
 }
 
 /**
@@ -32,8 +42,7 @@ export function withLimitDetail(
       limits: { ...defaultLimits, valueBytesMax: limits.valueBytesMax },
     });
   } catch (error) {
-    if (error instanceof LimitError)
-      return { ...answer, ...limitRefusal(error, { key: operation.key, type: request.type }) };
+    if (error instanceof LimitError) return { ...answer, ...limitRefusal(error, operation.key, operation.change) };
   }
   return answer;
 }

@@ -60,6 +60,15 @@ test('any text is a field name, and a listing shows the map as a register with `
   await expect(eu.get('names')).rejects.toMatchObject({ code: 'WRONG_TYPE', details: { type: 'map' } });
 });
 
+test('a write or a step of another type is refused with the name of the key', async () => {
+  await eu.map('typed').update({ a: 1 });
+  for (const consistent of [true, false])
+    await expect(eu.set('typed', 'x', { consistent })).rejects.toThrow('the key "typed" is a map');
+  await expect(eu.txn({ then: [{ get: 'absent' }, { get: 'typed' }] })).rejects.toThrow(
+    /the key "typed" is a map.*\{ read: key, type: 'map' \}/,
+  );
+});
+
 test('a value that JSON would drop or change is refused, with the name of its field', async () => {
   const cycle: Record<string, unknown> = {};
   cycle['self'] = cycle;
