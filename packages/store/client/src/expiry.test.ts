@@ -32,7 +32,7 @@ it.for([50, 57, 60, 100])('%i years are a valid duration', (years) => {
 it('an unknown transaction step is rejected with the valid steps', async () => {
   const db = await new FakeCluster().connect();
   await expect(db.txn({ then: [{ expire: 't', expiresInMs: 5 } as never] })).rejects.toThrow(
-    '{ get: key }, { set: key, value } or { delete: key }, got { expire, expiresInMs }',
+    /one of the fields get, delete, set, .*; got { expire, expiresInMs }/,
   );
 });
 
