@@ -13,6 +13,14 @@ for (const method of methods) {
   };
 }
 
+/** Skerry's own packages must pass no option that the client does not know. */
+function onWarning({ name, message }: Error): void {
+  if (name === 'SkerryWarning') strays.push(`warning: ${message}`);
+}
+
+process.on('warning', onWarning);
+afterAll(() => void process.off('warning', onWarning));
+
 function failOnStrays(): void {
   if (strays.length === 0) return;
   const text = strays.splice(0).join('\n');

@@ -1,6 +1,7 @@
 import { SkerryError, type Page } from '@skerry/client';
 import { parseRecordKey, recordKey, recordsUnder } from '@skerry/delivery-records';
 import { applyRecordKey, decodeRecord } from '../../record.ts';
+import { callOptionsOf } from '../../store.ts';
 import { RolloutFeed } from '../records/feed.ts';
 import type { Outsider } from '../decisions/gaps.ts';
 import { findObstacle, obstacleReason } from '../decisions/obstacles.ts';
@@ -128,7 +129,7 @@ export async function rolloutPrefixes(db: RolloutClient, options: RolloutCallOpt
   const prefixes = new Set<string>();
   for (const kind of ['rollout', 'report'] as const) {
     for (let after: string | null = ''; after !== null;) {
-      const page: Page = await db.list(recordsUnder(kind, ''), { ...options, after, keysOnly: true });
+      const page: Page = await db.list(recordsUnder(kind, ''), { ...callOptionsOf(options), after, keysOnly: true });
       if (page.timeout) throw new SkerryError({ code: 'TIMEOUT', detail: 'while listing the rollouts' });
       for (const { key } of page.entries) prefixes.add(parseRecordKey(key)?.prefix ?? '');
       const next: string | null = page.next;
