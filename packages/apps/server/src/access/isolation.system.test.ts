@@ -172,6 +172,7 @@ const changes: Readonly<Record<string, object>> = {
   flag: { enabled: true },
   doc: { change: 'AAAA', operations: 1 },
   bounded: { add: 1 },
+  map: { update: { a: 1 } },
 };
 
 const routes: Readonly<Record<string, Route>> = {
@@ -188,6 +189,7 @@ const routes: Readonly<Record<string, Route>> = {
     ]),
   ),
   'PATCH /v1/doc/*': { status: 403, rest: key, body: {} },
+  'PUT /v1/doc/*': { status: 403, rest: key, body: {} },
   'POST /v1/txn': { status: 403, body: { then: [{ get: key }] } },
   'POST /v1/leases': { status: 403, body: { key, ttlMs: 1_000 } },
   'POST /v1/leases/*': { status: 403, rest: `${leaseHandle}/renew` },

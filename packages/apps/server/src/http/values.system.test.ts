@@ -84,6 +84,7 @@ describe('reading a value', () => {
       version: '5.1',
       view: shown,
       region: 'north',
+      ...(type === 'document' && { history: expect.objectContaining({ operations: 3 }) }),
     });
     expect(harness.requests).toEqual([
       { operation: { kind: 'read', key: 'a/b c', type, consistent: true }, timeoutMs: 30_000 },

@@ -200,7 +200,12 @@ test('a map is plain JSON in reads and listings, and refuses a number that it wo
   expect(await (await fetch(`${url}/kv?prefix=user`)).text()).toContain(`"value":null,"view":${json}`);
   expect(await (await fetch(url.replace('/v1', '/openapi.json'))).json()).toMatchObject({
     components: {
-      schemas: { MapBody: { anyOf: [{ properties: { update: { type: 'object' } }, required: ['update'] }, {}] } },
+      schemas: {
+        MapFields: { type: 'object' },
+        MapBody: {
+          anyOf: [{ properties: { update: { $ref: '#/components/schemas/MapFields' } }, required: ['update'] }, {}],
+        },
+      },
     },
   });
 });
