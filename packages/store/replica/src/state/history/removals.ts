@@ -136,13 +136,15 @@ export class RemovalMarkers {
     }));
   }
 
-  /** Replaces these dropped keys and the markers among them with a summary, if their common prefix still has a record. */
+  /** Replaces these dropped keys and the markers among them with a summary, if a record under their common prefix follows the first. */
   #summarize(keys: readonly string[]): void {
     const prefix = keys.reduce((common, key) => common.slice(0, commonPrefixLength(common, key)));
     const { store, keys: names } = this.#parts;
     const interval = prefixInterval(prefix);
     const to = interval.end ? names.user(interval.end) : names.userTo;
-    const [remaining] = prefix === '' ? [] : store.scan({ from: names.user(prefix), to, limit: 1 });
+    // When keys are dropped in order, a scan from the start of the prefix would pass the deletions of all earlier ones.
+    const first = keys.reduce((lowest, key) => (compareText(key, lowest) < 0 ? key : lowest));
+    const [remaining] = prefix === '' ? [] : store.scan({ from: names.user(first), to, limit: 1 });
     if (remaining === undefined) return;
     let latest = 0;
     for (const [name, revision] of this.#scanMarkers({ ...this.#rangeOf(interval), limit: markersPerStep })) {
