@@ -117,8 +117,9 @@ Examples:
   return rollout;
 }
 
-async function list(session: Session, { options }: Call): Promise<ExitCode> {
+async function list(session: Session, call: Call): Promise<ExitCode> {
   const { db } = session;
+  const { author: _, ...options } = call.options;
   const { prefixes } = await readOverview(db, { ...options, namesUnhealthy: true });
   const overviews = new Map(prefixes.map((row) => [row.prefix, row]));
   // A prefix that expects instances may never have had one.
