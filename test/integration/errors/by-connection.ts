@@ -159,7 +159,7 @@ export const byConnection: Partial<Record<ErrorCode, readonly Provocation[]>> = 
     },
     {
       what: 'an operation with an extra field',
-      provoke: (node) => refusalOf(node, [1, 1, null, null, [0, 'k', true, null, 'more'], null]),
+      provoke: (node) => refusalOf(node, [1, 1, null, null, [0, 'k', true, null, true, 'more'], null]),
       counted: 'client_request_errors_total',
     },
     {

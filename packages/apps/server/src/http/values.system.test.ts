@@ -74,7 +74,8 @@ describe('reading a value', () => {
     harness.reply = () => answered({ view });
     const { status, body, headers } = await harness.call('GET', `/v1/${path}/a/b%20c`);
     expect([status, headers['etag']]).toEqual([200, '"5.1"']);
-    const { contentError, ...rest } = body as { readonly contentError?: object };
+    const { contentError, history, ...rest } = body as { readonly contentError?: object; readonly history?: object };
+    expect(history).toEqual(type === 'document' ? expect.objectContaining({ operations: 3 }) : undefined);
     // These chunks are not Automerge's.
     expect(contentError !== undefined).toBe(type === 'document');
     expect(httpKeyResponseSchema.parse(rest)).toEqual({
@@ -84,7 +85,6 @@ describe('reading a value', () => {
       version: '5.1',
       view: shown,
       region: 'north',
-      ...(type === 'document' && { history: expect.objectContaining({ operations: 3 }) }),
     });
     expect(harness.requests).toEqual([
       { operation: { kind: 'read', key: 'a/b c', type, consistent: true }, timeoutMs: 30_000 },
