@@ -79,6 +79,16 @@ describe("the last-change revision of a prefix (Consul's index)", () => {
     expect([indexOf(''), indexOf('config/'), markerCount()]).toEqual([last, config, 1]);
   });
 
+  it('stays exact when the dropped expired keys are adjacent', () => {
+    const { world, ask, state, put, indexOf } = region({ nodeCount: 1 });
+    const sessions = Array.from({ length: 100 }, (_, at) => `session/a${100 + at}`);
+    const lasting = put('session/a1z');
+    const then = sessions.map((key) => expiring(100, { kind: 'set', key, value: utf8Encode('x') } as const));
+    ask({ kind: 'txn', compares: [], then, otherwise: [] });
+    world.until(() => sessions.every((key) => state().values.read(key) === null));
+    expect(indexOf('session/a1z')).toBe(lasting);
+  });
+
   it('is exact for every prefix that has a key, and deletion markers are removed with the keys', () => {
     const key = fc.string({ unit: fc.constantFrom('a', '😀', '😁'), minLength: 1, maxLength: 3 });
     const steps = fc.array(fc.uniqueArray(key, { minLength: 1, maxLength: 8 }), { minLength: 6, maxLength: 10 });

@@ -20,8 +20,8 @@ const summaryMark = '\0';
  * the key shares with a remaining record, together with the markers that only this key needed. Every marker therefore has a record under
  * it, which bounds their number. A prefix that has a record contains the markers of all its deletions, and no others.
  *
- * Finding a key's neighbors takes two scans, which would be a third of the cost of a short session. Expired keys that are dropped in
- * bulk therefore leave a *summary*: a marker at their common prefix that also counts for every longer prefix.
+ * Finding a key's neighbors takes two scans, which would be a third of the cost of a short session. Scattered expired keys that are dropped
+ * in bulk therefore leave a *summary*: a marker at their common prefix that also counts for every longer prefix.
  */
 export class RemovalMarkers {
   readonly #parts: MachineParts;
@@ -136,16 +136,18 @@ export class RemovalMarkers {
     }));
   }
 
-  /** Replaces these dropped keys and the markers among them with a summary, if a record under their common prefix follows the first. */
+  /**
+   * Replaces these dropped keys and the markers among them with a summary, if a record remains between them. Adjacent keys need
+   * none, because they share one search.
+   */
   #summarize(keys: readonly string[]): void {
-    const prefix = keys.reduce((common, key) => common.slice(0, commonPrefixLength(common, key)));
     const { store, keys: names } = this.#parts;
-    const interval = prefixInterval(prefix);
-    const to = interval.end ? names.user(interval.end) : names.userTo;
-    // When keys are dropped in order, a scan from the start of the prefix would pass the deletions of all earlier ones.
-    const first = keys.reduce((lowest, key) => (compareText(key, lowest) < 0 ? key : lowest));
-    const [remaining] = prefix === '' ? [] : store.scan({ from: names.user(first), to, limit: 1 });
+    const sorted = keys.toSorted(compareText);
+    const [first, last] = [sorted[0] as string, sorted.at(-1) as string];
+    const prefix = first.slice(0, commonPrefixLength(first, last));
+    const [remaining] = prefix === '' ? [] : store.scan({ from: names.user(first), to: names.user(last), limit: 1 });
     if (remaining === undefined) return;
+    const interval = prefixInterval(prefix);
     let latest = 0;
     for (const [name, revision] of this.#scanMarkers({ ...this.#rangeOf(interval), limit: markersPerStep })) {
       latest = Math.max(latest, revision);
