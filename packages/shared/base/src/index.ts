@@ -40,6 +40,7 @@ export {
   utf8Length,
   withoutMark,
   writeAscii,
+  shellWord,
 } from './text.ts';
 export { headerToken, metadataToken, subprotocolToken, tokenReadings } from './token-text.ts';
 export {

@@ -142,3 +142,8 @@ export function compareText(a: string, b: string): number {
   }
   return a.length - b.length;
 }
+
+/** The text as one word of a shell command. */
+export function shellWord(text: string): string {
+  return /^[\w./][\w./-]*$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}

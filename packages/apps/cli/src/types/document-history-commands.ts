@@ -1,6 +1,6 @@
 /* The subcommands of `skerry doc` that concern a document's history. */
+import { shellWord } from '@skerry/base';
 import type { DocumentConflict, DocumentHistory, Response } from '@skerry/client';
-import { shellWord } from '@skerry/delivery';
 import { CliError, exitCode, type ExitCode } from '@skerry/processes';
 import { Command } from 'commander';
 import { jsonText } from '../base/json.ts';

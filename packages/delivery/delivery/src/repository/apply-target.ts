@@ -1,3 +1,4 @@
+import { shellWord } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { isRuleRefusal } from '@skerry/delivery-records';
 import { apply, type ApplyOptions, type ApplyResult } from '../apply.ts';
@@ -14,7 +15,6 @@ import {
 import { runRollout } from '../rollout/control/controller.ts';
 import { conclude } from '../rollout/status/outcome.ts';
 import type { StagedChange } from '../rollout/fleet/affected-instances.ts';
-import { shellWord } from '../rollout/records/reasons.ts';
 import { awaitUnattended, findOwnRollout, type OwnRollout } from '../rollout/starting/resume.ts';
 import { addedSafeguards, combineSettings } from '../rollout/decisions/safeguards.ts';
 import { rememberInstances } from '../rollout/records/seen-marker.ts';

@@ -25,14 +25,8 @@ export {
   rolloutStatus,
   type StatusOptions,
 } from './status/read-status.ts';
-export {
-  listText,
-  RolloutRefusal,
-  shellWord,
-  type AbortReason,
-  type EndReason,
-  type RefusalReason,
-} from './records/reasons.ts';
+export { listText, RolloutRefusal, type AbortReason, type EndReason, type RefusalReason } from './records/reasons.ts';
+export { shellWord } from '@skerry/base';
 export * from './records/settings.ts';
 export { requireRulesAllowRollout, startRollout, type StartOptions } from './starting/start.ts';
 export type * from './status/status.ts';

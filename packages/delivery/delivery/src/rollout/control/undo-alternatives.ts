@@ -1,3 +1,4 @@
+import { shellWord } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { isInForce, timeOfVersion } from '@skerry/delivery-records';
 import { validateEntriesMax } from '@skerry/protocol';
@@ -5,7 +6,6 @@ import type { KeyChange } from '../../plan-types.ts';
 import type { ApplyRecord } from '../../record.ts';
 import { readRules, rulesOn } from '../../rules.ts';
 import { callOptionsOf } from '../../store.ts';
-import { shellWord } from '../records/reasons.ts';
 import type { RolloutStore } from '../records/store.ts';
 
 /* A refusal is read during an incident, so each command that it suggests is tried first, without writing. */

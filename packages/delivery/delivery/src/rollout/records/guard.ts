@@ -1,8 +1,9 @@
+import { shellWord } from '@skerry/base';
 import type { Client, Response, TxnCompare } from '@skerry/client';
 import { readCurrentRollout, rolloutKeys } from '@skerry/delivery-records';
 import { explainForbidden, inTime } from '../../store.ts';
 import { readStart } from './formats.ts';
-import { RolloutRefusal, shellWord } from './reasons.ts';
+import { RolloutRefusal } from './reasons.ts';
 import type { RolloutCallOptions } from './store.ts';
 
 /** Refuses if a rollout of the prefix is open. Returns the condition under which none has started since. */

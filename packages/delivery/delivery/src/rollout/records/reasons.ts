@@ -68,10 +68,5 @@ export function listText(names: readonly string[]): string {
   return names.slice(0, namesShownMax).join(', ') + more;
 }
 
-/** A prefix as one word of a shell command. */
-export function shellWord(prefix: string): string {
-  return /^[\w./][\w./-]*$/.test(prefix) ? prefix : `'${prefix.replaceAll("'", `'\\''`)}'`;
-}
-
 /** The endings that judge a candidate, the most binding first. Outages, timeouts and freezes say nothing about it. */
 export const verdictCodes: readonly AbortReason[] = ['operator', 'instance-failed', 'gate-failed'];

@@ -1,3 +1,4 @@
+import { shellWord } from '@skerry/base';
 import { SkerryError, type Client, type TxnCompare } from '@skerry/client';
 import { timeOfVersion } from '@skerry/delivery-records';
 import type { Decisions } from '../../change-set.ts';
@@ -10,7 +11,7 @@ import { findFailure } from '../decisions/evidence.ts';
 import type { StartRecord } from '../records/formats.ts';
 import { requireNoRollout } from '../records/guard.ts';
 import { situationOf, type Reachable } from '../decisions/members.ts';
-import { RolloutRefusal, shellWord } from '../records/reasons.ts';
+import { RolloutRefusal } from '../records/reasons.ts';
 import type { RolloutRecords } from '../records/records.ts';
 import { isUnattendedIn, reachableOf, summaryOf, type RolloutSummary } from '../status/status.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from '../records/store.ts';
