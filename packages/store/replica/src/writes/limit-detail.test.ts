@@ -32,7 +32,7 @@ it('the error for a document whose first change is too large gives its size and 
   expect(world.settle(world.call(world.awaitLeader(), operation))).toMatchObject({
     code: 'LIMIT_EXCEEDED',
     detail: expect.stringMatching(
-      /^the value would have 100001 operations in its history, the limit is 100000; copy .*"d"/,
+      /^the value would have 100001 operations in its history, the limit is 100000; divide the content of "d"/,
     ) as string,
   });
 });
