@@ -99,6 +99,9 @@ async function expectReadable({ db }: TestCli, contents: Contents): Promise<void
 
 /** The node that was down receives a snapshot, and the evicted region receives the values by anti-entropy. */
 async function expectReplicated({ cluster, db }: TestCli, contents: Contents): Promise<void> {
+  // A partition may have received few of the values, so other writes advance its log.
+  for (let at = 0; at < 80; at++) await db.set(`filler/${at}`, '');
+  await cluster.advance(2_000);
   // The node had applied at most the first entries, which the log no longer has.
   for (const { firstIndex } of (await db.status()).partitions) expect(firstIndex).toBeGreaterThan(20);
   await cluster.restart('region-1-3');
