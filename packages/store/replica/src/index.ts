@@ -11,6 +11,7 @@ export {
 export { handshakeFeatures, releaseField, releaseOf } from './messages/announcement.ts';
 export { features, causalMergeFeature } from './state/features.ts';
 export { decodeCommand } from './state/command.ts';
+export { StateMachine } from './state/state-machine.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
 export { decodeRegionEntry } from './state/regions/region-entry.ts';
 export {
