@@ -9,6 +9,7 @@ export type { CpuCosts } from './machines/cpu.ts';
 export type { DiskFailure } from './machines/disk.ts';
 export { Machine, type MachineEvents } from './machines/machine.ts';
 export { NodeProcess } from './machines/node-process.ts';
+export { plantBug, PlantedError, type Bug, type PlantedBug, type Strike } from './machines/planted-bug.ts';
 export type { MachineSettings } from './machines/settings.ts';
 export { Line } from './network/line.ts';
 export { LinkLogs } from './network/link-logs.ts';
