@@ -41,7 +41,7 @@ export function plantedBin(directory: string, ...bugs: readonly PlantedBug[]): s
 
 function codeOf(bug: PlantedBug): string {
   const conditions = [
-    'op.body.type === "register"',
+    'op.body.type === "register" && op.body.value !== null',
     `${bytesOf(bug.value)}.equals(op.body.value)`,
     ...(bug.onlyRemote === true ? ['region !== this.#parts.region'] : []),
   ];
