@@ -101,6 +101,8 @@ export class RaftCore {
 
   /** False while a disk write is stalled, as reported through `Raft.setStorageHealthy`. */
   storageHealthy = true;
+  /** See `Raft.setCandidacy`. */
+  mayCampaign = true;
   readonly syncTimes: SyncTimes = new SyncTimes();
   stepDownReason: string | null = null;
   /** The latest term in which this node may have acknowledged entries. Initially, the term that it restored at startup. */
@@ -185,7 +187,7 @@ export class RaftCore {
 
   /** True if this node may campaign: it is a voter, its disk works, and it is not installing a snapshot. */
   get promotable(): boolean {
-    return isVoter(this.config, this.id) && this.storageHealthy && !this.log.snapshotInstalling;
+    return isVoter(this.config, this.id) && this.storageHealthy && this.mayCampaign && !this.log.snapshotInstalling;
   }
 
   send(message: Message): void {

@@ -178,6 +178,11 @@ export class Raft {
     this.#core.storageHealthy = ok;
   }
 
+  /** A node that may not campaign still votes and appends. A leader keeps leading. */
+  setCandidacy(mayCampaign: boolean): void {
+    this.#core.mayCampaign = mayCampaign;
+  }
+
   /** Reports that messages to `id` were lost. */
   reportUnreachable(id: NodeId): void {
     const peer = this.#core.peers.get(id);

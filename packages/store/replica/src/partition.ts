@@ -24,6 +24,7 @@ import { Proposals } from './writes/proposals.ts';
 import type { StoredLog } from './group/stored-log.ts';
 import { NewerRemoteValues } from './offline/newer-remote-values.ts';
 import { ReadIndexQueue, type WaitingRead } from './group/reads.ts';
+import { StandBy } from './group/stand-by.ts';
 import { Staleness } from './group/staleness.ts';
 import { recordResignation } from './group/sole-survivor.ts';
 import { SnapshotReceiver } from './group/snapshot-receiver.ts';
@@ -33,6 +34,7 @@ import { RegionLinks } from './regions/region-links.ts';
 import type { Slice } from './state/slice.ts';
 import { StateMachine, type StateOptions } from './state/state-machine.ts';
 import { firstRequestNumber } from './turn/responder.ts';
+import type { OutOfService } from './turn/out-of-service.ts';
 import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
 import { runAfterDisk, type AfterDisk } from './after-disk.ts';
@@ -85,7 +87,10 @@ export class Partition implements OfflineCore {
   readonly clock: HybridClock;
   state: StateMachine;
   leader: NodeId | null = null;
+  /** False while the replica is out of service, even if it leads in Raft; see {@link StandBy}. */
   isLeader = false;
+  /** Null while the replica is in service. Change it through {@link setOutOfService}. */
+  outOfService: OutOfService | null = null;
   currentTerm = 0;
   config: ConfigState;
   /** True if `config` is on disk, so that a restart would not load the previous configuration. */
@@ -97,6 +102,7 @@ export class Partition implements OfflineCore {
   #raftTick: number;
   readonly #forgotten: ForgottenReplica = new ForgottenReplica(this);
   readonly #diskFailover: DiskFailover = new DiskFailover(this);
+  readonly #standBy: StandBy = new StandBy(this);
   readonly #reads: ReadIndexQueue;
   readonly #snapshotSender: SnapshotSender;
   readonly log: StoredLog;
@@ -295,6 +301,7 @@ export class Partition implements OfflineCore {
   tick(): void {
     const { raft } = this;
     const { schedule, slices, roundTrips, options } = this.turn;
+    this.#standBy.review();
     // A partition that a split has yet to create is only a placeholder. It must not touch the storage, where the split
     // builds its state.
     if (!schedule.isUpkeepDue(this.id) || !slices.has(this.id)) return;
@@ -358,8 +365,18 @@ export class Partition implements OfflineCore {
    */
   transferLeadership(to: NodeId | null): boolean {
     if (!this.isLeader) return false;
-    const target = to ?? successorOf(this.raft, this.turn);
-    return target !== null && this.raft.transferLeadership(target);
+    const target = to ?? successorOf(this);
+    if (target === null || this.turn.outOfService.kindOf(target, this.id) !== null) return false;
+    return this.raft.transferLeadership(target);
+  }
+
+  /** Takes the replica out of service, or returns it to service with null. */
+  setOutOfService(reason: OutOfService | null): void {
+    this.outOfService = reason;
+    this.turn.schedule.keepAwake(this.id);
+    this.#setLeader(this.raft.status().leader);
+    this.#events.onServiceChanged(this);
+    this.#standBy.review();
   }
 
   /** Performs the work that the events of this turn have caused. */
@@ -451,11 +468,14 @@ export class Partition implements OfflineCore {
       this.afterDisk({ kind: 'raftMessages', messages: output.messagesAfterPersist });
     if (output.soft !== null) {
       this.currentTerm = output.soft.term;
-      this.#setLeader(output.soft.leader, output.soft.role === 'leader');
+      this.#setLeader(output.soft.leader);
     }
     for (const message of output.messages) {
-      if (message.kind === 'snapshot') this.#snapshotSender.start(message.to, message.term);
-      else this.turn.send(message.to, this.removal.wrapOutgoing(message));
+      if (message.kind !== 'snapshot') this.turn.send(message.to, this.removal.wrapOutgoing(message));
+      // The state of a halted replica is old, but correct.
+      else if (this.outOfService === null || this.outOfService.kind === 'halted')
+        this.#snapshotSender.start(message.to, message.term);
+      else this.raft.reportSnapshot(message.to, false);
     }
     this.#committed.add(output);
     if (output.committed.length === 0 && output.config !== null) this.#setConfig(output.config);
@@ -541,8 +561,11 @@ export class Partition implements OfflineCore {
     for (const { write } of [...this.pending.all()]) if (this.context.has(write.op.dot)) this.#settle(write.op.dot);
   }
 
-  #setLeader(leader: NodeId | null, isLeader: boolean): void {
+  #setLeader(raftLeader: NodeId | null): void {
     const wasLeader = this.isLeader;
+    const { node } = this.turn.options;
+    const leader = raftLeader === node && this.outOfService !== null ? null : raftLeader;
+    const isLeader = leader === node;
     this.clusterTime.setRunning(leader !== null, this.turn.now.monoMs);
     this.leader = leader;
     this.isLeader = isLeader;

@@ -34,6 +34,7 @@ import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
 import { Transactions } from './transactions/transactions.ts';
 import { randomWriter } from './node-records/restored.ts';
+import type { OutOfServiceReplica } from './turn/out-of-service.ts';
 import { Turn } from './turn/turn.ts';
 import { partitionMetrics } from './admin/metrics.ts';
 import { ReadCache } from './reads/read-cache.ts';
@@ -237,13 +238,22 @@ export class Replica {
         this.#partitions[id] = this.#open(id);
         this.#saveState();
         this.#admin.membersChanged();
+        if (this.#turn.outOfService.kindOf(this.#turn.options.node, id) !== null) this.#onServiceChanged();
       },
+      onServiceChanged: () => this.#onServiceChanged(),
       onTopology: () => {
         this.#admin.topologyChanged();
         this.#host.regionState.time.onTopologyChanged();
       },
     };
     return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events, isSoleVoter });
+  }
+
+  #onServiceChanged(): void {
+    const { outOfService, options, connected } = this.#turn;
+    const replicas = this.outOfService().map(({ partition, kind }) => ({ partition, kind }));
+    outOfService.record(options.node, replicas);
+    for (const peer of connected) this.#turn.send(peer, { kind: 'outOfService', replicas });
   }
 
   #recordFounding({ state: { header } }: Partition): void {
@@ -312,6 +322,9 @@ export class Replica {
         return this.#issuedDots.onResponse(from, message.sequences);
       case 'slowDisk':
         return this.#turn.disks.recordSlowPeer(from, message.syncMs);
+      case 'outOfService':
+        this.#turn.schedule.keepAllAwake();
+        return this.#turn.outOfService.record(from, message.replicas);
       case 'receivingFrom':
         return this.#turn.routes.recordData(message.region);
       case 'clockAsk':
@@ -396,6 +409,7 @@ export class Replica {
     this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
     this.#turn.schedule.keepAllAwake();
     for (const partition of this.#partitions) partition.peerUp(node);
+    if (!this.#turn.outOfService.isEmpty) this.#onServiceChanged();
     this.#places.peerUp();
     this.#turn.epoch.announce(this.#admin.members);
     this.#host.regionState.time.sendTo([node]);
@@ -412,6 +426,7 @@ export class Replica {
     this.#turn.now = now;
     if (!this.#turn.connected.delete(node)) return;
     this.#turn.featuresOf.delete(node);
+    this.#turn.outOfService.record(node, []);
     this.#turn.versions.peerDown(node);
     this.#turn.roundTrips.peerDown(node);
     this.#turn.disks.peerDown(node);
@@ -532,6 +547,13 @@ export class Replica {
   /** The background work that is due but makes no progress, in the partitions that this node leads. */
   housekeepingStalls(): HousekeepingStall[] {
     return this.#partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
+  }
+
+  /** This node's replicas that are halted, have diverged or have a conflicting history. */
+  outOfService(): OutOfServiceReplica[] {
+    return this.#partitions.flatMap(({ id, outOfService }) =>
+      outOfService ? [{ ...outOfService, partition: id }] : [],
+    );
   }
 
   /** The open and the last completed anti-entropy exchanges of this node, without routine comparisons. */

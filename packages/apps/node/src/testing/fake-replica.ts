@@ -265,6 +265,10 @@ export class FakeReplica implements ReplicaLike {
     return [];
   }
 
+  outOfService(): ReturnType<ReplicaLike['outOfService']> {
+    return [];
+  }
+
   catchUps(): ReturnType<ReplicaLike['catchUps']> {
     return [];
   }

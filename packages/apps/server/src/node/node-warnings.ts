@@ -2,6 +2,7 @@ import type { UpgradeStatus } from '@skerry/replica';
 import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@skerry/node';
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
+import { outOfServiceWarning } from '../admin/out-of-service.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -28,6 +29,7 @@ export function nodeWarnings(
 ): Warning[] {
   const regions = replica?.regions() ?? [];
   return [
+    ...(replica?.outOfService().map((one) => outOfServiceWarning(config.node, one)) ?? []),
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),

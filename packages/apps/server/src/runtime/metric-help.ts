@@ -100,6 +100,11 @@ export const metricGroups: readonly MetricGroup[] = [
       lease_overdue_seconds: 'How long ago the oldest remaining lease expired, in the partitions that this node leads.',
       expiry_lag_seconds:
         'How long ago the oldest deadline passed that watchers have not heard of, in the partitions that this node leads.',
+      replicas_halted: 'Replicas of this node that have halted before an entry that they cannot apply.',
+      replicas_diverged:
+        'Replicas of this node that have stopped because their state differs from that of the majority.',
+      replicas_conflicting:
+        "Replicas of this node that stand aside because their committed entries conflict with the leader's.",
       housekeeping_stalled_seconds:
         'The longest stall of expiry, collection or trimming in the partitions that this node leads; 0 without a stall.',
       history_bytes: 'Size of the history.',

@@ -196,7 +196,7 @@ export class Admin {
     if (this.#places.isRemote(partition.id)) return this.#remoteStatus(partition);
     return {
       partition: partition.id,
-      role,
+      role: partition.outOfService?.kind ?? role,
       term,
       leader: partition.leader,
       commit,

@@ -14,6 +14,9 @@ export function partitionMetrics(
     reads_waiting: sum(({ counts }) => counts.readsWaiting),
     leader_partitions: sum(({ isLeader }) => (isLeader ? 1 : 0)),
     partitions_without_leader: sum(({ leader }) => (leader === null ? 1 : 0)),
+    replicas_halted: sum(({ outOfService }) => (outOfService?.kind === 'halted' ? 1 : 0)),
+    replicas_diverged: sum(({ outOfService }) => (outOfService?.kind === 'diverged' ? 1 : 0)),
+    replicas_conflicting: sum(({ outOfService }) => (outOfService?.kind === 'conflicting' ? 1 : 0)),
     // A configuration that is not durable yet counts too, because after a restart the node would still need a majority
     // of the outgoing voters.
     joint_configurations: sum(({ config, isConfigDurable }) =>

@@ -4,6 +4,7 @@ import type { ConfigState, Raft } from '@skerry/raft';
 import type { ClusterTime } from './cluster-time.ts';
 import type { Command } from '../state/command.ts';
 import type { StateMachine } from '../state/state-machine.ts';
+import type { OutOfService } from '../turn/out-of-service.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Slice } from '../state/slice.ts';
 import type { RegionState } from './region-state.ts';
@@ -26,6 +27,8 @@ export interface PartitionCore {
   readonly slice: Slice;
   readonly leader: NodeId | null;
   readonly isLeader: boolean;
+  /** Null while the replica is in service. */
+  readonly outOfService: OutOfService | null;
   readonly currentTerm: number;
   readonly config: ConfigState;
   /** True if commands can be sent to a leader that is likely to commit them. */

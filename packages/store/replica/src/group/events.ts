@@ -17,6 +17,8 @@ export interface PartitionEvents<Partition> {
   onMissedSplit(partition: Partition, hadState: boolean): void;
   /** The group has removed this node. The node must replace this object with an empty partition. */
   onRemoved(partition: Partition): void;
+  /** The replica has left service, or has returned to it. */
+  onServiceChanged(partition: Partition): void;
   /** The leader or the members changed. */
   onTopology(partition: Partition): void;
 }

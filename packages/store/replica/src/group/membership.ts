@@ -1,5 +1,5 @@
 import { nodeId, type NodeId } from '@skerry/base';
-import { simpleConfig, type ConfigState, type MemberChange, type Raft } from '@skerry/raft';
+import { simpleConfig, type ConfigState, type MemberChange } from '@skerry/raft';
 import type { PartitionCore } from './core.ts';
 import type { Turn } from '../turn/turn.ts';
 import { blankMember, type MemberRecord } from '../state/cluster/member-record.ts';
@@ -29,10 +29,12 @@ export function isMajorityConnected({ options, connected }: Turn, { voters, vote
  * Returns the most up-to-date reachable voter as the target of a leadership transfer, or null if there is none. Voters
  * with a slow disk come last.
  */
-export function successorOf(raft: Raft, { connected, peersFull, disks }: Turn): NodeId | null {
+export function successorOf({ id: partition, raft, turn }: PartitionCore): NodeId | null {
+  const { connected, peersFull, disks, outOfService } = turn;
   const { peers, config } = raft.status();
   const candidates = peers
     .filter(({ id, recentActive }) => config.voters.includes(id) && recentActive && connected.has(id))
+    .filter(({ id }) => outOfService.kindOf(id, partition) === null)
     .sort((a, b) => Number(disks.isSlow(a.id)) - Number(disks.isSlow(b.id)) || b.match - a.match);
   return candidates.find(({ id }) => !peersFull.has(id))?.id ?? null;
 }

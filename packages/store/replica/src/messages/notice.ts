@@ -1,6 +1,12 @@
-import type { RegionId, ReplicaId } from '@skerry/base';
+import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { RegionCaller } from '../ports/link.ts';
 import type { AdmittedLife } from './admitted-life.ts';
+
+export const outOfServiceKinds = ['halted', 'diverged', 'conflicting'] as const;
+export type OutOfServiceKind = (typeof outOfServiceKinds)[number];
+
+/** The replicas of one node that are out of service; see `turn/out-of-service.ts`. */
+export type OutOfServiceReport = readonly { readonly partition: PartitionId; readonly kind: OutOfServiceKind }[];
 
 /** The peer messages about the lives of regions. */
 export type LifeNotice =
@@ -13,6 +19,8 @@ export type LifeNotice =
 /** A peer message that a node may send at any cluster version, because a peer that does not know it ignores it. */
 export type Notice =
   | LifeNotice
+  /** The sender's replicas that are out of service. Sent when they change, and to a peer that connects while there are any. */
+  | { readonly kind: 'outOfService'; readonly replicas: OutOfServiceReport }
   /** Sent to the leader of partition 0: an unknown region remembers an earlier incarnation of the sender's region. */
   | { readonly kind: 'rememberedBy'; readonly region: RegionId }
   /** Sent after a start, with the writer ID of the node's dots. A peer responds with `lastDots`; see `IssuedDots`. */

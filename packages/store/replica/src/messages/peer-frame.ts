@@ -12,6 +12,7 @@ import {
   dot,
   list,
   node,
+  oneOf,
   optional,
   record,
   region,
@@ -29,7 +30,7 @@ import {
 import { positionsLayout } from '../state/regions/region-record.ts';
 import { taggedUnion } from '../state/tagged.ts';
 import { admittedLivesLayout, callerLayout } from './admitted-life.ts';
-import type { Notice } from './notice.ts';
+import { outOfServiceKinds, type Notice, type OutOfServiceReport } from './notice.ts';
 import type { ReplicaValue, PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
 import { progressMessages } from './progress-message.ts';
@@ -49,6 +50,10 @@ const value: Field<Value> = {
 };
 
 const replicaValue = record<ReplicaValue>({ value: optional(value), applied: count, positions: positionsLayout });
+
+const outOfServiceReport = list(
+  record<OutOfServiceReport[number]>({ partition, kind: oneOf('reason to be out of service', outOfServiceKinds) }),
+);
 
 const announcementCode = 51;
 
@@ -110,6 +115,7 @@ const notices: Alternatives<Notice> = {
   lastDots: [17, { sequences: map(count, count) }],
   slowDisk: [18, { syncMs: count }],
   receivingFrom: [21, { region }],
+  outOfService: [30, { replicas: outOfServiceReport }],
 };
 const notice = taggedUnion(notices);
 

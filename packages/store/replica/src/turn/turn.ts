@@ -14,6 +14,7 @@ import { Outdated } from '../node-records/outdated.ts';
 import { RecoveryRecord } from '../node-records/restored.ts';
 import { RoundTrips } from '../timing/round-trips.ts';
 import { RunningTime } from '../timing/running-time.ts';
+import { OutOfServiceTable } from './out-of-service.ts';
 import { Schedule } from './schedule.ts';
 import { HashRanges } from '../node-records/hash-ranges.ts';
 import { RegionLiveness } from '../traffic/region-liveness.ts';
@@ -88,6 +89,8 @@ export class Turn {
   /** The peers that have reported a full disk. */
   readonly peersFull: Set<NodeId> = new Set();
   storageFull = false;
+  /** The region's replicas that are halted, have diverged or have a conflicting history. */
+  readonly outOfService: OutOfServiceTable = new OutOfServiceTable();
   /** The speed of this node's disk, and the peers that have reported a slow one. */
   readonly disks: DiskHealth = new DiskHealth(this);
   /** False while this region may be a rebuilt one that lacks its data; see `admin/synchronization.ts`. */

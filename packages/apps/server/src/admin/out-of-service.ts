@@ -1,0 +1,42 @@
+import type { Warning } from '@skerry/node';
+import type { Halted, OutOfServiceReplica } from '@skerry/replica';
+
+/** `id` tells the console that it is still the same incident. */
+export type OutOfServiceWarning = Warning & { readonly id: string; readonly title: string };
+
+/** Describes a replica that is out of service, for the log, `skerry status` and the console. */
+export function outOfServiceWarning(node: string, replica: OutOfServiceReplica): OutOfServiceWarning {
+  const id = `${replica.kind} ${node} ${replica.partition}`;
+  const subject = `The replica of partition ${replica.partition} on ${node}`;
+  switch (replica.kind) {
+    case 'halted':
+      return {
+        id,
+        title: 'A replica has halted',
+        what: `${subject} has halted before entry ${replica.index} (${writesText(replica)}): ${replica.cause}.`,
+        todo: 'Do not repeat the write in another region. Restart the node with a corrected build or the previous release, or see docs/bad-writes.md.',
+      };
+    case 'diverged':
+      return {
+        id,
+        title: 'A replica has diverged',
+        what: `${subject} differs from the majority at entry ${replica.index}, and serves no reads.`,
+        todo: 'Rebuild the node from its peers: see docs/bad-writes.md.',
+      };
+    case 'conflicting':
+      return {
+        id,
+        title: 'A replica has a conflicting history',
+        what: `${subject} has committed another entry ${replica.index} than its leader ${replica.leader}, and stands aside.`,
+        todo: 'It may have the only copy of acknowledged writes, so save its data before you rebuild it: see docs/lost-disks.md.',
+      };
+  }
+}
+
+function writesText({ origins, keys, keyCount }: Halted): string {
+  const from = `${origins.length === 1 ? 'region' : 'regions'} of origin: ${origins.join(', ') || 'unknown'}`;
+  if (keyCount === 0) return `${from}; no keys`;
+  if (keys.length === 0) return `${from}; keys: ${keyCount}, named in the node's log`;
+  const more = keyCount > keys.length ? ` and ${keyCount - keys.length} more` : '';
+  return `${from}; keys: ${keys.map((key) => JSON.stringify(key)).join(', ')}${more}`;
+}

@@ -1,0 +1,52 @@
+import type { PartitionCore } from './core.ts';
+import { successorOf } from './membership.ts';
+
+/** A replica that is out of service campaigns only after this many election timeouts without a leader. */
+const leaderlessTimeoutsMax = 3;
+
+/**
+ * Keeps a replica from leading while it is out of service, and every replica while a majority is halted. The partition then
+ * has no leader, so it takes no proposals, and its cluster time stands still.
+ *
+ * A replica that is out of service may have the longest log, so that no other voter can win an election. It then campaigns
+ * as a last resort, and leads in Raft only until it has passed its log and the leadership to a voter in service. The rest
+ * of the node never sees it as the leader.
+ */
+export class StandBy {
+  readonly #partition: PartitionCore;
+  #mayCampaign = true;
+  /** Since when Raft has known no leader although a voter in service is reachable, or null. */
+  #leaderlessSinceMs: number | null = null;
+
+  constructor(partition: PartitionCore) {
+    this.#partition = partition;
+  }
+
+  /** Call it in every tick, and when a replica leaves service. */
+  review(): void {
+    const { id, turn, config, outOfService } = this.#partition;
+    if (turn.outOfService.isEmpty && this.#mayCampaign) return;
+    const { raft } = this.#partition;
+    const { role, leader } = raft.status();
+    const isMajorityHalted = turn.outOfService.isMajorityHalted(id, config.voters);
+    const canBeRelieved =
+      !isMajorityHalted &&
+      config.voters.some((voter) => turn.canReach(voter) && turn.outOfService.kindOf(voter, id) === null);
+    if (outOfService === null || leader !== null || !canBeRelieved) this.#leaderlessSinceMs = null;
+    else this.#leaderlessSinceMs ??= turn.now.monoMs;
+    this.#mayCampaign = outOfService === null ? !isMajorityHalted : this.#isLastResort();
+    raft.setCandidacy(this.#mayCampaign);
+    if (role !== 'leader' || this.#mayCampaign) return;
+    if (!canBeRelieved || outOfService?.kind === 'conflicting') return raft.stepDown('too few replicas are in service');
+    const successor = successorOf(this.#partition);
+    if (successor !== null) raft.transferLeadership(successor);
+  }
+
+  #isLastResort(): boolean {
+    const { turn, outOfService } = this.#partition;
+    // A conflicting log must never reach another replica.
+    if (this.#leaderlessSinceMs === null || outOfService?.kind === 'conflicting') return false;
+    const { tickMs, electionTicksMax } = turn.options.timing;
+    return turn.now.monoMs - this.#leaderlessSinceMs >= leaderlessTimeoutsMax * electionTicksMax * tickMs;
+  }
+}
