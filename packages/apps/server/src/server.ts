@@ -142,15 +142,16 @@ async function startNode(
   const { log } = context;
   const certificates = await certificatesOf(config);
   const makeLink = await loadLink(config);
-  const early: EarlyEvents = { full: false, problem: null, server: null };
+  const early: EarlyEvents = { full: false, isStalled: false, problem: null, server: null };
   const fail = (problem: Error): void => {
     early.problem ??= problem;
     early.server?.fail(problem);
   };
   const events: StorageEvents = {
-    onFull: (full) => {
+    onFull: (full, isStalled = full) => {
       early.full = full;
-      early.server?.setStorageFull(full);
+      early.isStalled = isStalled;
+      early.server?.setStorageFull(full, isStalled);
     },
     onCorrupt: fail,
     onFailed: fail,
@@ -212,7 +213,7 @@ async function startNode(
         storage,
       );
       early.server = server;
-      if (early.full) server.setStorageFull(true);
+      if (early.full) server.setStorageFull(true, early.isStalled);
       if (early.problem !== null) server.fail(early.problem);
       server.start(replica, isJoining ? () => markCaughtUp(storage) : null);
       if (isSoleVoter) void server.recoverAsSoleSurvivor();
@@ -335,6 +336,7 @@ function noNewRegion({ join, dataFolder }: ServerConfig): string {
 /** Storage events that arrive before the server can handle them. */
 interface EarlyEvents {
   full: boolean;
+  isStalled: boolean;
   problem: Error | null;
   server: NodeServer | null;
 }

@@ -92,6 +92,8 @@ export class Replica {
   #conflictsDropped = 0;
   /** True if a disk write was waiting at the last tick. */
   #wasWriting = false;
+  /** How often the disk has filled up or got space again. */
+  #fullnessChanges = 0;
   /** True if the state of partition 0 includes the region's first entry. */
   #isFounded: boolean;
   /** The generation of partition 0's history setting for which the other partitions were last woken. */
@@ -588,7 +590,7 @@ export class Replica {
   idleTicks(): number {
     if (this.#router.hasWork || this.#voters.openCount > 0 || this.#turn.disks.isWriting) return 0;
     const turn = this.#turn;
-    if (turn.storageFull) return 0;
+    if (turn.storageStalled) return 0;
     const untilSave = turn.store.deferredCount > 0 ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
     return turn.ticksToDeadline(Math.min(untilSave, this.#gossipMembership.idleTicks(), turn.schedule.idleTicks()));
   }
@@ -637,10 +639,10 @@ export class Replica {
   }
 
   #checkStorage(): void {
-    const { disks, storageFull } = this.#turn;
+    const { disks, storageStalled } = this.#turn;
     disks.tick();
     // Writes to a full disk wait for space, which says nothing about the disk's speed.
-    const stalledMs = storageFull ? 0 : disks.stalledMs;
+    const stalledMs = storageStalled ? 0 : disks.stalledMs;
     if (stalledMs === 0 && !this.#wasWriting) return;
     this.#wasWriting = stalledMs > 0;
     for (const partition of this.#partitions) partition.checkStorage(stalledMs);
@@ -655,12 +657,15 @@ export class Replica {
     if (wasStalled) this.#checkStorage();
   }
 
-  setStorageFull(full: boolean, now: Now): void {
+  /** See `StorageEvents.onFull`. */
+  setStorageFull(full: boolean, now: Now, isStalled: boolean = full): void {
     this.#turn.now = now;
+    this.#turn.storageStalled = isStalled;
     if (this.#turn.storageFull === full) return;
     this.#turn.storageFull = full;
     for (const node of this.#turn.connected) this.#turn.send(node, { kind: 'peerState', storageFull: full });
-    if (full) this.#turn.at(now.monoMs + fullHandOverMs, () => this.#handOverIfFull());
+    const episode = ++this.#fullnessChanges;
+    if (full) this.#turn.at(now.monoMs + fullHandOverMs, () => this.#handOverIfFull(episode));
   }
 
   /**
@@ -668,9 +673,12 @@ export class Replica {
    * followers. The transfer is delayed because disks that fill up together are detected one by one, and a new leader
    * must write before it can serve reads.
    */
-  #handOverIfFull(): void {
+  #handOverIfFull(episode: number): void {
     if (!this.#turn.storageFull) return;
     for (const partition of this.#partitions) partition.transferLeadership(null);
+    // A node that still writes on its reserve can win a later election.
+    if (episode === this.#fullnessChanges && !this.#turn.storageStalled)
+      this.#turn.at(this.#turn.now.monoMs + fullHandOverMs, () => this.#handOverIfFull(episode));
   }
 
   /** True if work is left over for another turn, which should run after the events that are already waiting. */

@@ -193,8 +193,8 @@ export class TurnLoop {
     this.handleEvent((now) => this.#replica.peerDown(node, reset, now));
   }
 
-  setStorageFull(full: boolean): void {
-    this.handleEvent((now) => this.#replica.setStorageFull(full, now));
+  setStorageFull(full: boolean, isStalled: boolean = full): void {
+    this.handleEvent((now) => this.#replica.setStorageFull(full, now, isStalled));
   }
 
   /**

@@ -66,6 +66,7 @@ export class NodeServer {
   #stopped: Promise<void> | null = null;
   /** Storage events that arrived before the loop was created. */
   #storageFull = false;
+  #storageStalled = false;
   #failure: unknown = null;
   #hasUnconfiguredRegions = false;
 
@@ -287,7 +288,7 @@ export class NodeServer {
     this.#mesh.start();
     this.maintenance.start();
     this.#scrub.start();
-    if (this.#storageFull) loop.setStorageFull(true);
+    if (this.#storageFull) loop.setStorageFull(true, this.#storageStalled);
     if (this.#failure !== null) loop.fail(this.#failure);
     if (onCaughtUp === null) void this.#serve();
     else this.#serveWhenCaughtUp(onCaughtUp).catch((error: unknown) => this.fail(error));
@@ -299,10 +300,12 @@ export class NodeServer {
     );
   }
 
-  setStorageFull(full: boolean): void {
+  setStorageFull(full: boolean, isStalled: boolean): void {
     this.#storageFull = full;
-    this.#parts.log.warn({ full }, full ? 'the disk is full: rejecting writes' : 'the disk has free space again');
-    this.#core.loop?.setStorageFull(full);
+    this.#storageStalled = isStalled;
+    const effect = isStalled ? 'rejecting writes, and its reserve is used up' : 'rejecting writes that need space';
+    this.#parts.log.warn({ full }, full ? `the disk is full: ${effect}` : 'the disk has free space again');
+    this.#core.loop?.setStorageFull(full, isStalled);
   }
 
   /** Stops the node immediately; see {@link Fatal}. */

@@ -87,9 +87,9 @@ export class RegionTime {
 
   /** False while applied state waits to be saved, because that save follows soon and includes the estimates. */
   get isSaveDue(): boolean {
-    const { now, storageFull, store } = this.#turn;
+    const { now, storageStalled, store } = this.#turn;
     const unsavedMs = now.monoMs - this.#savedMs;
-    if (unsavedMs < saveEveryMs.min || storageFull || store.deferredCount > 0) return false;
+    if (unsavedMs < saveEveryMs.min || storageStalled || store.deferredCount > 0) return false;
     if (unsavedMs >= Math.min(saveEveryMs.max, (now.monoMs - this.#startMs) / 10)) return true;
     return unsavedMs >= saveEveryMs.maxWithLeases && this.#partitions.some(({ state }) => !state.leases.isEmpty);
   }

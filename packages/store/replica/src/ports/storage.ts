@@ -62,10 +62,10 @@ export interface Storage extends StorageSource {
 
 export interface StorageEvents {
   /**
-   * Called with true when writes are stalled for lack of space or free space is below the reserve, and with false when
-   * space is available again.
+   * Called when either value changes. `full` is true while the available space is below the reserve. `isStalled` is true
+   * while the reserve is used up too, so that submits wait. It defaults to `full`.
    */
-  onFull(full: boolean): void;
+  onFull(full: boolean, isStalled?: boolean): void;
   /** A read found a record whose checksum does not match. The node must stop and be rebuilt from its peers. */
   onCorrupt(problem: StorageCorruptError): void;
   /**

@@ -82,7 +82,7 @@ export class KeyReads {
     }
     if (timeoutMs !== null)
       this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutRead));
-    if (this.#turn.storageFull && !partition.isLeader && partition.pending.ofKey(operation.key).length === 0)
+    if (this.#turn.storageStalled && !partition.isLeader && partition.pending.ofKey(operation.key).length === 0)
       return this.#readAtLeader(partition, operation, responder);
     const respond = (value: Value | null): void =>
       responder.answer(consistentAnswer(operation, valueAsOf(value, partition.expiryBarrier.timeMs)));

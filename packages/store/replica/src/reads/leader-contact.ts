@@ -22,9 +22,9 @@ export class LeaderContact {
   }
 
   check(partition: Partition): void {
-    const { now, storageFull, isSynchronized } = partition.turn;
+    const { now, storageStalled, isSynchronized } = partition.turn;
     // A follower with a full disk is in contact with the leader, but cannot store its entries.
-    if (!partition.hasState || (partition.canPropose && (partition.isLeader || !storageFull))) {
+    if (!partition.hasState || (partition.canPropose && (partition.isLeader || !storageStalled))) {
       this.#lostSinceMs.delete(partition);
       if (this.#behind.has(partition) && partition.hasState && isSynchronized) this.#catchUp(partition);
       return;

@@ -64,7 +64,7 @@ export class LocalWatches {
     for (const watcher of this.#watchers.all) watcher.touchDue();
     for (const partition of this.#partitions) {
       // A leader publishes the expiries itself.
-      if (partition.canPropose && !this.#turn.storageFull) this.#searches.delete(partition);
+      if (partition.canPropose && !this.#turn.storageStalled) this.#searches.delete(partition);
       else this.#searchDue(partition);
     }
   }

@@ -13,6 +13,20 @@ export class MemoryStorage implements StorageSource {
   #queued: (readonly StorageWrite[])[] = [];
   /** True while a view shares `#durable`; the next write copies it first. */
   #shared = false;
+  #usedBytes = 0;
+
+  /** The size of the durable keys and values. */
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  /** By how much `batch` would change {@link usedBytes}. */
+  growthBy(batch: readonly StorageWrite[]): number {
+    let bytes = 0;
+    for (const [key, value] of new Map(batch.map((write) => [write.key, write.value])))
+      bytes += sizeOf(key, value) - sizeOf(key, this.#durable.get(key));
+    return bytes;
+  }
 
   get(key: string): Uint8Array | undefined {
     return this.#durable.get(key);
@@ -50,7 +64,9 @@ export class MemoryStorage implements StorageSource {
       this.#shared = false;
     }
     for (const { key, value } of batch) {
-      const isNew = !this.#durable.has(key);
+      const before = this.#durable.get(key);
+      const isNew = before === undefined;
+      this.#usedBytes += sizeOf(key, value) - sizeOf(key, before);
       if (value === null) {
         this.#durable.delete(key);
         if (!isNew) this.#ordered?.splice(lowerBound(this.#ordered, key), 1);
@@ -65,6 +81,10 @@ export class MemoryStorage implements StorageSource {
   crash(): void {
     this.#queued = [];
   }
+}
+
+function sizeOf(key: string, value: Uint8Array | null | undefined): number {
+  return value === null || value === undefined ? 0 : key.length + value.length;
 }
 
 function* scanOrdered(

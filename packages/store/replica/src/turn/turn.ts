@@ -88,7 +88,10 @@ export class Turn {
   dead: ReadonlySet<NodeId> | null = null;
   /** The peers that have reported a full disk. */
   readonly peersFull: Set<NodeId> = new Set();
+  /** True while only the disk's reserve is left, or less. The node then accepts no write that needs space. */
   storageFull = false;
+  /** True while the reserve is used up too, so that no batch becomes durable. It implies `storageFull`. */
+  storageStalled = false;
   /** The region's replicas that are halted, have diverged or have a conflicting history. */
   readonly outOfService: OutOfServiceTable = new OutOfServiceTable();
   /** The speed of this node's disk, and the peers that have reported a slow one. */

@@ -18,6 +18,16 @@ type Writes = readonly StorageWrite[];
 export type DiskFailure = SyncFailure | 'readError';
 export type SyncFailure = 'torn' | 'writeError' | 'syncError';
 
+/** The size of a disk. Keys and values take their length, and deletes free it at once. */
+export interface Capacity {
+  readonly bytes: number;
+  /** With less space than this, the disk reports that it is full, but still writes every batch that fits. */
+  readonly reserveBytes: number;
+}
+
+/** As in the real storage, a full disk needs this multiple of its reserve to have space again. */
+const resumeFactor = 1.25;
+
 /** The parts of a machine that its disk uses. */
 interface Owner {
   readonly storage: MemoryStorage;
@@ -25,6 +35,11 @@ interface Owner {
   readonly life: number;
   readonly loop: TurnLoop;
   readonly receive: (life: number, run: () => void) => void;
+}
+
+interface QueuedBatch {
+  readonly writes: Writes;
+  readonly onSynced: () => void;
 }
 
 interface DiskOptions {
@@ -43,10 +58,18 @@ interface DiskOptions {
  */
 export class Disk {
   readonly #options: DiskOptions;
-  #queued: { readonly writes: Writes; readonly onSynced: () => void }[] = [];
+  #queued: QueuedBatch[] = [];
   #syncing = false;
   hangs = false;
-  isFull = false;
+  /** True while {@link setFull} blocks all writes, whatever the capacity. */
+  #isBlocked = false;
+  /** Null for an unlimited disk. */
+  #capacity: Capacity | null = null;
+  /** True while the oldest batch does not fit. */
+  #isOutOfSpace = false;
+  #isOnReserve = false;
+  /** What the process was last told. */
+  #reported = { isFull: false, isStalled: false };
   /** The failure to inject into the next sync, or null for none. */
   failsNext: SyncFailure | null = null;
   #failed: SyncFailure | null = null;
@@ -65,6 +88,19 @@ export class Disk {
     return this.#queued.length === 0;
   }
 
+  get isFull(): boolean {
+    return this.isStalled || this.#isOnReserve;
+  }
+
+  /** True while batches wait for space. */
+  get isStalled(): boolean {
+    return this.#isBlocked || this.#isOutOfSpace;
+  }
+
+  get freeBytes(): number {
+    return (this.#capacity?.bytes ?? Number.POSITIVE_INFINITY) - this.#options.machine.storage.usedBytes;
+  }
+
   submit(writes: Writes, onSynced: () => void): void {
     this.#options.machine.storage.enqueue(writes);
     this.#queued.push({ writes, onSynced });
@@ -79,7 +115,8 @@ export class Disk {
     this.failsNext = null;
     const reachedMax = failed === 'writeError' ? 0 : Math.max(0, this.#queued.length - (failed === 'torn' ? 1 : 0));
     const reached = randomChance(random, 0.5) ? 0 : randomInt(random, 0, reachedMax);
-    for (const { writes } of this.#queued.slice(0, reached)) this.#flush(writes);
+    this.#flushWhileFitting(reached);
+    this.#isOutOfSpace = false;
     machine.storage.crash();
     this.#queued = [];
     this.#syncing = false;
@@ -95,15 +132,44 @@ export class Disk {
   }
 
   setFull(full: boolean): void {
-    const { machine } = this.#options;
-    if (full === this.isFull) return;
-    this.isFull = full;
-    machine.receive(machine.life, () => machine.loop.setStorageFull(full));
+    if (full === this.#isBlocked) return;
+    this.#isBlocked = full;
+    this.#reportSpace();
     this.#sync();
   }
 
+  /** Resizes the disk. Shrinking it also stands for another process that takes space. */
+  setCapacity(capacity: Capacity | null): void {
+    this.#capacity = capacity;
+    this.#isOutOfSpace = false;
+    this.#reportSpace();
+    this.#sync();
+  }
+
+  /** Reports a full disk to a process that has just started. */
+  onStarted(): void {
+    this.#measure();
+    const { isFull, isStalled } = this;
+    this.#reported = { isFull, isStalled };
+    if (isFull) this.#options.machine.loop.setStorageFull(true, isStalled);
+  }
+
+  #measure(): void {
+    const neededBytes = (this.#capacity?.reserveBytes ?? 0) * (this.#isOnReserve ? resumeFactor : 1);
+    this.#isOnReserve = this.freeBytes < neededBytes;
+  }
+
+  #reportSpace(): void {
+    this.#measure();
+    const { isFull, isStalled } = this;
+    if (isFull === this.#reported.isFull && isStalled === this.#reported.isStalled) return;
+    this.#reported = { isFull, isStalled };
+    const { machine } = this.#options;
+    machine.receive(machine.life, () => machine.loop.setStorageFull(isFull, isStalled));
+  }
+
   #sync(): void {
-    if (this.#syncing || this.hangs || this.isFull || this.#queued.length === 0) return;
+    if (this.#syncing || this.hangs || this.isStalled || this.#queued.length === 0) return;
     this.#syncing = true;
     const { machine, queue, random, syncMs } = this.#options;
     const { life } = machine;
@@ -117,9 +183,10 @@ export class Disk {
     const { machine, queue, random, syncMs } = this.#options;
     if (life !== machine.life || !machine.isUp) return;
     this.#syncing = false;
-    if (this.hangs || this.isFull) return;
-    const durable = this.#queued.splice(0, count);
-    for (const { writes } of durable) this.#flush(writes);
+    if (this.hangs || this.isStalled) return;
+    const durable = this.#flushWhileFitting(count);
+    this.#isOutOfSpace = durable.length < count;
+    this.#reportSpace();
     // Notify the process slightly later, so that it can crash after the sync but before it learns of it.
     this.#lastNoticeMs = Math.max(
       this.#lastNoticeMs,
@@ -143,8 +210,18 @@ export class Disk {
     onFailure(this.#failed);
   }
 
-  #flush(writes: Writes): void {
-    this.#options.machine.storage.flushOne();
-    this.#options.onDurable(writes);
+  /** Makes up to `count` batches durable, and returns them. It stops at the first batch that does not fit. */
+  #flushWhileFitting(count: number): QueuedBatch[] {
+    const { machine, onDurable } = this.#options;
+    const batches = this.#queued.splice(0, count);
+    for (const [at, { writes }] of batches.entries()) {
+      if (this.#capacity !== null && machine.storage.growthBy(writes) > Math.max(0, this.freeBytes)) {
+        this.#queued.unshift(...batches.splice(at));
+        break;
+      }
+      machine.storage.flushOne();
+      onDurable(writes);
+    }
+    return batches;
   }
 }

@@ -188,7 +188,7 @@ export class Machine {
     const options = this.#replicaOptions(settings, nodeSettings);
     this.replica = this.newReplica(options, this.#reads ?? this.storage, readClocks(process));
     node.attach(this.replica, this.#networkOf(process)).start();
-    if (this.disk.isFull) this.loop.setStorageFull(true);
+    this.disk.onStarted();
     this.#serve(node).catch((error: unknown) => node.loop?.fail(error));
   }
 
