@@ -81,6 +81,8 @@ export {
   type StoredEntry,
   type StoredPartition,
 } from './stored-values.ts';
+export { storedKnowledge, storedStates, withPendingWrites, type UnsettledWrites } from './backups/local-state.ts';
+export { MergeError, mergeReplicas, type SavedReplica } from './backups/merge.ts';
 export { decodePeerFrame, encodePeerFrame } from './messages/peer-frame.ts';
 export type { PeerMessage } from './messages/peer-message.ts';
 export { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './regions/link-message.ts';

@@ -29,6 +29,7 @@ import type { Effects, Now, ReplicaOptions, RequestHandle, Seen, TimeSlice } fro
 import type { ClientRequest, NodeStatus, RegionStatus, UpgradeStatus } from '@skerry/api';
 import { leasedKeys } from './admin/eviction-preview.ts';
 import { lastingKeys, type LastingKey, type LastingKeysQuery } from './admin/lasting-keys.ts';
+import { unsettledWrites, type UnsettledWrites } from './backups/local-state.ts';
 import { startRecording, type OpenRecording } from './stored-values.ts';
 import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
@@ -824,6 +825,11 @@ export class Replica {
   /** Records what a partition applies from now on, until the recording is stopped. */
   startRecording(partition: number): OpenRecording {
     return startRecording(() => (this.#partitions[partition] as Partition).state);
+  }
+
+  /** By partition, including the partitions that this node does not host, for which it may hold pending writes. */
+  unsettledWrites(): UnsettledWrites[] {
+    return this.#partitions.map(unsettledWrites);
   }
 
   /** The node's durable storage, for code that reads it directly instead of through requests. */

@@ -7,7 +7,7 @@ import { leaseOriginOf } from './state/leases/lease-owner.ts';
 import { decodeLease } from './state/leases/leases.ts';
 import { mergeRules } from './state/lock-regions/record.ts';
 import { lockRecordsIn } from './state/lock-regions/stored.ts';
-import { decodeKeyRecord } from './state/values/key-record.ts';
+import { decodeKeyRecord, type KeyRecord } from './state/values/key-record.ts';
 import { conflictEntry, decodeConflict } from './state/values/ledger.ts';
 import { BackupRecording, type RecordedKey } from './state/recording.ts';
 import type { StateMachine } from './state/state-machine.ts';
@@ -67,21 +67,31 @@ export function* storedEntries(
   );
   for (const { key: storageKey, value: record } of records) {
     const decoded = decodeKeyRecord(record);
-    const { value, lease } = decoded;
+    const { value } = decoded;
     const valueView = viewOf(value);
     const key = storageKey.slice(keys.userFrom.length);
     if (valueView === null || !owns(key)) continue;
-    const stored = lease === null ? undefined : view.get(keys.lease(lease));
-    const outlivesLease = stored !== undefined && decodeLease(stored).keyless?.session?.behavior === 'release';
     yield {
       key,
       version: stampToText(valueVersion(value)),
       ...entryFieldsOf(valueView),
       ...flagsOf(value),
       ...deadlineFieldOf(value),
-      lease: outlivesLease ? null : (lease ?? (leaseOriginOf(key, decoded) === null ? null : remoteLease)),
+      lease: deletingLease(view, keys, { key, record: decoded }),
     };
   }
+}
+
+/** See {@link StoredEntry}. */
+export function deletingLease(
+  view: StorageReader,
+  keys: StateKeys,
+  { key, record }: { readonly key: string; readonly record: KeyRecord },
+): string | null {
+  const { lease } = record;
+  const stored = lease === null ? undefined : view.get(keys.lease(lease));
+  if (stored !== undefined && decodeLease(stored).keyless?.session?.behavior === 'release') return null;
+  return lease ?? (leaseOriginOf(key, record) === null ? null : remoteLease);
 }
 
 /** The lock-region rules whose prefixes start with `prefix`, including those that are not in effect yet. */

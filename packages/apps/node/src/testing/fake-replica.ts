@@ -167,6 +167,10 @@ export class FakeReplica implements ReplicaLike {
     return new MemoryStorage();
   }
 
+  unsettledWrites(): never[] {
+    return [];
+  }
+
   startRecording(): never {
     throw new Error('a fake replica has no partitions to record');
   }

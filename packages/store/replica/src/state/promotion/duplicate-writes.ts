@@ -124,10 +124,12 @@ export class DuplicateWrites {
       const original = firstByKey.get(name);
       const first =
         original?.dot ?? attempt?.dot ?? (isDone ? (this.#receipts.findByWriteId(pending)?.dot ?? null) : null);
-      if (first !== null && !equalDots(first, write.op.dot)) {
-        const to = original === undefined ? counterGenerationOf(committed, first) : incrementOf(original).generation;
-        aliases.add(aliasOf(write.op, first, to));
-      }
+      if (first !== null && !equalDots(first, write.op.dot))
+        aliases.add(
+          original
+            ? aliasOfAttempt(write.op, original)
+            : aliasOf(write.op, first, counterGenerationOf(committed, first)),
+        );
       // This also skips writes that were fenced.
       if (first !== null || isDone) continue;
       firstByKey.set(name, write.op);
@@ -135,6 +137,11 @@ export class DuplicateWrites {
     }
     return ops.map((op) => aliases.rename(this.resolveAliases(op)));
   }
+}
+
+/** Maps a duplicate to an earlier attempt that is pending too. */
+export function aliasOfAttempt(duplicate: Operation, first: Operation): DotAlias {
+  return aliasOf(duplicate, first.dot, incrementOf(first).generation);
 }
 
 function aliasOf(duplicate: Operation, first: Dot, generation: number | null): DotAlias {

@@ -86,9 +86,9 @@ interface Sides {
 }
 
 /** Either side may have writes of a sole survivor that were never committed. */
-function withoutStaleEffects(
-  header: StateHeader,
-  { context }: JoinedValues,
+export function withoutStaleEffects(
+  header: Pick<StateHeader, 'clusterVersion' | 'context'>,
+  { context }: Pick<JoinedValues, 'context'>,
   { own, other }: Sides,
 ): Sides & { readonly discarded: readonly Discarded[] } {
   const discarded: Discarded[] = [];
