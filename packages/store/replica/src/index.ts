@@ -64,6 +64,7 @@ export {
   type TimeSlice,
 } from './replica-api.ts';
 export type { RegionDirectoryEntry } from './ports/link.ts';
+export type { ApplyWatch } from './ports/apply-watch.ts';
 export { answerQuery } from './reads/history-queries.ts';
 export type { Narrowed } from './reads/narrowed.ts';
 export { replayAll } from './state/history/replay.ts';

@@ -1,5 +1,6 @@
 import type { NodeId, PartitionId, Random, RegionId, ReplicaId } from '@skerry/base';
 import type { PeerMessage } from './messages/peer-message.ts';
+import type { ApplyWatch } from './ports/apply-watch.ts';
 import type { LinkedLives, LogBatch, LogOrigin, RegionContacts, RegionDirectoryEntry } from './ports/link.ts';
 import type { StorageWrite } from './ports/storage.ts';
 import type { Release } from './state/cluster-version.ts';
@@ -105,6 +106,8 @@ export interface ReplicaOptions {
   readonly isSoleVoter?: boolean;
   /** The region is created again after its data was lost. Default false. */
   readonly isNewRegion?: boolean;
+  /** Default: none. */
+  readonly applyWatch?: ApplyWatch | undefined;
   /** Set if all nodes of the region start from backups. The value is a writer ID that has never been used. */
   readonly restoredAs?: ReplicaId;
   /** A region that this node founds records history from the start. Default false. */
