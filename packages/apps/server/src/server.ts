@@ -8,7 +8,7 @@ import {
   type Storage,
   type StorageEvents,
 } from '@skerry/replica';
-import { openStorage, retireFolder } from '@skerry/storage-lmdb';
+import { openStorage, retireFolder, wasLeftOpen } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
 import { fatalOf, readClocks, systemRuntime, type Fatal, type NotReadyReason, type ReplicaLike } from '@skerry/node';
 import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
@@ -38,6 +38,7 @@ import { listenForPeers } from './peers/listener.ts';
 import { cryptoRandom } from './runtime/random.ts';
 import { linkHasLog, loadLink } from './links/region-link.ts';
 import { reload } from './node/reload.ts';
+import { NodeApplyWatch } from './watchdog/node-apply-watch.ts';
 
 /** A node that has started. */
 export interface RunningServer extends Urls, FrontEndUrls {
@@ -80,6 +81,8 @@ export interface ServerEvents {
   readonly order?: RecoveryMode | null;
   /** The memory that the node and its workers may use, for the warning that it is too little. Default: no limit. */
   readonly memoryLimitBytes?: number;
+  /** The node has the process to itself, so a log entry that never finishes may end it. Default false. */
+  readonly ownsProcess?: boolean;
 }
 
 /**
@@ -94,7 +97,7 @@ export interface ServerEvents {
  */
 export async function startServer(
   config: ServerConfig,
-  { onFatal, order: recovery = null, memoryLimitBytes = Infinity }: ServerEvents,
+  { onFatal, order: recovery = null, memoryLimitBytes = Infinity, ownsProcess = false }: ServerEvents,
   parts: ServerParts = {},
 ): Promise<RunningServer> {
   const { log, logLinesDropped } =
@@ -115,7 +118,7 @@ export async function startServer(
     await restarted;
     await node[how]();
   };
-  const context = { log, logLinesDropped, memoryLimitBytes, onFatal, onOutdated };
+  const context = { log, logLinesDropped, memoryLimitBytes, ownsProcess, onFatal, onOutdated };
   let node = await startNode(config, { ...context, recovery }, parts);
   return {
     ...node,
@@ -132,11 +135,12 @@ interface NodeContext extends Pick<
   'log' | 'logLinesDropped' | 'memoryLimitBytes' | 'onFatal' | 'onOutdated'
 > {
   readonly recovery: RecoveryMode | null;
+  readonly ownsProcess: boolean;
 }
 
 async function startNode(
   config: ServerConfig,
-  { recovery, ...context }: NodeContext,
+  { recovery, ownsProcess, ...context }: NodeContext,
   parts: ServerParts,
 ): Promise<RunningServer> {
   const { log } = context;
@@ -164,6 +168,7 @@ async function startNode(
       events,
       onOpenToOthers: (warning) => log.warn(warning),
     });
+  const wasUnclean = wasLeftOpen(config.dataFolder);
   const storage = config.autoJoin && recovery === null ? await openUnlessOutdated(config, open, log) : await open();
   const openFiles = new OpenFiles(config.node, log);
   const server = new NodeServer({
@@ -175,6 +180,9 @@ async function startNode(
     certificates,
     ...context,
   });
+  const applyWatch = ownsProcess
+    ? new NodeApplyWatch({ config, log, wasUnclean, status: () => server.status() })
+    : undefined;
   try {
     claimDataDirectory(config, storage, storage.identity.replica);
     const startState = await resolveStartState(config, storage, recovery);
@@ -208,6 +216,7 @@ async function startNode(
           hasFrontEnd,
           isSoleVoter,
           isNewRegion: recovery === 'newRegion',
+          applyWatch,
           ...restored,
         },
         storage,
@@ -249,10 +258,11 @@ async function startNode(
       status: () => server.status(),
       reload: (read) => reload({ config, log, certificates, access, origins }, read),
       untilSafeToStop: () => server.maintenance.untilSafeToStop(),
-      stop: () => server.stop(),
-      kill: () => server.terminate(),
+      stop: () => server.stop().finally(() => applyWatch?.close()),
+      kill: () => server.terminate().finally(() => applyWatch?.close()),
     };
   } catch (error) {
+    applyWatch?.close();
     await server.terminate();
     throw error;
   }

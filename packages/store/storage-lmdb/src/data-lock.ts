@@ -1,5 +1,6 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { DirectoryInUseError, lockFolder, requireUnlocked, withLock } from '@skerry/directory-lock';
+import { DirectoryInUseError, lockFileName, lockFolder, requireUnlocked, withLock } from '@skerry/directory-lock';
 import { lmdbLockFileName } from './environment.ts';
 import { StorageOpenError } from './errors.ts';
 
@@ -20,6 +21,11 @@ export function lockDataFolder(folder: string): () => void {
   } catch (error) {
     throw error instanceof DirectoryInUseError ? new StorageOpenError('FOLDER_IN_USE', error.message) : error;
   }
+}
+
+/** True if the last process that opened the directory did not close it. Ask before opening it. */
+export function wasLeftOpen(folder: string): boolean {
+  return existsSync(join(folder, lockFileName));
 }
 
 function requireClosedDatabase(folder: string): void {

@@ -1,4 +1,5 @@
 export { compactFolder } from './compact.ts';
+export { wasLeftOpen } from './data-lock.ts';
 export { canDowngrade } from './downgrade.ts';
 export { corruptCode, StorageOpenError, type StorageOpenErrorCode } from './errors.ts';
 export type { GroupCommitLimits } from './group-commit.ts';

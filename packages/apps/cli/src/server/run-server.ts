@@ -123,6 +123,7 @@ function runUntilStopped(
     const starting = startServer(config, {
       order,
       memoryLimitBytes: nodeMemory().limitBytes,
+      ownsProcess: true,
       onFatal: (fatal) => {
         terminal.err(`${config.node}: ${fatal.message}\n`);
         resolve(fatal.exitCode);

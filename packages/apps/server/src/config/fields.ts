@@ -82,6 +82,7 @@ export interface ServerConfig {
   readonly linkLimits: DirectLinkLimits;
   readonly journalFileBytes: number;
   readonly scrubIntervalMs: number;
+  readonly applyCpuMsMax: number;
   readonly stopMsMax: number;
   readonly stopWaitMsMax: number;
   readonly unsafeFaultInjection: boolean;
@@ -455,6 +456,12 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     z.int().min(0),
     6 * 3_600_000,
     'Interval between checksum scans of all stored records; 0 disables them.',
+  ),
+  applyCpuMsMax: optional(
+    'number',
+    z.int().refine((ms) => ms === 0 || ms >= 100, 'must be 0 or at least 100'),
+    20_000,
+    'CPU time after which a log entry that has not finished applying ends the process; 0 disables this watchdog.',
   ),
   stopWaitMsMax: optional(
     'number',
