@@ -1,6 +1,6 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import { type CausalContext, type Dot, type HybridClock } from '@skerry/crdt';
-import { logIndex, term, type ConfigState, type Entry, type Output, type Raft } from '@skerry/raft';
+import { logIndex, type ConfigState, type Entry, type Output, type Raft, type SnapshotMessage } from '@skerry/raft';
 import { CausalityWaits } from './offline/causality.ts';
 import { ClusterTime } from './group/cluster-time.ts';
 import { CommittedEntries } from './group/committed.ts';
@@ -24,6 +24,10 @@ import { Proposals } from './writes/proposals.ts';
 import type { StoredLog } from './group/stored-log.ts';
 import { NewerRemoteValues } from './offline/newer-remote-values.ts';
 import { ReadIndexQueue, type WaitingRead } from './group/reads.ts';
+import { causeOf, failedWriteOf, haltedBefore, type Suspect } from './group/halted-entry.ts';
+import { Rollback } from './group/rollback.ts';
+import { SnapshotRepair } from './group/snapshot-repair.ts';
+import { StorageCorruptError, StorageFailedError } from './ports/storage.ts';
 import { StandBy } from './group/stand-by.ts';
 import { Staleness } from './group/staleness.ts';
 import { recordResignation } from './group/sole-survivor.ts';
@@ -103,6 +107,8 @@ export class Partition implements OfflineCore {
   readonly #forgotten: ForgottenReplica = new ForgottenReplica(this);
   readonly #diskFailover: DiskFailover = new DiskFailover(this);
   readonly #standBy: StandBy = new StandBy(this);
+  readonly #repair: SnapshotRepair = new SnapshotRepair(this);
+  #rollback: Rollback;
   readonly #reads: ReadIndexQueue;
   readonly #snapshotSender: SnapshotSender;
   readonly log: StoredLog;
@@ -128,7 +134,6 @@ export class Partition implements OfflineCore {
     this.#host = host;
     this.#events = events;
     turn.schedule.add(id);
-    this.#committed = new CommittedEntries(turn);
     this.#snapshotSender = new SnapshotSender(turn, id, {
       onProgress: (to, index) => this.#retention.retainFor(to, index),
       onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
@@ -140,6 +145,8 @@ export class Partition implements OfflineCore {
     this.#generation = generation;
     this.state = state;
     this.log = log;
+    this.#committed = new CommittedEntries(turn, state.applied);
+    this.#rollback = new Rollback(this);
     this.#retention = new LogRetention(turn, log);
     this.#raft = raft;
     this.#raftTick = turn.schedule.ticks;
@@ -166,12 +173,7 @@ export class Partition implements OfflineCore {
       partition: id,
       activeGeneration: this.#generation,
       afterDisk: (effect) => this.afterDisk(effect),
-      onComplete: (message) => {
-        this.#snapshotInstalled = false;
-        this.raft.step(this.split.adjustSnapshot(message, { log, generation: this.receiver.stagedGeneration }));
-        this.#drain();
-        return this.#snapshotInstalled;
-      },
+      onComplete: (message) => this.#onSnapshotReceived(message),
     });
     // Release pending writes that are already settled. A crash can leave their records behind, because the deletion is
     // saved with the state.
@@ -209,8 +211,7 @@ export class Partition implements OfflineCore {
     return this.#host.replicasOf(this.id);
   }
 
-  persistCommit(): void {
-    const { applied } = this.state;
+  persistCommit(applied: number = this.state.applied): void {
     const stored = Math.max(this.log.storedCommit, this.appliedDurable) < applied ? this.log.hardState() : null;
     if (stored !== null) this.log.putHardState({ ...stored, commit: logIndex(applied) });
   }
@@ -265,6 +266,10 @@ export class Partition implements OfflineCore {
       case 'chunk':
         if (!this.removal.isPaused) this.receiver.receive(from, message);
         return;
+      case 'snapshotAsk':
+        if (this.isLeader && !this.#snapshotSender.isSendingTo(from))
+          this.#snapshotSender.start(from, this.currentTerm);
+        return;
       case 'chunked':
         this.#snapshotSender.onAcknowledged(from, message.transfer, message.number);
         return;
@@ -313,6 +318,7 @@ export class Partition implements OfflineCore {
     this.links.tick();
     this.#snapshotSender.tick();
     this.receiver.tick();
+    this.#repair.tick();
     this.split.step();
     if (this.isLeader) {
       this.proposals.expireIfDue();
@@ -429,7 +435,7 @@ export class Partition implements OfflineCore {
   /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
   get isBehind(): boolean {
     if (this.split.isDue) return this.split.canProceed;
-    return !this.#committed.isEmpty || this.#reads.isBehind || this.#snapshotSender.isBehind;
+    return this.#canApply || this.#reads.isBehind || this.#snapshotSender.isBehind;
   }
 
   /**
@@ -458,7 +464,7 @@ export class Partition implements OfflineCore {
     else if (isChange || output.readStates.length > 0) schedule.wake(this.id);
     if (output.persist !== null) {
       const { id, hardState, entries, snapshot } = output.persist;
-      if (snapshot !== null) this.#installSnapshot(snapshot);
+      if (snapshot !== null) this.#installSnapshot(snapshot, { keepsLog: false });
       if (hardState !== null) this.log.putHardState(hardState);
       this.log.append(entries);
       if (!isAtLeast(this.state.header.clusterVersion, currentRelease)) this.#recordClusterVersions(entries);
@@ -493,21 +499,54 @@ export class Partition implements OfflineCore {
     }
   }
 
+  get #canApply(): boolean {
+    return !this.#committed.isEmpty && this.outOfService?.kind !== 'halted';
+  }
+
   /** Applies committed entries. Returns true if there were any and all of them were applied. */
   #applyCommitted(): boolean {
-    if (this.split.isDue || this.#committed.isEmpty) return false;
-    if (!this.#committed.apply((entry, config) => this.#apply(entry, config))) return false;
-    this.raft.applied(logIndex(this.state.applied));
+    if (this.split.isDue || !this.#canApply) return false;
+    if (!this.#committed.apply((entry, config) => this.#applyOrHalt(entry, config))) return false;
+    this.raft.applied(logIndex(this.#committed.takenIndex));
     this.newerRemoteValues.clearIfCaughtUp(this.state.applied);
     return this.#committed.isEmpty;
   }
 
-  /** Applies one entry. Returns false if the next entry must wait for a split. */
-  #apply(entry: Entry, config: ConfigState | null): boolean {
+  /** Applies one entry. Returns false if the replica has halted before it (I35), or the next entry must wait for a split. */
+  #applyOrHalt(entry: Entry, config: ConfigState | null): boolean {
+    // The snapshot that repaired this replica includes the entry.
+    if (entry.index <= this.state.applied) return true;
+    const { applyWatch } = this.turn.options;
+    if (applyWatch?.enter(this.id, entry.index) === false)
+      return this.#haltBefore(entry, null, 'the process has died twice while applying it');
+    try {
+      this.#apply(entry, config);
+    } catch (error) {
+      if (error instanceof StorageCorruptError || error instanceof StorageFailedError) throw error;
+      applyWatch?.leave();
+      const failedWrite = failedWriteOf(this.state);
+      this.#setState(this.#rollback.stateBefore(entry.index, (initial) => this.#newState(initial)));
+      this.#events.onRolledBack(this);
+      return this.#haltBefore(entry, failedWrite, causeOf(error));
+    }
+    applyWatch?.leave();
+    return !this.split.isDue;
+  }
+
+  #haltBefore(entry: Entry, failedWrite: Suspect | null, cause: string): false {
+    this.setOutOfService(haltedBefore(entry, this.state, { failedWrite, cause }));
+    // A restart then tries the entry again at once, without an election, and so before any cluster time passes.
+    this.persistCommit(entry.index);
+    this.#host.saveState();
+    return false;
+  }
+
+  #apply(entry: Entry, config: ConfigState | null): void {
     if (entry.kind === 'normal') {
       const decoded = decodeBatch(entry.data);
       this.links.outbound.commitTimes.resetIfReplaced(this.state);
       const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
+      this.#events.onChanges(this, batch);
       this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
       if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands, batch.results);
       this.deadlineSweep.onApplied(decoded.commands);
@@ -527,8 +566,9 @@ export class Partition implements OfflineCore {
       this.#events.onApplied(this, batch);
       this.causality.wakeSatisfied();
     } else this.state.skip(entry.index, entry.term, config);
-    if (config !== null) this.#setConfig(config);
-    return !this.split.isDue;
+    if (config === null) return;
+    this.#rollback.onConfigApplied(entry.index, config);
+    this.#setConfig(config);
   }
 
   #continueTimeFromState(): void {
@@ -627,15 +667,26 @@ export class Partition implements OfflineCore {
     this.log.deleteKeepingVote(this.raft.status());
   }
 
+  /** Returns true if the staged snapshot was installed. */
+  #onSnapshotReceived(message: SnapshotMessage): boolean {
+    this.#snapshotInstalled = false;
+    const adjusted = this.split.adjustSnapshot(message, { log: this.log, generation: this.receiver.stagedGeneration });
+    this.raft.step(adjusted);
+    this.#drain();
+    if (!this.#snapshotInstalled && adjusted === message && this.#repair.isRepairedBy(message.meta))
+      this.#installSnapshot(message.meta, { keepsLog: true });
+    return this.#snapshotInstalled;
+  }
+
   /** Installs a snapshot: the staged generation becomes the active state, in the same batch that resets the log. */
-  #installSnapshot(snapshot: { readonly index: number; readonly term: number; readonly config: ConfigState }): void {
+  #installSnapshot(snapshot: SnapshotMessage['meta'], { keepsLog }: { readonly keepsLog: boolean }): void {
     const { store } = this.turn;
     this.#host.saveState();
     // The snapshot includes all committed entries that are still unapplied.
-    this.#committed.clear();
+    if (!keepsLog) this.#committed.clear(snapshot.index);
     this.#generation = this.receiver.stagedGeneration;
     store.put(raftKeys(this.id).generation, Uint8Array.of(this.#generation));
-    this.log.reset({ index: logIndex(snapshot.index), term: term(snapshot.term), config: snapshot.config });
+    if (!keepsLog) this.log.reset(snapshot);
     this.receiver.switchGenerations();
     this.#snapshotInstalled = true;
     const hadState = this.hasState;
@@ -659,6 +710,7 @@ export class Partition implements OfflineCore {
     this.expiryBarrier.review();
     this.causality.wakeSatisfied();
     this.#events.onInstalled(this);
+    if (this.outOfService?.kind === 'halted') this.setOutOfService(null);
   }
 
   /**
@@ -673,14 +725,23 @@ export class Partition implements OfflineCore {
   }
 
   #openState(initial: StateOptions['initial']): void {
+    this.#setState(this.#newState(initial));
+    this.#rollback = new Rollback(this);
+  }
+
+  #setState(state: StateMachine): void {
+    this.state = state;
+    this.split.restart();
+  }
+
+  #newState(initial: StateOptions['initial']): StateMachine {
     const { store, options } = this.turn;
-    this.state = new StateMachine(store, {
+    return new StateMachine(store, {
       region: options.region,
       partition: this.id,
       generation: this.#generation,
       initial,
     });
-    this.split.restart();
   }
 
   #pruneIfDue(): void {
@@ -694,7 +755,7 @@ export class Partition implements OfflineCore {
   }
 
   #compactIfDue(): void {
-    const to = Math.min(this.appliedDurable, this.#retention.compactableIndex(this.#raft));
+    const to = Math.min(this.appliedDurable, this.#committed.takenIndex, this.#retention.compactableIndex(this.#raft));
     if (to < this.log.firstIndex()) return;
     this.log.compact(logIndex(to));
     this.raft.compacted(logIndex(to));

@@ -208,9 +208,9 @@ export class Replica {
   /** Opens a partition from storage and connects its events to the node's components. */
   #open(id: PartitionId, isSoleVoter: boolean = false): Partition {
     const events: PartitionEvents<Partition> = {
+      onChanges: (partition, batch) => this.#watches.onApplied(partition, batch),
       onApplied: (partition, batch) => {
         this.#turn.restored.onApplied(partition.id, partition.state.header);
-        this.#watches.onApplied(partition, batch);
         this.#transactions.onApplied(partition, batch);
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
@@ -233,6 +233,11 @@ export class Replica {
         this.#upgrade.applied();
         this.#regions.changed();
         this.#regions.applied();
+        this.#admin.membersChanged();
+      },
+      onRolledBack: (partition) => {
+        this.#watches.onRolledBack(partition);
+        this.#regions.changed();
         this.#admin.membersChanged();
       },
       onMissedSplit: (partition, hadState) => this.#splits.recordMissedSplits(partition, hadState),

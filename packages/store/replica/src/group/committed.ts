@@ -4,11 +4,14 @@ import type { Turn } from '../turn/turn.ts';
 
 /** Entries that are committed and not yet applied, in order. */
 export class CommittedEntries {
+  /** The index of the last entry that has left the queue. The applied state is further on after a `SnapshotRepair`. */
+  takenIndex: number;
   readonly #turn: Turn;
   /** `config` is the configuration that takes effect with the entry. */
   readonly #entries: Fifo<{ readonly entry: Entry; readonly config: ConfigState | null }> = new Fifo();
 
-  constructor(turn: Turn) {
+  constructor(turn: Turn, applied: number) {
+    this.takenIndex = applied;
     this.#turn = turn;
   }
 
@@ -21,7 +24,9 @@ export class CommittedEntries {
     for (const entry of committed) this.#entries.push({ entry, config: entry === last ? config : null });
   }
 
-  clear(): void {
+  /** Drops the entries, because Raft continues after a snapshot at `index`. */
+  clear(index: number): void {
+    this.takenIndex = index;
     this.#entries.clear();
   }
 
@@ -35,6 +40,7 @@ export class CommittedEntries {
     turn.hasApplied = true;
     for (let next = this.#entries.peek(); next !== undefined; next = this.#entries.peek()) {
       this.#entries.shift();
+      this.takenIndex = next.entry.index;
       if (!apply(next.entry, next.config) || this.isEmpty || !turn.hasTime()) break;
     }
     return true;

@@ -4,10 +4,14 @@ import type { RegionState } from './region-state.ts';
 
 /** The events that a partition reports to its node. */
 export interface PartitionEvents<Partition> {
-  /** A batch was applied. */
+  /** A batch was applied, and none of its commands has been answered yet. */
+  onChanges(partition: Partition, batch: AppliedBatch): void;
+  /** A batch was applied, and its commands have been answered. */
   onApplied(partition: Partition, batch: AppliedBatch): void;
   /** The key's local view may have changed without a change of its committed state. */
   readonly onLocalChange: (key: string) => void;
+  /** A half-applied entry was undone. The state is a new object, at the index before that entry. */
+  onRolledBack(partition: Partition): void;
   /** The applied state was replaced by a snapshot. */
   onInstalled(partition: Partition): void;
   /**

@@ -98,6 +98,10 @@ export class SnapshotSender {
     }
   }
 
+  isSendingTo(to: NodeId): boolean {
+    return this.#transfers.has(to);
+  }
+
   peerDown(to: NodeId): void {
     if (this.#transfers.has(to)) this.#end(to, false);
   }

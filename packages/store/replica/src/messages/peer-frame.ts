@@ -116,6 +116,7 @@ const notices: Alternatives<Notice> = {
   slowDisk: [18, { syncMs: count }],
   receivingFrom: [21, { region }],
   outOfService: [30, { replicas: outOfServiceReport }],
+  snapshotAsk: [31, { partition }],
 };
 const notice = taggedUnion(notices);
 

@@ -157,6 +157,7 @@ const raftGroupKinds: ReadonlySet<PeerMessage['kind']> = new Set([
   'raftOf',
   'chunk',
   'chunked',
+  'snapshotAsk',
   'leave',
   'left',
   'transfer',

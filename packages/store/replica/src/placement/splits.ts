@@ -114,7 +114,8 @@ export class Splits {
     const isNew = !slices.has(halvesOf(parent.slice)[1].id);
     this.#parts.onBeforeSplit();
     parent.completeSplit();
-    if (!isNew) return;
+    // A `Rollback` replays the log from the saved state, and cannot repeat a split.
+    if (!isNew) return this.#parts.saveState();
     const half = this.#openNewHalf(parent, false);
     if (!parent.isLeader) return;
     const { heartbeatTicks, tickMs } = options.timing;

@@ -259,6 +259,18 @@ export class Watches {
     if (partition.id === 0) this.#restartRevisions(partition);
   }
 
+  /** The entry after the partition's applied index was undone, so no watcher may get its changes. */
+  onRolledBack(partition: Partition): void {
+    const isUndone = ({ origin }: EntryChanges<unknown>): boolean =>
+      origin.partition === partition.id && origin.index > partition.state.applied;
+    for (const watcher of this.#feedWatchers.all) {
+      // A watcher that is sending the current state reads it from the replaced object.
+      if (watcher.state !== null) watcher.onSnapshotInstalled(partition);
+      else if (watcher.queued.some(isUndone)) watcher.fallBackToReplay();
+    }
+    if (partition.id === 0) this.#restartRevisions(partition);
+  }
+
   /** Sends pages while the turn has time, to the longest-waiting watchers first. */
   flush(): void {
     if (this.#epoch !== this.#turn.epoch.value) {

@@ -87,6 +87,8 @@ export class StateMachine implements Machine {
   outcome: EntryOutcome = emptyOutcome();
   /** The last applied index, not counting the entries that only renewed leases. */
   changedIndex: number;
+  /** The command that is being applied. It remains set after an exception, so that a halted replica can name its keys. */
+  executing: Command | null = null;
   readonly #headerWriter: HeaderWriter;
   #headerDirty = false;
 
@@ -189,7 +191,6 @@ export class StateMachine implements Machine {
       if (this.header.split.modulus > 0 && hasMovedKey(this, command)) continue;
       if (!this.crossPartition.isIdle && this.#queueIfLocked(command, batch)) continue;
       this.#execute(command);
-      this.values.endCommand();
       if (this.crossPartition.hasReleased) this.#executeUnblocked(batch);
     }
     // A closing split takes effect once no key is locked and no joint Raft configuration is in effect.
@@ -269,17 +270,20 @@ export class StateMachine implements Machine {
     for (const { command, speaker } of this.crossPartition.takeUnblocked()) {
       this.values.setWriter(speaker);
       this.#execute(decodeCommand(new ByteReader(command)));
-      this.values.endCommand();
     }
     this.values.setWriter(replica);
   }
 
   #execute(command: Command): void {
     const type = commandTypeOf(command);
+    this.executing = command;
+    this.values.lastKeyRead = null;
     if (this.values.expiry.hasUnpublished) publishExpiriesIn(this, intervalsOf(this, command));
     if ('id' in command) this.values.history.note = command.id.note ?? null;
     if ('apply' in type) type.apply(this, command as Parameters<typeof type.apply>[1]);
     else this.#executeClientWrite(command as ClientCommand, type);
+    this.values.endCommand();
+    this.executing = null;
   }
 
   /** Runs a client's write, unless it has already been applied, was fenced, or is too old. */

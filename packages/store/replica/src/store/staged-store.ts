@@ -69,7 +69,7 @@ export class StagedStore implements StorageReader {
   readonly #inFlight: { readonly id: number; readonly writes: readonly (StagedWrite | StorageWrite)[] }[] = [];
   #nextBatchId = 1;
   #trackers: readonly ChangeTracker[] = [];
-  readonly #queueHeads = new QueueHeads();
+  #queueHeads = new QueueHeads();
 
   constructor(storage: StorageSource) {
     this.durableSource = storage;
@@ -189,6 +189,29 @@ export class StagedStore implements StorageReader {
     this.#deferred = [];
     this.#deferredBytes = 0;
     this.#changedBytes = 0;
+  }
+
+  /** Drops the deferred writes in the range, so that it reads as it would after the next batch and a restart. */
+  discardDeferred({ from, to }: Pick<StorageRange, 'from' | 'to'>): void {
+    for (const key of this.#registers.takeVolatileKeys()) this.#registerKeys.set(key, true);
+    for (const key of [...this.#registerKeys.range(from, to), ...this.#overlay.range(from, to)]) {
+      this.#registers.remove(key);
+      const staged = this.#overlay.get(key);
+      if (staged === undefined) continue;
+      if (staged.isDeferred) this.#deferredBytes -= staged.bytes;
+      staged.isOvertaken = true;
+      this.#overlay.delete(key);
+    }
+    // A deferred write may have hidden one that is in a batch, but not durable yet.
+    const restage = (write: StagedWrite | StorageWrite): StagedWrite | StorageWrite => {
+      const { key, value } = write;
+      if (compareText(key, from) < 0 || compareText(key, to) >= 0) return write;
+      return this.#stage({ key, value, bytes: 0, isDeferred: false, isOvertaken: false }, this.#overlay.get(key));
+    };
+    for (const [at, { id, writes }] of this.#inFlight.entries())
+      this.#inFlight[at] = { id, writes: writes.map(restage) };
+    this.#nextWrites = this.#nextWrites.map(restage);
+    this.#queueHeads = new QueueHeads();
   }
 
   /** True if {@link takeBatch} would return a batch. */

@@ -1,4 +1,4 @@
-import type { ReplicaId } from '@skerry/base';
+import type { RegionId, ReplicaId } from '@skerry/base';
 import { isTombstone, valueStamp, type Dot } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import { safeEvictionFeature } from '../features.ts';
@@ -34,6 +34,8 @@ interface ArrivalsParts extends MachineParts {
  * partitions, so holding back the entire log could deadlock.
  */
 export class Arrivals {
+  /** The entry that is being applied. It remains set after an exception, so that a halted replica can name its keys. */
+  applying: { readonly region: RegionId; readonly entry: RegionEntry } | null = null;
   readonly #parts: ArrivalsParts;
   /** The held-back entries by log and sequence number, in log order. */
   readonly #logs: Map<ReplicaId, Map<number, HeldEntry>> = new Map();
@@ -230,7 +232,9 @@ export class Arrivals {
     const { header, values } = this.#parts;
     const region = header.origins.get(at.origin)?.region;
     if (region === undefined) return;
+    this.applying = { region, entry };
     for (const dot of values.applyRemote(entry, at, { region, isEnded })) this.#settled.push(dot);
+    this.applying = null;
   }
 
   #decode(at: EntryPosition, bytes: Uint8Array): RegionEntry {

@@ -109,6 +109,8 @@ interface ValuesParts extends MachineParts {
  * leases. Changes come from local writes, other regions' logs and anti-entropy (`exchanged.ts`).
  */
 export class Values {
+  /** Tells a halted replica how far a command with many keys had come. */
+  lastKeyRead: string | null = null;
   readonly log: RegionLog;
   readonly digests: Digests;
   readonly tombstones: Tombstones;
@@ -150,6 +152,7 @@ export class Values {
 
   /** The committed record, tombstones included. */
   read(key: string): KeyRecord | null {
+    this.lastKeyRead = key;
     return this.records.read(key);
   }
 
