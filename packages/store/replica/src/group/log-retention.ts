@@ -5,6 +5,8 @@ import type { StoredLog } from './stored-log.ts';
 
 /** The log may grow to this multiple of `logKeepBytes` for a follower that is catching up. */
 const heldBytesFactor = 16;
+/** A node with a full disk keeps only this share of the log. The watch feed shrinks with it. */
+const fullDiskShare = 1 / 16;
 const stallTimeoutMs = 10_000;
 /** Bounds the pause of one compaction when a long hold ends. */
 const stepEntriesMax = 16_384;
@@ -37,7 +39,7 @@ export class LogRetention {
   /** The last entry that may be dropped now. Ends the holds of followers that have caught up, stalled or left. */
   compactableIndex(raft: { status(): Status }): number {
     const { options, runningTime, disks } = this.#turn;
-    const surplusEnd = this.#log.compactionTarget(options.limits);
+    const surplusEnd = Math.max(this.#log.compactionTarget(options.limits), this.#targetForSpace(raft));
     let end = Math.min(surplusEnd, this.#log.firstIndex() + stepEntriesMax);
     if (this.#holds.size === 0) return end;
     if (this.#log.bytes > heldBytesFactor * options.limits.logKeepBytes) this.#holds.clear();
@@ -53,5 +55,19 @@ export class LogRetention {
       end = Math.min(end, Math.max(index, match));
     }
     return end;
+  }
+
+  /** The last entry that a full disk gives up. A leader keeps what its followers lack, because a snapshot needs far more of their space. */
+  #targetForSpace(raft: { status(): Status }): number {
+    const { storageFull, storageStalled, options } = this.#turn;
+    if (!storageFull || storageStalled) return 0;
+    const target = this.#log.compactionTarget({
+      logKeepEntries: Math.ceil(options.limits.logKeepEntries * fullDiskShare),
+      logKeepBytes: options.limits.logKeepBytes * fullDiskShare,
+    });
+    if (target === 0) return 0;
+    const { role, peers } = raft.status();
+    const followers = role === 'leader' ? peers.filter(({ id }) => this.#turn.connected.has(id)) : [];
+    return Math.min(target, ...followers.map(({ match }) => match));
   }
 }

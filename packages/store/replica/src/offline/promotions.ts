@@ -300,7 +300,8 @@ export class Promotions {
       clock.observe(stamp);
       if (state.header.context.has(dot)) this.#partition.persistCommit();
       if (!isKnown(dot)) {
-        const isFull = turn.storageFull || pending.isFull(turn.options.limits);
+        const lacksSpace = write.write.op.body.type === 'delete' ? turn.storageStalled : turn.storageFull;
+        const isFull = lacksSpace || pending.isFull(turn.options.limits);
         if (isFull || this.#refused.followsRefusedWrite(dot, isKnown, monoMs)) {
           this.#refused.refuse(dot, monoMs);
           continue;

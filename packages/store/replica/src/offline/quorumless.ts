@@ -19,6 +19,8 @@ import { errorAnswer, keyReusedError, reusedIdError, writeAnswer, withDeadline }
 import { nodeRecordKey } from '../store/keys.ts';
 import { limitRefusal } from '../writes/limit-detail.ts';
 import { formatReceipt, versionOf } from '../state/public-ids.ts';
+import { spaceRefusalOf } from '../group/space.ts';
+import { needsSpace } from '../validation/needs-space.ts';
 import type { OfflineCore } from './core.ts';
 import type { IssuedDots } from './issued-dots.ts';
 import type { LocalViews } from './local-views.ts';
@@ -112,7 +114,8 @@ export class QuorumlessWrites {
       return answer(writeAnswer(operation.kind, '', noEarlierAttempt));
     if (hasExpiredSession(partition, id)) return answer(errorAnswer('SESSION_EXPIRED', 'the session has expired'));
     const { limits } = this.#turn.options;
-    if (this.#turn.storageFull) return answer(errorAnswer('STORAGE_FULL', 'the disk of this node is full'));
+    const noSpace = spaceRefusalOf(partition, { needsSpace: needsSpace(operation) });
+    if (noSpace !== null) return answer(errorAnswer('STORAGE_FULL', noSpace));
     if (partition.pending.isFull(limits)) {
       const held = `this node has ${partition.pending.count} pending writes for this partition`;
       const detail = `${held}; restore the quorum, or raise limits.pendingCountMax (${limits.pendingCountMax}) and limits.pendingBytesMax (${limits.pendingBytesMax})`;

@@ -49,6 +49,8 @@ interface ExchangeOptions {
   readonly number: number;
   readonly peer: RegionId;
   readonly comparison: Comparison | null;
+  /** For a full partition: the exchange merges only what shrinks a stored value, and adopts nothing. */
+  readonly isRemovalsOnly: boolean;
   readonly send: (message: LinkMessage) => void;
   /** Returns false if the leader's proposal queue is full. */
   readonly propose: (command: QueuedCommand) => boolean;
@@ -290,12 +292,22 @@ export class Exchange {
     else this.#fetchCount = Math.max(this.#fetchCount, 2 * values.length);
     this.#toFetch = this.#toFetch.slice(values.length);
     this.mergedCount += values.filter(({ value }) => value !== null).length;
-    const isWanted = ({ value }: PageValues[number]): boolean =>
-      this.comparison === null || value === null || !this.#isRecentRegister(decodeAttributedValue(value).value);
     // Use the page's positions and not those of the digests, because a tombstone among the values may come from a later
     // entry.
-    this.#queueValues(values.filter(isWanted), page);
+    this.#queueValues(
+      values.filter((one) => this.#isWanted(one)),
+      page,
+    );
     return true;
+  }
+
+  #isWanted({ key, value }: PageValues[number]): boolean {
+    if (value === null) return true;
+    if (this.comparison !== null) return !this.#isRecentRegister(decodeAttributedValue(value).value);
+    if (!this.#options.isRemovalsOnly) return true;
+    // A much smaller value counts as a removal, such as a set that has lost most of its members.
+    const isSmaller = 2 * value.length <= this.#partition.state.values.records.storedBytes(key);
+    return isSmaller || isTombstone(decodeAttributedValue(value).value);
   }
 
   /** Splits the values into commands that are each quick to apply, and queues them. */
@@ -333,6 +345,7 @@ export class Exchange {
 
   /** The last command follows the merges in the Raft log, so a replica that applies it has applied them too. */
   #complete({ positions: origins, context, takenAway, collected }: Digests): void {
+    if (this.#options.isRemovalsOnly) return void (this.outcome = 'completed');
     const bytes = commandBytes(
       this.comparison === null
         ? { kind: 'adopt', origins, context, takenAway, collected, legacyFloor: stampZero, replaces: false, out: [] }
@@ -348,6 +361,7 @@ export class Exchange {
 
   /** A comparison examines only the keys whose value here may have lost to a collected tombstone elsewhere. */
   #isExamined(key: string): boolean {
+    if (this.#options.isRemovalsOnly) return this.#partition.state.values.records.storedBytes(key) > 0;
     if (this.comparison === null) return true;
     const own = this.#partition.state.read(key)?.value;
     return own !== undefined && !isTombstone(own) && !this.#isRecentRegister(own);

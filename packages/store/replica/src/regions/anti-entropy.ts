@@ -3,7 +3,7 @@ import type { PartitionCore } from '../group/core.ts';
 import type { Command } from '../state/command.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
-import { covers } from '../state/regions/region-record.ts';
+import { covers, type Positions } from '../state/regions/region-record.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import { Exchange, interruptedAfterMs, type Comparison, type QueuedCommand } from './anti-entropy-exchange.ts';
 import type { ExchangeResponse } from './anti-entropy-requests.ts';
@@ -60,6 +60,8 @@ interface AntiEntropyParts {
  * its progress, but holds back no log entries and lets other exchanges run (I29).
  */
 export class AntiEntropy {
+  /** Called when an exchange has taken the removals that `region` had applied at `positions`. */
+  onRemovalsTaken: (region: RegionId, positions: Positions) => void = () => {};
   readonly #partition: PartitionCore;
   readonly #parts: AntiEntropyParts;
   /** Oldest first. */
@@ -69,6 +71,7 @@ export class AntiEntropy {
   #running: Exchange | null = null;
   /** The merge commands that are proposed and not yet applied, oldest first, each as its exchange. */
   #unapplied: Exchange[] = [];
+  #isRemovalsOnly = false;
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
 
@@ -86,7 +89,7 @@ export class AntiEntropy {
   /** The catch-ups that have received digests, even if they are suspended, and the last completed one from each region. */
   get catchUps(): CatchUp[] {
     const open = [...this.#slots.values()].filter(
-      ({ exchange }) => exchange.comparison === null && exchange.positions !== null,
+      ({ exchange }) => exchange.comparison === null && exchange.positions !== null && !this.#isRemovalsOnly,
     );
     return [...this.#completed.values(), ...open.map((slot) => this.#describe(slot))];
   }
@@ -110,9 +113,18 @@ export class AntiEntropy {
 
   /** Starts a comparison. Returns false if it cannot start yet. */
   beginComparison(region: RegionId, comparison: Comparison): boolean {
+    if (this.#isRemovalsOnly) return false;
     if (this.isRunning || this.#slots.has(region) || !usesCausalMerge(this.#partition.state.header)) return false;
     this.#start(region, comparison);
     return true;
+  }
+
+  /** While this is set, exchanges take only removals. A change drops the open exchanges, whose merged values stay. */
+  setRemovalsOnly(isRemovalsOnly: boolean): void {
+    if (isRemovalsOnly === this.#isRemovalsOnly) return;
+    this.#isRemovalsOnly = isRemovalsOnly;
+    this.#slots.clear();
+    this.tick();
   }
 
   clear(): void {
@@ -158,7 +170,9 @@ export class AntiEntropy {
     if (running === null) return;
     running.advance(this.#isSettledFor(running));
     if (running.outcome === 'open') return;
-    if (running.outcome === 'completed' && running.comparison === null) this.#onAdopted(running);
+    if (running.outcome === 'completed' && this.#isRemovalsOnly)
+      this.onRemovalsTaken(running.peer, running.positions ?? new Map());
+    else if (running.outcome === 'completed' && running.comparison === null) this.#onAdopted(running);
     this.tick();
   }
 
@@ -168,6 +182,7 @@ export class AntiEntropy {
       number: this.#nextNumber(),
       peer,
       comparison,
+      isRemovalsOnly: this.#isRemovalsOnly,
       send: (message) => this.#parts.send(peer, message),
       propose: (command) => this.#propose(exchange, command),
     });

@@ -64,6 +64,8 @@ export class LogReceiver {
   readonly #sources: Map<ReplicaId, Source> = new Map();
   /** Entries up to these positions are not proposed, because anti-entropy is delivering their effects. */
   #heldBack: Positions | null = null;
+  /** While this is true, no source is open. */
+  #isPaused = false;
   readonly #slab: Slab = new Slab();
   readonly #batcher: Batcher = new Batcher(batchPolicies.fromRegion);
 
@@ -85,6 +87,13 @@ export class LogReceiver {
 
   clear(): void {
     for (const source of this.#sources.values()) this.#close(source);
+  }
+
+  /** Stops pulling and drops the received entries, or starts again from the state's positions. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (isPaused) this.clear();
+    else if (this.#partition.isLeader) this.openSources();
   }
 
   /** Stops reading a removed region's logs from the link. They are opened again if another region has more of them. */
@@ -115,6 +124,7 @@ export class LogReceiver {
 
   /** Starts receiving the logs that other regions have reported. Call it with the logs of each heartbeat. */
   openSources(logs: readonly LogOrigin[] = this.#heartbeats.origins()): void {
+    if (this.#isPaused) return;
     const { header, regions } = this.#partition.state;
     for (const { origin, region } of logs) {
       if (origin === header.origin || this.#isComplete(origin)) continue;

@@ -11,6 +11,7 @@ import { ReturningRegions } from './returning-regions.ts';
 import { isProbe } from './anti-entropy-requests.ts';
 import { AntiEntropyResponder } from './anti-entropy-responder.ts';
 import { EarlierIncarnations } from './earlier-incarnations.ts';
+import { FullRegion } from './full-region.ts';
 import { AntiEntropy } from './anti-entropy.ts';
 import { completeBeat } from './beat-copies.ts';
 import type { Beat } from './beat-message.ts';
@@ -56,6 +57,7 @@ export class RegionLinks {
   readonly antiEntropy: AntiEntropy;
   readonly announcements: Announcements;
   readonly outbound: Outbound;
+  readonly fullRegion: FullRegion;
   readonly #partition: PartitionCore;
   readonly #responder: AntiEntropyResponder;
   readonly #comparisons: Comparisons;
@@ -113,6 +115,7 @@ export class RegionLinks {
     });
     this.reports = new ReportCollector(partition);
     const { heartbeats, logReceiver, beats } = this;
+    this.fullRegion = new FullRegion(partition, { heartbeats, logReceiver, antiEntropy: this.antiEntropy });
     this.#retirement = new LogRetirement(partition, { heartbeats, logReceiver, copies: beats.copies });
     this.#removed = new RemovedRegions(partition, (region) => {
       this.#settledDirectories.delete(region);
@@ -287,6 +290,7 @@ export class RegionLinks {
     const { isLeader, turn } = this.#partition;
     this.outbound.tick();
     this.#removed.tick();
+    this.fullRegion.tick();
     if (!isLeader) return;
     const { monoMs } = turn.now;
     this.logReceiver.tick();
@@ -294,7 +298,9 @@ export class RegionLinks {
     this.antiEntropy.tick();
     this.#transfers.tick();
     this.announcements.tick(this.beats);
-    this.#lostLogs.tick();
+    // The missing parts of a transaction may be among the entries that are not pulled.
+    if (this.fullRegion.intake === 'pulling') this.#lostLogs.tick();
+    else this.#lostLogs.clear();
     this.#retirement.tick();
     this.beats.tick(this.#isAwaited);
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
@@ -306,7 +312,7 @@ export class RegionLinks {
       this.#reconciledMs = monoMs;
       this.#reconcileRegions();
     }
-    this.reports.tick();
+    this.reports.tick({ isPulling: this.fullRegion.intake === 'pulling' });
     this.#publisher.tick();
   }
 
@@ -348,6 +354,8 @@ export class RegionLinks {
   /** Proposes the entries received from other regions. */
   proposeReceived(): void {
     const { isLeader, proposals } = this.#partition;
+    // The next tick may be several commands away.
+    if (isLeader) this.fullRegion.stopIfFull();
     if (isLeader) this.#earlierIncarnations.proposeSkipIfNeeded();
     // Applying a remote entry can make a value type write, which a restored log must not record.
     if (isLeader && !proposals.isLogRestored) this.logReceiver.flush(this.#isAwaited);

@@ -58,7 +58,7 @@ export class ReportCollector {
     return counted !== undefined && counted.origin === committed?.origin ? counted.time : null;
   }
 
-  tick(): void {
+  tick({ isPulling }: { readonly isPulling: boolean }): void {
     const { state, proposals, turn } = this.#partition;
     if (turn.now.monoMs - this.#committedMs < commitEveryMs) return;
     this.#committedMs = turn.now.monoMs;
@@ -70,7 +70,7 @@ export class ReportCollector {
       const isNews = isNewer(known, wanted) || (!isCompact && report.head > (known?.head ?? 0));
       return isNews ? [{ region, report: wanted }] : [];
     });
-    const cuts = this.#oversizedLogs();
+    const cuts = [...this.#oversizedLogs(), ...(isPulling ? [] : this.#deliveredEntries())];
     const stable = isCompact ? this.#stableAdvance() : null;
     const hasWork = stable === null && (regions.firstTrimmable() !== null || (isCompact && regions.hasReachedAhead));
     if (reports.length > 0 || cuts.length > 0 || hasWork) proposals.proposeOwn({ kind: 'retain', reports, cuts });
@@ -106,6 +106,22 @@ export class ReportCollector {
         ? [{ origin, until: first + Math.ceil((applied + 1 - first) * (1 - (0.8 * regionLogBytesMax) / bytes)) }]
         : [],
     );
+  }
+
+  /**
+   * The entries that every region has according to its latest report. While the partition does not pull, reports never
+   * stop waiting. That rule protects only tombstones, so the logs are trimmed without it.
+   */
+  #deliveredEntries(): Reports['cuts'] {
+    const { state } = this.#partition;
+    const latest = state.regions
+      .activeRegions()
+      .map(({ region, report }) => this.#waiting.get(region)?.at(-1) ?? this.#counted.get(region) ?? report);
+    return Array.from(state.header.origins).flatMap(([origin, log]) => {
+      const reached = latest.map((report) => report?.positions.get(origin) ?? 0);
+      const until = Math.min(state.regions.applied(origin), ...reached) + 1;
+      return log.bytes > 0 && state.values.log.canTrim(origin, log, until) ? [{ origin, until }] : [];
+    });
   }
 
   /** The logs in which all regions have passed the committed stable position, or null if there are none. */

@@ -16,6 +16,8 @@ import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../validation/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { withNote } from '../writes/to-command.ts';
+import { spaceRefusalOf } from '../group/space.ts';
+import { needsSpace } from '../validation/needs-space.ts';
 import type { OpenRequest } from './open-request.ts';
 import { afterHiddenDeletes, certainDeletesOf } from './hidden-deletes.ts';
 
@@ -79,7 +81,9 @@ export class Programs {
     // decides, because this node may lag.
     const { history, wantsHistory } = partition.regionState;
     if (history.generation === 0 && !wantsHistory && !id.retry) return historyDisabledRejection;
-    if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };
+    const space = { needsSpace: needsSpace(operation) };
+    const noSpace = id.retry ? null : spaceRefusalOf(partition, space);
+    if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
     const keys = consistentKeysOf(operation);
     const submit = (leftMs: number | null): void =>
       partition.writes.submit({
@@ -88,6 +92,7 @@ export class Programs {
         retry: id.retry,
         timeoutMs: leftMs,
         waiter: open,
+        needsSpace: space.needsSpace,
       });
     if (typeof keys === 'string' && !id.retry && partition.state.header.expiry !== undefined)
       this.#afterExpiries(open, operation, { timeoutMs, submit });

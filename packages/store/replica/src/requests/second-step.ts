@@ -1,4 +1,4 @@
-import type { ClientRequest, TxnOperation, WriteId } from '@skerry/api';
+import type { ClientRequest, WriteId } from '@skerry/api';
 import { prepareRemoteRemoval } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
@@ -6,6 +6,7 @@ import type { ClientCommand, CommandId } from '../state/command.ts';
 import { isLocalWrite } from '../state/commands/remove-remote.ts';
 import { storedValueAt } from '../state/machine.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
+import { isRemovalStep } from '../validation/needs-space.ts';
 import { tell, type WriteWaiter } from '../writes/waiting-writes.ts';
 
 type Operation = ClientRequest['operation'];
@@ -25,10 +26,7 @@ export function isRemoval(operation: Operation): operation is RemovalOperation {
   return isRemovalStep(operation);
 }
 
-export function isRemovalStep(step: TxnOperation): boolean {
-  if (step.kind !== 'update') return step.kind === 'delete';
-  return 'action' in step.change && ['remove', 'disable', 'reset'].includes(step.change.action);
-}
+export { isRemovalStep };
 
 /**
  * True for a delete that runs only its second step. Below cluster version 0.4 it is an ordinary delete, as in

@@ -40,6 +40,8 @@ import { partitionsOf } from './route.ts';
 import { isRemoteOnly, isRemoval, submitSecondStep } from './second-step.ts';
 import type { VotingRegions } from '../voters/voting-regions.ts';
 import type { Upgrade } from '../admin/upgrade.ts';
+import { spaceRefusalOf } from '../group/space.ts';
+import { needsSpace } from '../validation/needs-space.ts';
 import { refusalOfLockedKeys } from '../validation/deadlines.ts';
 
 export interface ServeParts {
@@ -261,7 +263,9 @@ export class ServeStage {
       return null;
     }
     // Only the log knows whether a retry has already taken effect, so a retry is not rejected here.
-    if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };
+    const space = { needsSpace: needsSpace(operation) };
+    const noSpace = id.retry ? null : spaceRefusalOf(partition, space);
+    if (noSpace !== null) return { code: 'STORAGE_FULL', detail: noSpace };
     if (operation.kind === 'txn' && !id.retry) {
       const tooLarge = refusalOfReads(operation, { read: this.#read }, this.#turn.options.limits);
       if (tooLarge !== null) return tooLarge;
@@ -277,7 +281,7 @@ export class ServeStage {
     if (command.kind === 'txn') command = withReadLimit(command, this.#turn.options.limits);
     if (command.kind === 'txn' && id.retry) rereadIfResultDropped(partition, command, { waiter: open, timeoutMs });
     const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
-    partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, waiter });
+    partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, waiter, needsSpace: space.needsSpace });
     return null;
   }
 

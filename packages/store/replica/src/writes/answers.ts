@@ -1,4 +1,5 @@
 import { registerValue, valueVersion, valueType, deadlineOf, type Stamp, type Value } from '@skerry/crdt';
+import { fullRegionDetail } from '../group/space.ts';
 import { versionOf } from '../state/public-ids.ts';
 import type {
   Answer,
@@ -146,6 +147,8 @@ export function writeAnswer(operation: WriteKind, ticket: string, result: WriteO
     case 'timedOut':
     case 'notApplied':
       return withoutEffect(operation, 'notApplied', operation !== 'resolve');
+    case 'storageFull':
+      return errorAnswer('STORAGE_FULL', fullRegionDetail);
     case 'overloaded':
       return errorAnswer(
         'OVERLOADED',

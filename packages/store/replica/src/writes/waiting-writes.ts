@@ -8,6 +8,7 @@ export interface WaitingWrite {
   /** The command, encoded for the log. For a ticket that is being resolved, this is its fence. */
   readonly command: Uint8Array;
   readonly isRenewal: boolean;
+  readonly needsSpace: boolean;
   readonly waiters: WriteWaiter[];
   /** True while the write waits for the pending writes of its keys to be promoted. */
   awaitsPromotion: boolean;
@@ -37,6 +38,8 @@ export interface WriteRequest {
   readonly retry: boolean;
   readonly timeoutMs: number | null;
   readonly waiter: WriteWaiter;
+  /** If true, the write fails when the partition's disks fill up before it is sent. */
+  readonly needsSpace?: boolean;
 }
 
 /** A caller that waits for the outcome of a write. */
@@ -61,7 +64,9 @@ export type WriteOutcome =
   /** The write may be in a log, but its outcome cannot be determined now. */
   | { readonly kind: 'undecided' }
   /** The log had no room for the write, so it definitely has no effect. */
-  | { readonly kind: 'overloaded' };
+  | { readonly kind: 'overloaded' }
+  /** The disks filled up before the write reached a log, so it definitely has no effect. */
+  | { readonly kind: 'storageFull' };
 
 /** Open writes of one partition, by (client, sequence). */
 export class WaitingWrites {

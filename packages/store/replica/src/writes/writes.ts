@@ -1,4 +1,5 @@
 import type { PartitionCore } from '../group/core.ts';
+import { isPartitionFull } from '../group/space.ts';
 import { commandBytes, commandHead, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
@@ -72,7 +73,7 @@ export class Writes {
     return size > renewalCount || this.#fences.length > 0 || (queuedCount > 0 && !this.#renewalWait.isWaiting);
   }
 
-  submit({ command, keys, retry, timeoutMs, waiter }: WriteRequest): void {
+  submit({ command, keys, retry, timeoutMs, waiter, needsSpace = false }: WriteRequest): void {
     const { id } = command;
     const known = this.#knownResult(id);
     if (known !== null) {
@@ -91,6 +92,7 @@ export class Writes {
         id,
         command: commandBytes(command),
         isRenewal: command.kind === 'leaseKeepAlive',
+        needsSpace,
         waiters: [waiter],
         awaitsPromotion: true,
         sends: 0,
@@ -198,7 +200,13 @@ export class Writes {
     const { turn, proposals, isLeader } = this.#partition;
     const number = ++this.#lastForwardNumber;
     this.#renewalWait.recordSend();
+    const isFull = isPartitionFull(this.#partition);
     for (const write of this.#waiting.takeQueue()) {
+      // The writes that were admitted and still wait here could be more than the reserve holds.
+      if (isFull && write.needsSpace && write.sends === 0 && !write.retry) {
+        this.#answer(this.#waiting.end(write), { kind: 'storageFull' });
+        continue;
+      }
       if (write.isFencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
       if (!this.#waiting.tryMarkInFlight(write, bytesInFlightMax)) {
         this.#waiting.enqueue(write);

@@ -1,0 +1,36 @@
+import type { NodeId } from '@skerry/base';
+import type { PartitionCore } from './core.ts';
+
+type Group = Pick<PartitionCore, 'turn' | 'config'>;
+
+/** The reachable voters whose disk is full. */
+export function fullVoters({ turn, config }: Group): NodeId[] {
+  return config.voters.filter((node) =>
+    node === turn.options.node ? turn.storageFull : turn.peersFull.has(node) && turn.connected.has(node),
+  );
+}
+
+/**
+ * True if a commit would need the reserve of some voter's disk. A full minority does not count, because the others
+ * commit without it.
+ */
+export function isPartitionFull(group: Group): boolean {
+  const { turn, config } = group;
+  if (!turn.storageFull && turn.peersFull.size === 0) return false;
+  const fullCount = fullVoters(group).length;
+  const reachable = config.voters.filter((node) => node === turn.options.node || turn.connected.has(node));
+  return fullCount > 0 && 2 * (reachable.length - fullCount) <= config.voters.length;
+}
+
+export const fullRegionDetail =
+  'the disks of this region are full, so it accepts only deletes and renewals; skerry status shows how to free space';
+
+/** Says why this node refuses a new write for lack of space. Null if it accepts the write. */
+export function spaceRefusalOf(group: Group, { needsSpace }: { readonly needsSpace: boolean }): string | null {
+  const { storageFull, storageStalled } = group.turn;
+  if (storageStalled)
+    return 'the disk of this node is full, and its reserve is used up; use another node, or free space';
+  if (!needsSpace) return null;
+  if (isPartitionFull(group)) return fullRegionDetail;
+  return storageFull ? 'the disk of this node is full; use another node, or free space' : null;
+}

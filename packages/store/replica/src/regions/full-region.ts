@@ -1,0 +1,114 @@
+import type { RegionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { isPartitionFull } from '../group/space.ts';
+import { usesCausalMerge } from '../state/features.ts';
+import { covers, type Positions } from '../state/regions/region-record.ts';
+import type { AntiEntropy } from './anti-entropy.ts';
+import type { LogReceiver } from './log-receiver.ts';
+import type { RegionHeartbeats } from './region-heartbeats.ts';
+
+/** The pause after a search for removals is at least this long, and at least as long as the search took. */
+const pauseMsMin = 1_000;
+
+/**
+ * - `pulling`: the partition pulls the other regions' logs, as usual.
+ * - `full`: it pulls nothing, and takes only removals, by anti-entropy.
+ * - `catchingUp`: it has space again, and skips the logs by anti-entropy.
+ */
+export type Intake = 'pulling' | 'full' | 'catchingUp';
+
+interface FullRegionParts {
+  readonly heartbeats: RegionHeartbeats;
+  readonly logReceiver: LogReceiver;
+  readonly antiEntropy: AntiEntropy;
+}
+
+/**
+ * Decides what a partition takes from other regions while its disks are full, and afterwards. In a log, a delete lies
+ * behind the writes that do not fit, so the leader looks for removals by anti-entropy. If it has found some, the logs
+ * hold deleted data that would fill the disks again, so anti-entropy also brings the rest.
+ */
+export class FullRegion {
+  intake: Intake = 'pulling';
+  readonly #partition: PartitionCore;
+  readonly #parts: FullRegionParts;
+  /** Each region's positions at the last completed search for its removals. */
+  readonly #searched: Map<RegionId, Positions> = new Map();
+  #searchStartMs: number | null = null;
+  #nextSearchMs = 0;
+  #searchCount = 0;
+
+  constructor(partition: PartitionCore, parts: FullRegionParts) {
+    this.#partition = partition;
+    this.#parts = parts;
+    parts.antiEntropy.onRemovalsTaken = (region, positions) => this.#searched.set(region, positions);
+  }
+
+  /** Followers keep track of the state too, because they may be elected. */
+  tick(): void {
+    const { isLeader, turn, state } = this.#partition;
+    // Nothing can be stored, so nothing is decided. The entries in flight are limited anyway.
+    if (turn.storageStalled) return;
+    this.#setIntake(this.#nextIntake());
+    if (this.intake === 'pulling' || !isLeader) return;
+    if (!usesCausalMerge(state.header) || state.header.reseeding !== null) return;
+    if (this.intake === 'full') return this.#searchIfDue();
+    const [source] = this.#regionsCoveringMerges();
+    if (source !== undefined) this.#parts.antiEntropy.begin(source);
+  }
+
+  stopIfFull(): void {
+    if (!this.#partition.turn.storageStalled && isPartitionFull(this.#partition)) this.#setIntake('full');
+  }
+
+  #nextIntake(): Intake {
+    if (isPartitionFull(this.#partition)) return 'full';
+    // Without a region to catch up from, the logs are the only way forward.
+    return this.intake !== 'pulling' && this.#regionsCoveringMerges().length > 0 ? 'catchingUp' : 'pulling';
+  }
+
+  #setIntake(intake: Intake): void {
+    if (intake === this.intake) return;
+    const { antiEntropy, logReceiver } = this.#parts;
+    this.intake = intake;
+    this.#searched.clear();
+    this.#searchStartMs = null;
+    this.#nextSearchMs = this.#partition.turn.now.monoMs + pauseMsMin;
+    antiEntropy.setRemovalsOnly(intake === 'full');
+    logReceiver.setPaused(intake !== 'pulling');
+  }
+
+  /** The reachable regions that have all the log entries whose effects were merged here ahead of the logs. */
+  #regionsCoveringMerges(): RegionId[] {
+    const { header, regions } = this.#partition.state;
+    const merged = regions.unreached(header.ahead?.positions ?? new Map());
+    return merged.size === 0 ? [] : this.#regionsWhere((_, positions) => covers(positions, merged));
+  }
+
+  #searchIfDue(): void {
+    const { state, turn } = this.#partition;
+    const { monoMs } = turn.now;
+    if (this.#parts.antiEntropy.isRunning) return;
+    if (this.#searchStartMs !== null) this.#nextSearchMs = monoMs + Math.max(pauseMsMin, monoMs - this.#searchStartMs);
+    this.#searchStartMs = null;
+    if (monoMs < this.#nextSearchMs) return;
+    const withNews = this.#regionsWhere((region, positions) => {
+      const unreached = state.regions.unreached(positions);
+      unreached.delete(state.header.origin);
+      return unreached.size > 0 && !covers(this.#searched.get(region) ?? new Map(), unreached);
+    });
+    const region = withNews[this.#searchCount % withNews.length];
+    if (region === undefined) return;
+    this.#searchCount++;
+    this.#searchStartMs = monoMs;
+    this.#parts.antiEntropy.begin(region);
+  }
+
+  #regionsWhere(isWanted: (region: RegionId, positions: Positions) => boolean): RegionId[] {
+    const { heartbeats } = this.#parts;
+    return this.#partition.state.regions.activeRegions().flatMap(({ region }) => {
+      const positions = heartbeats.of(region)?.positions;
+      return positions !== undefined && heartbeats.isUp(region) && isWanted(region, positions) ? [region] : [];
+    });
+  }
+}

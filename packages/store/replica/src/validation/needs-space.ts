@@ -1,0 +1,44 @@
+import type { ProgramOperation, ProgramStep, TxnOperation, WriteOperation } from '@skerry/api';
+
+/**
+ * False for the writes that may use the reserve of a full disk: those that only remove data, change a deadline, or keep
+ * a lease alive.
+ */
+export function needsSpace(operation: WriteOperation | ProgramOperation): boolean {
+  switch (operation.kind) {
+    case 'set':
+    case 'restore':
+    case 'leaseGrant':
+      return true;
+    case 'delete':
+    case 'purge':
+    case 'compact':
+    case 'expire':
+    case 'leaseKeepAlive':
+    case 'leaseRevoke':
+      return false;
+    case 'update':
+      return !isRemovalStep(operation);
+    case 'swap':
+      return operation.newValue !== null;
+    case 'txn':
+      return operation.then.some(stepNeedsSpace) || operation.otherwise.some(stepNeedsSpace);
+    case 'program':
+      return operation.steps.some(programStepNeedsSpace);
+  }
+}
+
+export function isRemovalStep(step: TxnOperation): boolean {
+  if (step.kind !== 'update') return step.kind === 'delete';
+  return 'action' in step.change && ['remove', 'disable', 'reset'].includes(step.change.action);
+}
+
+function stepNeedsSpace(step: TxnOperation): boolean {
+  return step.kind === 'set' || (step.kind === 'update' && !isRemovalStep(step));
+}
+
+function programStepNeedsSpace(step: ProgramStep): boolean {
+  if (step.kind === 'branch')
+    return step.then.some(programStepNeedsSpace) || step.otherwise.some(programStepNeedsSpace);
+  return step.kind === 'put' || (step.kind === 'lock' && step.action === 'acquire');
+}
