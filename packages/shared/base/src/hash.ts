@@ -50,3 +50,11 @@ export function hashText(text: string): number {
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return (hash ^ (hash >>> 16)) >>> 0;
 }
+
+/** Adds the low 32 bits of `word` to a 32-bit hash. If only one of the two changes, the result does too. */
+export function mixHash(hash: number, word: number): number {
+  let mixed = (Math.imul(hash, 0x9e3779b1) + 0x7f4a7c15) ^ word;
+  mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
+  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
+  return mixed ^ (mixed >>> 16);
+}

@@ -51,7 +51,7 @@ export {
   tokenSizeProblem,
 } from './token-size.ts';
 export { Fifo } from './fifo.ts';
-export { crc32, hashText } from './hash.ts';
+export { crc32, hashText, mixHash } from './hash.ts';
 export { isJwt, jwtExpiryMs, unverifiedClaims } from './jwt-text.ts';
 export { Latencies, Latency } from './latency.ts';
 export { LinkedList, type Linked } from './linked-list.ts';

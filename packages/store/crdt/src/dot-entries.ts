@@ -27,6 +27,8 @@ export interface EntryIndex<T> {
 interface Table<T> {
   readonly byName: Map<string, DotEntry<T>>;
   index: EntryIndex<T> | null;
+  /** The argument of {@link DotEntries.sumOf}, once it was called. */
+  hashOf: ((entry: DotEntry<T>) => number) | null;
 }
 
 /**
@@ -50,6 +52,8 @@ export class DotEntries<T> {
   #difference: Difference<T> | null = null;
   /** The total of the dots' digests; null until it is first needed. */
   #digest: Digest | null;
+  /** The result of {@link sumOf}; null until it is first needed. */
+  #sum: number | null = null;
 
   private constructor(table: Table<T>, digest: Digest | null) {
     this.#table = table;
@@ -60,7 +64,7 @@ export class DotEntries<T> {
   static of<T>(entries: Iterable<DotEntry<T>>): DotEntries<T> {
     const byName = new Map<string, DotEntry<T>>();
     for (const entry of entries) byName.set(entryName(entry), entry);
-    return new DotEntries({ byName, index: null }, null);
+    return new DotEntries({ byName, index: null, hashOf: null }, null);
   }
 
   /** `name` is the entry's {@link entryName}. */
@@ -97,6 +101,16 @@ export class DotEntries<T> {
     return digest;
   }
 
+  /** The sum of the entries' hashes, modulo 2^32. Later versions update it, so always pass the same function. */
+  sumOf(hashOf: (entry: DotEntry<T>) => number): number {
+    if (this.#sum !== null) return this.#sum;
+    const table = this.#acquireTable();
+    table.hashOf = hashOf;
+    let sum = 0;
+    for (const entry of table.byName.values()) sum = (sum + hashOf(entry)) | 0;
+    return (this.#sum = sum);
+  }
+
   /**
    * Returns the index, which `make` creates on first use. All versions share one index, so always pass the same kind,
    * read the result immediately, and do not keep it.
@@ -118,6 +132,9 @@ export class DotEntries<T> {
     if (before !== undefined && entry === undefined)
       digest = addDigests(digest, dotDigest(before.dot, before.field), -1);
     const next = new DotEntries(table, digest);
+    const { hashOf } = table;
+    if (this.#sum !== null && hashOf !== null)
+      next.#sum = (this.#sum - (before ? hashOf(before) : 0) + (entry ? hashOf(entry) : 0)) | 0;
     this.#table = null;
     this.#difference = { next, name, entry: before };
     return next;

@@ -109,6 +109,7 @@ export type { DocumentBytes, LoadedDocument } from './loaded-document.ts';
 export { documentDepthMax, documentPathText, type TextEdits } from './document-content.ts';
 export { loadDocumentEngine, type DocumentEdit, type DocumentEngine } from './document-engine.ts';
 export { digestAccumulator, valueDigest } from './digest.ts';
+export { payloadHash } from './payload-hash.ts';
 export type { Digest } from './digest-hash.ts';
 export { withoutSeen } from './without-seen.ts';
 export { isOrphan, joinValues, knowsWrite, type JoinResult, type JoinSide } from './join.ts';

@@ -39,6 +39,7 @@ export const count: Field<number> = { write: (w, value) => w.varint(value), read
 export const client: Field<ClientId> = { write: (w, value) => w.text(value), read: readClient };
 export const node: Field<NodeId> = { write: (w, value) => w.text(value), read: readNode };
 export const region: Field<RegionId> = { write: (w, value) => w.text(value), read: readRegion };
+export const uint32: Field<number> = { write: (w, value) => w.u32(value), read: (r) => r.u32() };
 /** A 48-bit number, such as a time in milliseconds. */
 export const uint48: Field<number> = { write: (w, value) => w.u48(value), read: (r) => r.u48() };
 /** The ID of a node's incarnation or of a region log. */

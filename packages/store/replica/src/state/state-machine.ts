@@ -11,6 +11,7 @@ import type { ConfigState } from '@skerry/raft';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
+import { Checkpoints } from './checkpoints.ts';
 import { isAtLeast } from './cluster-version.ts';
 import {
   commandBytes,
@@ -80,6 +81,7 @@ export class StateMachine implements Machine {
   readonly values: Values;
   readonly regions: Regions;
   readonly crossPartition: CrossPartitionState;
+  readonly checkpoints: Checkpoints;
   readonly recordings: Set<BackupRecording> = new Set();
   readonly store: StagedStore;
   readonly owns: (key: string) => boolean;
@@ -121,6 +123,13 @@ export class StateMachine implements Machine {
       isReserved: (key) => this.crossPartition.isReserved(key),
     });
     this.regions = new Regions({ ...parts, values: this.values });
+    const { digests, records } = this.values;
+    this.checkpoints = new Checkpoints({
+      header: this.header,
+      writeHash: store.writeHash,
+      sums: records.sums,
+      digests,
+    });
   }
 
   /** True if no cross-partition transaction, local or from another region, is in progress in this partition. */
@@ -180,6 +189,7 @@ export class StateMachine implements Machine {
 
   /** Applies one log entry. `entry` is the data that `batch` was decoded from, if available. */
   apply(index: number, term: number, batch: Batch, entry: Uint8Array | null = null): AppliedBatch {
+    this.checkpoints.beginEntry(batch.clusterMs);
     this.#advance(index, term);
     if (batch.commands.length === 0 || !batch.commands.every(({ kind }) => kind === 'leaseKeepAlive'))
       this.changedIndex = index;
@@ -204,6 +214,7 @@ export class StateMachine implements Machine {
     const { changes, conflicts, stampsAhead } = this.values.end();
     if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));
     this.values.history.feedPurges.onChanges(changes);
+    this.checkpoints.endEntry();
     for (const recording of this.recordings)
       recording.recordChanges(
         index,

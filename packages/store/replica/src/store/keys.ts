@@ -23,6 +23,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `r/P/gen`: the active generation of the applied state
  * - `r/P/life`: how many times the node has begun to leave the group
  * - `r/P/resigned`: the term and commit index at which this node last stopped leading with uncommitted entries
+ * - `r/P/diverged`: present while the state is known to differ from the majority's, with the index at which it did
  * - `l/P/INDEX`: a log entry with its hash chain
  * - `w/P/NUMBER`: the pending writes that this node received in one turn
  * - `j/NUMBER`: changes of the applied state that are not yet under their own keys (storage format 7 only)
@@ -94,6 +95,7 @@ export interface RaftKeys {
   readonly generation: string;
   readonly leaveCount: string;
   readonly resignation: string;
+  readonly diverged: string;
   readonly entry: (index: number) => string;
   readonly entriesFrom: string;
   readonly entriesTo: string;
@@ -107,6 +109,7 @@ export function raftKeys(partition: PartitionId): RaftKeys {
     generation: `r/${p}/gen`,
     leaveCount: `r/${p}/life`,
     resignation: `r/${p}/resigned`,
+    diverged: `r/${p}/diverged`,
     entry: (index) => `l/${p}/${hex(index, 12)}`,
     entriesFrom: `l/${p}/`,
     entriesTo: `l/${p}0`,

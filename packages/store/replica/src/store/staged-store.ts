@@ -5,6 +5,7 @@ import type { StorageRange, StorageReader, StorageRecord, StorageSource, Storage
 import { QueueHeads } from './queue-heads.ts';
 import { RecordTable } from './record-table.ts';
 import { scanOver } from './scan-over.ts';
+import { WriteHash } from './write-hash.ts';
 
 /** Encodes a record's value when it is first needed. */
 type LazyValue = () => Uint8Array;
@@ -52,6 +53,8 @@ const registerBytesMax = 16 * 1_024 * 1_024;
 export class StagedStore implements StorageReader {
   /** The durable records, without the overlay. */
   readonly durableSource: StorageSource;
+  /** Sees every deferred write, so that replicas can compare what an entry has written. */
+  readonly writeHash: WriteHash;
   readonly #registers: RecordTable;
   /** The keys of the registers that storage may lack, as of the last scan. */
   #registerKeys: OrderedMap<true> = new OrderedMap();
@@ -73,6 +76,7 @@ export class StagedStore implements StorageReader {
 
   constructor(storage: StorageSource) {
     this.durableSource = storage;
+    this.writeHash = new WriteHash(storage);
     this.#registers = new RecordTable(registerBytesMax, storage.hashSeed ?? 0);
   }
 
@@ -129,11 +133,13 @@ export class StagedStore implements StorageReader {
   /** Like {@link defer}, for the record of a user's key that holds a register. `value` is copied. */
   deferRegister(key: string, value: Uint8Array): void {
     this.#recordChange(key, key.length + value.length);
+    this.writeHash.addRecord(key, value);
     this.#registers.write(key, value);
   }
 
   /**
    * Like {@link defer}, for a value that changes more often than it is saved. `encode` runs when it is read or saved.
+   * The caller must add the change to {@link writeHash} itself.
    */
   deferLazy(key: string, encode: () => Uint8Array): void {
     this.#defer(key, encode);
@@ -299,6 +305,7 @@ export class StagedStore implements StorageReader {
     const bytes = key.length + bytesOf(value);
     this.#deferredBytes += bytes;
     this.#recordChange(key, bytes);
+    if (typeof value !== 'function') this.writeHash.addRecord(key, value);
     this.#registers.remove(key);
     if (value !== null) this.#queueHeads.onWrite(key);
     const before = this.#overlay.get(key);

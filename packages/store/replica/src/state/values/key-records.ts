@@ -4,6 +4,7 @@ import type { StagedStore } from '../../store/staged-store.ts';
 import { DecodedRecords } from './decoded-records.ts';
 import { DeletedRanges } from './deleted-ranges.ts';
 import { bytesToDecode, encodeKeyRecord, viewKeyRecord, writeKeyRecord, type KeyRecord } from './key-record.ts';
+import { ValueSums } from './value-sums.ts';
 import type { MachineParts } from '../machine-parts.ts';
 
 interface Scope extends Pick<MachineParts, 'owns'> {
@@ -15,6 +16,7 @@ export class KeyRecords {
   readonly deletedRanges: DeletedRanges = new DeletedRanges();
   /** Also covers the expiries that are not published yet, so that listings read them only once when many keys expire together. */
   readonly expiredRanges: DeletedRanges;
+  readonly sums: ValueSums;
   /** Called for every record that is written or deleted. */
   onChange: ((key: string) => void) | null = null;
   readonly #keys: StateKeys;
@@ -26,11 +28,15 @@ export class KeyRecords {
   #lastStorageKey: string;
   /** True if `#lastKey` is known to have no record. */
   #isAbsent = false;
+  /** The last register that was read, which the write that usually follows need not decode again. */
+  #lastRegisterKey: string | null = null;
+  #lastRegister: KeyRecord | null = null;
 
   constructor(keys: StateKeys, store: StagedStore, { owns, header }: Scope) {
     this.expiredRanges = new DeletedRanges(
       ({ value }) => isTombstone(value) || isExpired(value, header.expiry?.timeMs ?? 0),
     );
+    this.sums = new ValueSums(keys, store, owns);
     this.#owns = owns;
     this.#keys = keys;
     this.#store = store;
@@ -45,7 +51,10 @@ export class KeyRecords {
     this.#isAbsent = bytes === undefined;
     if (bytes === undefined) return null;
     const record = viewKeyRecord(bytes);
-    if (!isLoneRegister(record)) this.#decoded.put(key, record);
+    if (isLoneRegister(record)) {
+      this.#lastRegisterKey = key;
+      this.#lastRegister = record;
+    } else this.#decoded.put(key, record);
     return record;
   }
 
@@ -61,6 +70,7 @@ export class KeyRecords {
   }
 
   put(key: string, record: KeyRecord): void {
+    this.#updateSums(key, record);
     const storageKey = this.#storageKeyOf(key);
     this.#isAbsent = false;
     this.onChange?.(key);
@@ -72,9 +82,16 @@ export class KeyRecords {
   }
 
   delete(key: string): void {
+    this.#updateSums(key, null);
     this.onChange?.(key);
     this.#decoded.delete(key);
     this.#store.deferDelete(this.#storageKeyOf(key));
+  }
+
+  #updateSums(key: string, after: KeyRecord | null): void {
+    const before = key === this.#lastRegisterKey ? this.#lastRegister : this.read(key);
+    this.#lastRegisterKey = this.#lastRegister = null;
+    this.sums.replace(key, before, after);
   }
 
   /** Defers encoding until the record is read from the store or saved, so that many changes share one encoding. */

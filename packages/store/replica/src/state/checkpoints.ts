@@ -1,0 +1,88 @@
+import { mixHash } from '@skerry/base';
+import type { Digest } from '@skerry/crdt';
+import type { WriteHash } from '../store/write-hash.ts';
+import type { StateHeader } from './header.ts';
+import type { ValueSums } from './values/value-sums.ts';
+
+/** A replica's hash at one place in the log. Sound replicas have the same `hash` if all other fields are equal. */
+export interface StateHash {
+  /**
+   * The hash covers what the entries after this index have written. 0 means that it covers all values in the state
+   * instead.
+   */
+  readonly after: number;
+  /** The last entry that the hash covers. */
+  readonly index: number;
+  readonly term: number;
+  readonly hash: number;
+}
+
+interface Sources {
+  readonly header: StateHeader;
+  readonly writeHash: WriteHash;
+  readonly sums: ValueSums;
+  readonly digests: { readonly root: Digest };
+}
+
+/** A checkpoint precedes the first entry in each period of this much cluster time, so it needs no entry of its own. */
+const periodMs = 5_000;
+/** The hashes that are kept for replicas that lag: two for each checkpoint, which covers five minutes of writes. */
+const keptCountMax = 128;
+
+/** The running hash of one replica's writes, cut at checkpoints that all replicas derive from the log (I36). */
+export class Checkpoints {
+  readonly #sources: Sources;
+  /** Oldest first. */
+  readonly #kept: StateHash[] = [];
+  /**
+   * The index at which the running hash began. After a restart or a snapshot, this is usually no checkpoint. The partial
+   * hash then covers a range of entries that no other replica reports, so it is never compared.
+   */
+  #after: number;
+  #running = 0;
+
+  constructor(sources: Sources) {
+    this.#sources = sources;
+    this.#after = sources.header.applied;
+  }
+
+  /** Call it before the state changes. `clusterMs` is the time in the entry. */
+  beginEntry(clusterMs: number): void {
+    const { header, writeHash } = this.#sources;
+    if (Math.floor(clusterMs / periodMs) > Math.floor(header.clusterMs / periodMs)) {
+      this.#kept.push(...this.#current());
+      this.#kept.splice(0, this.#kept.length - keptCountMax);
+      this.#after = header.applied;
+      this.#running = 0;
+    }
+    writeHash.begin();
+  }
+
+  endEntry(): void {
+    const { header, writeHash, digests } = this.#sources;
+    // The header and the digests are encoded only when they are saved.
+    const ofHeader = mixHash(mixHash(header.lastDot, header.clock.counter), digests.root.low);
+    this.#running = mixHash(mixHash(this.#running, writeHash.end()), ofHeader);
+  }
+
+  /** The last `countMax` hashes at checkpoints, and those at the applied index, at which idle replicas meet. Oldest first. */
+  latest(countMax: number = keptCountMax): StateHash[] {
+    return [...this.#kept.slice(-countMax), ...this.#current()];
+  }
+
+  #current(): StateHash[] {
+    const { header, sums, digests } = this.#sources;
+    const { applied: index, term } = header;
+    const after = this.#after;
+    const ofValues = sums.ofReplica(digests.root);
+    return [
+      ...(after === 0 || after === index ? [] : [{ after, index, term, hash: this.#running >>> 0 }]),
+      ...(ofValues === null ? [] : [{ after: 0, index, term, hash: ofValues }]),
+    ];
+  }
+}
+
+/** True if the two hashes cover the same entries or the same state. */
+export function isSamePlace(a: StateHash, b: StateHash): boolean {
+  return a.index === b.index && a.after === b.after && a.term === b.term;
+}

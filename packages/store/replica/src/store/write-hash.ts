@@ -1,0 +1,57 @@
+import { crc32, mixHash } from '@skerry/base';
+import type { StorageSource } from '../ports/storage.ts';
+import { stateKindLength } from './keys.ts';
+
+/** Below this size, the call of a native CRC-32 costs more than it saves. */
+const nativeBytesMin = 128;
+
+/**
+ * The kinds of records whose writes are not a function of the log (see `keys.ts`). All other kinds are hashed, so a new
+ * kind must either be written in the same way by every replica, or be listed here.
+ *
+ * - `c`, `t`: sessions and receipts are cached, and written or deleted depending on when the node last saved.
+ * - `f`: the feed begins where the node's own log does.
+ * - `D`: after a split, release 0.6 placed these markers depending on how many moved keys the node had deleted.
+ */
+const unhashedKinds = 'ctfD';
+const isUnhashed: readonly boolean[] = Array.from({ length: 128 }, (_, code) =>
+  unhashedKinds.includes(String.fromCharCode(code)),
+);
+
+/** Hashes the records that one log entry writes. The result does not depend on the order of the writes. */
+export class WriteHash {
+  /** CRC-32, by the fastest way for the size. */
+  readonly checksum: (bytes: Uint8Array) => number;
+  #isOpen = false;
+  #sum = 0;
+
+  constructor({ crc32: native = crc32 }: Pick<StorageSource, 'crc32'>) {
+    this.checksum = (bytes) => (bytes.length < nativeBytesMin ? crc32(bytes) : native(bytes)) | 0;
+  }
+
+  begin(): void {
+    this.#isOpen = true;
+    this.#sum = 0;
+  }
+
+  /** Returns the hash of the writes since {@link begin}. */
+  end(): number {
+    this.#isOpen = false;
+    return this.#sum;
+  }
+
+  /** Adds a write of the applied state. `value` is null for a delete. */
+  addRecord(key: string, value: Uint8Array | null): void {
+    // The hash begins at the kind, because replicas keep their states under different generations.
+    const start = stateKindLength - 1;
+    if (!this.#isOpen || isUnhashed[key.charCodeAt(start)] === true) return;
+    let hash = value === null ? 1 : this.checksum(value);
+    for (let at = start; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x0100_0193);
+    this.add(hash);
+  }
+
+  /** Adds the hash of a change that has not been encoded. */
+  add(hash: number): void {
+    this.#sum = (this.#sum + mixHash(hash, 0)) | 0;
+  }
+}
