@@ -117,7 +117,7 @@ async function backupOf({ cluster }: TestCli): Promise<string> {
   const view = machine?.storage.view();
   if (view === undefined) throw new Error('the region has no node');
   const header = { cluster: 'test', region: 'region-1', node: 'region-1-3', prefix: '', timeMs: 0 };
-  return [...backupPieces(view, storedPartitions(view), header)].join('');
+  return [...backupPieces({ view, partitions: storedPartitions(view) }, header)].join('');
 }
 
 async function expectImported(exported: string, contents: Contents): Promise<void> {

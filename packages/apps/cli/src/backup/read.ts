@@ -23,6 +23,14 @@ export interface BackupHeader {
    */
   readonly partitions?: readonly number[];
   readonly of?: number;
+  /** The partitions that a local or merged backup lacks. */
+  readonly missing?: readonly number[];
+  /** Present in a local backup: all nodes of the cluster, as `region/node`. */
+  readonly nodes?: readonly string[];
+  /** Set if the node could not store its latest state. */
+  readonly isUnsaved?: boolean;
+  /** The keys that lack a pending write, because the node could not apply it. */
+  readonly failedKeys?: readonly string[];
 }
 
 /** A key and its value at the time of the backup. */
@@ -69,6 +77,8 @@ export type BackupItem =
   | { readonly kind: 'key'; readonly key: BackupKey }
   | { readonly kind: 'lockRegion'; readonly rule: LockAssignment }
   | { readonly kind: 'changeRule'; readonly rule: ChangeRule }
+  /** A line of a local backup that only a merge needs. */
+  | { readonly kind: 'replicaState'; readonly fields: object }
   | { readonly kind: 'conflict' };
 
 type KeyLine = HttpEntry & { readonly lease?: string; readonly flags?: string; readonly type?: string };
@@ -139,6 +149,10 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
   switch (kind) {
     case 'conflict':
       return { kind };
+    case 'replica':
+    case 'state':
+    case 'pending':
+      return { kind: 'replicaState', fields };
     case 'lockRegion':
       return { kind, rule: { prefix: String(fields['prefix']), region: fields['region'] as RegionId } };
     case 'changeRule':
@@ -164,7 +178,7 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
   }
 }
 
-/** Tracks the part headers read so far. Together they must cover every partition. */
+/** Tracks the part headers read so far. Together they must cover every partition, except those that the first declares missing. */
 class BackupParts {
   #first: BackupHeader | null = null;
   /** The partitions that no part has covered yet. Empty for a complete backup. */
@@ -172,10 +186,10 @@ class BackupParts {
 
   /** Returns false if the part does not belong to the same backup, or repeats a partition. */
   add(head: BackupHeader): boolean {
-    const { cluster, region, prefix, partitions = [], of = 0 } = head;
+    const { cluster, region, prefix, partitions = [], missing = [], of = 0 } = head;
     if (this.#first === null) {
       this.#first = head;
-      this.missing = Array.from({ length: of }, (_, partition) => partition);
+      this.missing = Array.from({ length: of }, (_, partition) => partition).filter((one) => !missing.includes(one));
     } else {
       const first = this.#first;
       if (cluster !== first.cluster || region !== first.region || prefix !== first.prefix || of !== first.of)
@@ -195,10 +209,10 @@ function headOf(fields: Record<string, unknown>): BackupHeader | string {
       `has format ${String(fields['format'])}, but this version of skerry reads only formats ` +
       `${formats.join(' and ')}. Try a newer version`
     );
-  const { partitions = [], of = 0 } = fields as { readonly partitions?: unknown; readonly of?: unknown };
+  const { partitions = [], missing = [], of = 0 } = fields;
   const isCount = (value: unknown): value is number =>
     typeof value === 'number' && value >= 0 && value <= partitionsMax;
-  if (!isCount(of) || !Array.isArray(partitions) || !partitions.every(isCount))
+  if (!isCount(of) || ![partitions, missing].every((list) => Array.isArray(list) && list.every(isCount)))
     return 'has an invalid partition list in its header';
   return fields as unknown as BackupHeader;
 }

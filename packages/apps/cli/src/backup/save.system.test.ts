@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
 import type { NodeStatus } from '@skerry/protocol';
 import { expect, it } from 'vitest';
 import { startCli } from '../testing/test-cli.ts';
@@ -35,17 +36,20 @@ it('a backup skips unreachable nodes, and names a partition that has no reachabl
   expect(() => nextPart(status(all, ['n3']), new Set([0]))).toThrow('no replica of partition 1 is reachable');
 });
 
-/** Returns the parts that a local backup requests from nodes that respond with `statuses` in order. */
+/** Returns the parts that a backup requests from nodes that respond with `statuses` in order. */
 async function askedOf(statuses: readonly number[]): Promise<string[]> {
   const asked: string[] = [];
-  const server = createServer(({ url = '', headers }, response) => {
-    const { pathname, searchParams } = new URL(url, 'http://n');
+  const server = createServer(async (request, response) => {
+    const { url = '', headers } = request;
+    const { pathname } = new URL(url, 'http://n');
     const [, node, path] = /^\/([\w-]+)(.*)/.exec(pathname) ?? [];
     const adminUrl = `http://${headers.host}/${node}`;
     if (path === '/status')
       return void response.end(JSON.stringify({ cluster: 'test', region: 'region-1', node, adminUrl }));
-    if (path !== '/admin/backup') return void response.writeHead(404).end();
-    asked.push(searchParams.get('partitions') ?? 'all');
+    if (path !== '/admin/backup/cut') return void response.writeHead(404).end();
+    const { step, id = '', partitions } = (await json(request)) as { step: string; id?: string; partitions?: number[] };
+    if (step !== 'read') return void response.end(JSON.stringify({ id: partitions?.join(), count: 2, histories: [] }));
+    asked.push(id);
     response.statusCode = statuses[asked.length - 1] ?? 200;
     response.end(response.statusCode === 200 ? 'x' : '{"detail":"because"}');
   }).listen(0, '127.0.0.1');
@@ -65,7 +69,7 @@ async function askedOf(statuses: readonly number[]): Promise<string[]> {
   });
   try {
     const session = await cli.session();
-    for await (const piece of backupChunks(session, { prefix: '', local: true }, undefined))
+    for await (const piece of backupChunks(session, { prefix: '' }, undefined))
       expect(Buffer.from(piece).toString()).toBe('x');
     return asked;
   } finally {
@@ -74,7 +78,7 @@ async function askedOf(statuses: readonly number[]): Promise<string[]> {
 }
 
 it('a backup retries if a partition has just moved or a node has just started', async () => {
-  expect(await askedOf([400, 507])).toEqual(['all', '0', '0', '1']);
+  expect(await askedOf([400, 507])).toEqual(['0,1', '0', '0', '1']);
 });
 
 it('a backup does not retry after HTTP 403', async () => {

@@ -6,9 +6,8 @@ import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../clu
 import { connectedMembers } from '../cluster/client-session.ts';
 import type { Session } from '../session/command.ts';
 
-interface BackupScope {
+export interface BackupScope {
   readonly prefix: string;
-  readonly local?: boolean;
   readonly withAccess?: boolean;
 }
 
@@ -78,15 +77,11 @@ async function* attempt(
     );
   const renewal = setInterval(() => void tellAll('renew', connection.signal), renewEveryMs);
   try {
-    const cut = what.local === true ? null : await agreeOnCut(sources, count, connection);
+    const cut = await agreeOnCut(sources, count, connection);
     for (const source of sources) {
-      const { prefix, local = false, withAccess: access = false } = what;
-      const query = new URLSearchParams({ prefix, consistent: String(!local), ...(access && { access: 'true' }) });
-      if (sources.length > 1) query.set('partitions', source.partitions.join());
-      const response = await (cut === null
-        ? requestAdmin({ node: source.node, url: `${source.url}/admin/backup?${query.toString()}` }, connection)
-        : sendStep(source, { step: 'read', prefix, access, cut }, connection));
-      if (cut !== null) source.id = null;
+      const { prefix, withAccess: access = false } = what;
+      const response = await sendStep(source, { step: 'read', prefix, access, cut }, connection);
+      source.id = null;
       yield* response.body ?? [];
     }
   } finally {

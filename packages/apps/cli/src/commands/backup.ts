@@ -13,6 +13,7 @@ import {
 import { requireVersion7 } from '../backup/finalization.ts';
 import { backupInput, rereadableInput } from '../backup/input.ts';
 import { restoreLockRegions } from '../backup/lock-regions.ts';
+import { mergeBackups } from '../backup/merge.ts';
 import {
   readBackup,
   type BackupAccess,
@@ -25,11 +26,13 @@ import {
 import { restore, type RestoreMode, type RestoreCounts } from '../backup/restore.ts';
 import { skipEarlierRevisions } from '../backup/revisions.ts';
 import { backupChunks } from '../backup/save.ts';
+import { gapsOf, localBackupChunks } from '../backup/save-local.ts';
 import { isTypedError } from '../base/typed-error.ts';
-import { fileOutput, terminalOutput, type Output } from '../base/output-file.ts';
+import { fileOutput, terminalOutput } from '../base/output-file.ts';
 import type { Terminal } from '../base/terminal.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { countOf, formatJson, visible, type OutputFormat } from '../output/format.ts';
+import { keyFromArgument } from '../output/key-text.ts';
 import { Spinner } from '../output/spinner.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
 import { SchemaApi } from '../delivery/schemas/schema-api.ts';
@@ -43,8 +46,10 @@ import {
 } from '../session/call-flags.ts';
 import {
   callOptions,
+  collect,
   onLongSession,
   onRun,
+  runSession,
   withConnection,
   withDeadline,
   withOutput,
@@ -54,7 +59,7 @@ import {
 } from '../session/command.ts';
 import { directWrite } from '../session/direct-write.ts';
 import { groupOptions } from '../session/help.ts';
-import { resolveOutput, type ConnectionFlags } from '../session/settings.ts';
+import { resolveOutput, resolveSettings, type ConnectionFlags } from '../session/settings.ts';
 
 export function backupCommand(context: CliContext): Command {
   const backup = new Command('backup').addHelpText(
@@ -68,7 +73,8 @@ Examples:
   skerry backup restore monday.jsonl --mode merge
   skerry backup restore monday.jsonl --mode rewind --prefix app/`,
   );
-  for (const make of [saveCommand, verifyCommand, listCommand, restoreCommand]) backup.addCommand(make(context));
+  for (const make of [saveCommand, mergeCommand, verifyCommand, listCommand, restoreCommand])
+    backup.addCommand(make(context));
   return backup;
 }
 
@@ -84,7 +90,7 @@ function saveCommand(context: CliContext): Command {
     .description("save a snapshot of the region's keys to a file that only its owner can read")
     .argument('<file>', 'output file, or - for standard output')
     .option('--prefix <prefix>', 'save only keys with this prefix', '')
-    .option('--local', "save a node's local state; works without a quorum")
+    .option('--local', "save one node's state and its pending writes; works without a quorum")
     .option('--with-access', 'include roles, token hashes, issuers and identity rules')
     .option('--overwrite', 'overwrite the file if it exists')
     .addHelpText(
@@ -94,45 +100,104 @@ A backup contains values of all types, their versions and deadlines, schemas, ap
 conflict ledger.
 It includes every consistent write acknowledged before it, and each transaction entirely or not at all. The region stays
 available.
-With --local, it can lack recent writes and contain half of a cross-partition transaction.
-Pending quorum-less writes are not included; use skerry kv export --local to save them.`,
+
+With --local, it has what the first endpoint that responds has, including pending quorum-less writes. That works
+without a quorum, and on a halted node. It can lack recent writes and contain half of a cross-partition transaction.
+If the node hosts only some partitions, the command names the others, and exits with code 4.`,
     );
-  return onLongSession<SaveFlags>(context, command, async (session, flags, [file = '']) => {
-    const { terminal, output } = session;
-    const isPiped = file === '-';
-    const target = isPiped ? terminalOutput(terminal) : await fileOutput(file, flags.overwrite === true);
-    const bytes = (): AsyncIterable<Uint8Array> =>
-      teeToOutput(backupChunks(session, flags, context.credentials), target, terminal);
-    // Verify the backup while writing it, because the output may be a pipe that cannot be read back.
-    const { head, ...counts } = await scanBackup({ name: 'the backup', bytes }, terminal)
-      .then(async (contents) => {
-        await target.end();
-        return contents;
-      })
-      .catch(async (error: unknown) => {
-        await target.abort();
-        throw error;
-      });
-    if (isPiped || file === '/dev/stdout') return exitCode.valid;
-    return printSummary(terminal, output, {
-      head,
-      counts,
-      text: `saved ${countsText(counts)} of ${visible(head.region)}`,
-    });
+  return onRun<SaveFlags>(context, command, (flags, [file = '']) => {
+    const { terminal } = context;
+    const destination = { file, overwrite: flags.overwrite, terminal, output: resolveOutput(flags, terminal.env) };
+    if (flags.local !== true)
+      return runSession(context, flags, (session) =>
+        writeBackup(backupChunks(session, flags, context.credentials), destination, 'saved'),
+      );
+    const settings = resolveSettings(flags, terminal.env, terminal.interrupted);
+    return writeBackup(localBackupChunks(settings, flags, terminal.interrupted), destination, 'saved');
   });
 }
 
-/** Writes each chunk to `target` and then yields it. */
-async function* teeToOutput(
-  pieces: AsyncIterable<Uint8Array>,
-  target: Output,
-  { interrupted }: Terminal,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  try {
+interface MergeFlags extends ConnectionFlags {
+  readonly without?: readonly string[];
+  readonly overwrite?: boolean;
+}
+
+function mergeCommand(context: CliContext): Command {
+  const command = withOutput(new Command('merge'))
+    .description("merge several nodes' local backups into one, as replication would have merged their data")
+    .argument('<file>', 'output file, or - for standard output')
+    .argument('<backups...>', 'files of skerry backup save --local, from any regions of one cluster')
+    .option('--without <key>', 'give this key the value that it had when replicas halted at it; repeatable', collect)
+    .option('--overwrite', 'overwrite the file if it exists')
+    .addHelpText(
+      'after',
+      `
+The command needs no cluster, and holds the data in memory. Each write counts once, and a key that one node has deleted
+does not return from another. The result has no conflict ledger. See docs/bad-writes.md.`,
+    );
+  return onRun<MergeFlags>(context, command, (flags, [file = '', ...names]) => {
+    const { terminal } = context;
+    const without = (flags.without ?? []).map(keyFromArgument);
+    async function* chunks(): AsyncGenerator<Uint8Array, void, undefined> {
+      const inputs = names.map((name) => backupInput(name, terminal));
+      const { pieces, warnings } = await mergeBackups(inputs, { without, signal: terminal.interrupted });
+      for (const warning of warnings) terminal.err(warning);
+      for (const piece of pieces) yield Buffer.from(piece);
+    }
+    const output = resolveOutput(flags, terminal.env);
+    return writeBackup(chunks(), { file, overwrite: flags.overwrite, terminal, output }, 'merged');
+  });
+}
+
+interface Destination {
+  readonly file: string;
+  readonly overwrite: boolean | undefined;
+  readonly terminal: Terminal;
+  readonly output: OutputFormat;
+}
+
+async function writeBackup(
+  chunks: AsyncIterable<Uint8Array>,
+  { file, overwrite, terminal, output }: Destination,
+  verb: 'saved' | 'merged',
+): Promise<ExitCode> {
+  const isPiped = file === '-';
+  const target = isPiped ? terminalOutput(terminal) : await fileOutput(file, overwrite === true);
+  const pieces = verb === 'saved' ? explainingLoss(chunks, terminal) : chunks;
+  async function* bytes(): AsyncGenerator<Uint8Array, void, undefined> {
     for await (const piece of pieces) {
       await target.write(piece);
       yield piece;
     }
+  }
+  // Verify the backup while writing it, because the output may be a pipe that cannot be read back.
+  const { head, ...counts } = await scanBackup({ name: 'the backup', bytes }, terminal)
+    .then(async (contents) => {
+      await target.end();
+      return contents;
+    })
+    .catch(async (error: unknown) => {
+      await target.abort();
+      throw error;
+    });
+  const source = head.nodes === undefined ? head.region : `${head.region}/${head.node}`;
+  if (!isPiped && file !== '/dev/stdout')
+    printSummary(terminal, output, { head, counts, text: `${verb} ${countsText(counts)} of ${visible(source)}` });
+  return warnOfGaps(head, terminal);
+}
+
+function warnOfGaps(head: BackupHeader, terminal: Terminal): ExitCode {
+  const gaps = gapsOf(head);
+  for (const gap of gaps) terminal.err(gap);
+  return gaps.length === 0 ? exitCode.valid : exitCode.incomplete;
+}
+
+async function* explainingLoss(
+  pieces: AsyncIterable<Uint8Array>,
+  { interrupted }: Terminal,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  try {
+    yield* pieces;
   } catch (error) {
     if (interrupted.aborted || isTypedError(error) || error instanceof CliError) throw error;
     throw new CliError(
@@ -175,6 +240,7 @@ async function scanBackup(
       else if (item.kind === 'applyRecord') counts.applyRecords.push(item);
       else if (item.kind === 'schemaRecord') counts.schemaRecords.push(item);
       else if (item.kind === 'changeRule') counts.changeRules.push(item.rule);
+      else if (item.kind === 'replicaState') continue;
       else if (item.kind !== 'key') counts.access.push(item);
       else {
         onKey(item.key);
@@ -203,7 +269,8 @@ function verifyCommand(context: CliContext): Command {
     const output = resolveOutput(flags, terminal.env);
     const { head, ...counts } = await scanBackup(backupInput(file, terminal), terminal);
     const text = `whole: ${countsText(counts)} of ${visible(head.region)} in ${visible(head.cluster)}, ${timeOf(head)}`;
-    return printSummary(terminal, output, { head, counts, text });
+    printSummary(terminal, output, { head, counts, text });
+    return warnOfGaps(head, terminal);
   });
 }
 
@@ -311,6 +378,12 @@ async function restoreFrom(
       `${input.name} contains only keys that start with ${visible(head.prefix)}. ` +
         `Restore it with --prefix ${visible(head.prefix)}`,
     );
+  if (head.missing !== undefined && mode === 'rewind')
+    throw new CliError(
+      `${input.name} lacks the partitions ${head.missing.join(', ')}, so a rewind would delete their keys. Nothing was ` +
+        'changed. Complete it with skerry backup merge, or use --mode merge',
+    );
+  warnOfGaps(head, terminal);
   if (withAccess && head.access !== true)
     throw new CliError(
       `${input.name} was saved without --with-access, so it has no roles or tokens. Nothing was changed`,
@@ -419,7 +492,7 @@ function printSummary(
   terminal: Terminal,
   output: OutputFormat,
   { head, counts, text }: { readonly head: BackupHeader; readonly counts: Counts; readonly text: string },
-): ExitCode {
+): void {
   const { cluster, region, node, prefix, timeMs } = head;
   const { keys, conflicts, access, lockRules, schemas, applyRecords, schemaRecords, changeRules } = counts;
   const others = {
@@ -429,9 +502,8 @@ function printSummary(
     ...(schemaRecords.length > 0 && { schemaRecords: schemaRecords.length }),
     ...(changeRules.length > 0 && ruleCounts(changeRules)),
   };
-  const json = { cluster, region, node, prefix, timeMs, keys, conflicts, ...others };
+  const json = { cluster, region, node, prefix, timeMs, keys, conflicts, ...others, missingPartitions: head.missing };
   terminal.out(output === 'json' ? formatJson(json) : `${text}\n`);
-  return exitCode.valid;
 }
 
 function countsText(counts: Counts): string {

@@ -143,6 +143,7 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
     save: () => started()?.loop.saveApplied(),
     replica: () => started()?.replica ?? null,
     origin: { cluster: config.cluster, region: config.region, node: config.node },
+    initialPartitions: config.partitions,
     requests: options.requests,
     applied: () => options.status().partitions.map(({ role, applied }) => (role === 'elsewhere' ? null : applied)),
   });

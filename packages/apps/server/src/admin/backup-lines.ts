@@ -30,6 +30,21 @@ export interface BackupHeader {
   /** For a partial backup: the partitions that it contains. `of` is the region's partition count. */
   readonly partitions?: readonly number[];
   readonly of?: number;
+  /** The partitions that this backup lacks, and that no further part supplies. */
+  readonly missing?: readonly number[];
+  /** Present in a local backup: all nodes of the cluster that the node knows, as `region/node`. */
+  readonly nodes?: readonly string[];
+  /** Set if the node could not store its latest state, so that the backup lacks recent writes. */
+  readonly isUnsaved?: true;
+  /** The keys that lack a pending write, because applying it has thrown. */
+  readonly failedKeys?: readonly string[];
+}
+
+export interface BackupContents {
+  readonly view: StorageReader;
+  readonly partitions: readonly StoredPartition[];
+  /** The lines that follow the last partition. */
+  readonly moreLines?: Iterable<object>;
 }
 
 /** The approximate length of one piece of text. The event loop runs between pieces. */
@@ -49,8 +64,7 @@ const deadlineLease = 'deadline';
  * line, and the last line, has the SHA-256 of all bytes before it.
  */
 export function* backupPieces(
-  view: StorageReader,
-  partitions: readonly StoredPartition[],
+  { view, partitions, moreLines = [] }: BackupContents,
   header: BackupHeader,
 ): Generator<string, void, undefined> {
   const hash = createHash('sha256');
@@ -98,6 +112,10 @@ export function* backupPieces(
       counts.conflicts++;
       yield* flushIfFull();
     }
+  }
+  for (const line of moreLines) {
+    add(line);
+    yield* flushIfFull();
   }
   yield takePiece();
   add({ skerry: 'end', ...counts, sha256: checksum() });

@@ -5,6 +5,7 @@ import type { ReplicaLike, OpenRequests } from '@skerry/node';
 import { expectAnswer, requireInTime } from '../http/bodies.ts';
 import { HttpError } from '../http/problem.ts';
 import type { BackupHeader } from './backup-lines.ts';
+import type { LocalFacts } from './local-backup.ts';
 
 export interface BackupParts {
   readonly requests: OpenRequests;
@@ -13,7 +14,11 @@ export interface BackupParts {
   /** Submits all applied state to the disk. */
   readonly save: () => void;
   /** Null until the node has started. */
-  readonly replica: () => Pick<ReplicaLike, 'stored' | 'startRecording'> | null;
+  readonly replica: () => Pick<
+    ReplicaLike,
+    'stored' | 'startRecording' | 'unsettledWrites' | 'outOfService' | 'regions'
+  > | null;
+  readonly initialPartitions: number;
   readonly origin: Pick<BackupHeader, 'cluster' | 'region' | 'node'>;
 }
 
@@ -37,15 +42,20 @@ export class BackupSnapshot {
   readonly count: number;
   readonly #parts: BackupParts;
   readonly #partitionIds: readonly number[];
+  /** A halt can interrupt a split for good, and must not prevent the backup of a node (I35). */
+  readonly #allowsSplit: boolean;
   readonly #recordings = new Map<number, OpenRecording>();
   #opened: { readonly view: StorageView; readonly partitions: readonly StoredPartition[] } | null = null;
   #isReleased = false;
 
-  /** `wanted` lists the partitions to back up. Undefined means all. */
-  constructor(parts: BackupParts, wanted: readonly number[] | undefined) {
+  /** `wanted` lists the partitions to back up. `hosted` means those of this node, even in the middle of a split. */
+  constructor(parts: BackupParts, wanted: readonly number[] | 'all' | 'hosted') {
+    const applied = parts.applied();
     this.#parts = parts;
-    this.count = parts.applied().length;
-    this.#partitionIds = wanted === undefined ? Array.from({ length: this.count }, (_, i) => i) : [...new Set(wanted)];
+    this.count = applied.length;
+    this.#allowsSplit = wanted === 'hosted';
+    const isWanted = (partition: number): boolean => wanted === 'all' || applied[partition] !== null;
+    this.#partitionIds = typeof wanted === 'string' ? [...applied.keys()].filter(isWanted) : [...new Set(wanted)];
   }
 
   get isReleased(): boolean {
@@ -70,9 +80,21 @@ export class BackupSnapshot {
   }
 
   /** Opens a view without a quorum and without a recording. If the disk is full or hangs, the view has what is stored. */
-  async openLocal(): Promise<void> {
-    await this.#save(localSaveMsMax);
+  async openLocal(): Promise<{
+    readonly facts: LocalFacts;
+    readonly header: Pick<BackupHeader, 'nodes' | 'isUnsaved'>;
+  }> {
+    const replica = this.#replica();
+    const { initialPartitions } = this.#parts;
+    const facts = { unsettled: replica.unsettledWrites(), outOfService: replica.outOfService(), initialPartitions };
+    const nodes = replica
+      .regions()
+      .flatMap(({ region, state, nodes: members }) =>
+        state === 'evicted' ? [] : members.map(({ node }) => `${region}/${node}`),
+      );
+    const isSaved = await this.#save(localSaveMsMax);
     this.#openView();
+    return { facts, header: { nodes, ...(!isSaved && { isUnsaved: true }) } };
   }
 
   /** Stops the recording once it includes the end of every transaction that has been decided so far. */
@@ -156,7 +178,8 @@ export class BackupSnapshot {
     // During a split, an unsplit partition here and a half from another node would duplicate keys, and a half without
     // its sibling would lack some.
     const isSplit = all.some(({ modulus }) => modulus > 0);
-    if (isSplit && (all.length !== this.count || partitions.some(({ modulus }) => modulus !== this.count)))
+    const isUneven = !this.#allowsSplit && partitions.some(({ modulus }) => modulus !== this.count);
+    if (isSplit && (all.length !== this.count || isUneven))
       throw new HttpError('BAD_REQUEST', 'a partition split is in progress; retry the backup when it has finished');
   }
 }

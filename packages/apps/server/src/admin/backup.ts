@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { finished, Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { consistentCut, type CutPoint } from '@skerry/protocol';
+import { consistentCut } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { markAudited } from '../http/audit-routes.ts';
@@ -9,8 +9,9 @@ import { requireOperate } from '../http/callers.ts';
 import { readJson } from '../http/json.ts';
 import { readParameters } from '../http/parameters.ts';
 import { HttpError } from '../http/problem.ts';
-import { backupPieces } from './backup-lines.ts';
+import { backupPieces, type BackupHeader } from './backup-lines.ts';
 import { BackupSnapshot, type BackupParts } from './backup-snapshot.ts';
+import { localContents } from './local-backup.ts';
 
 /**
  * A backup is released after its caller has been silent for this long, because an open view keeps the storage from
@@ -37,12 +38,12 @@ interface Contents {
   readonly access: boolean;
   /** The partitions of a partial backup, or undefined for a complete one. */
   readonly partitions: readonly number[] | undefined;
-  readonly cut: readonly CutPoint[];
 }
 
 /**
  * `GET /admin/backup` returns all keys with a prefix. It includes every write that was acknowledged before the request,
- * and no partial transaction. With `consistent=false` it returns what this node has, even without a quorum.
+ * and no partial transaction. With `consistent=false` it returns what this node has, including its pending writes,
+ * even without a quorum.
  * `partitions=1,4` selects a part.
  * `POST /admin/backup/cut` runs the steps of {@link BackupSnapshot} one by one, so that parts from several nodes share
  * one cut.
@@ -53,14 +54,13 @@ export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void 
     requireOperate(request.raw);
     const asked = readParameters(request.url, ['prefix', 'consistent', 'partitions', 'access']);
     const { prefix = '', consistent = true, access = false, partitions } = asked;
-    const snapshot = new BackupSnapshot(parts, partitions);
+    const snapshot = new BackupSnapshot(parts, partitions ?? (consistent ? 'all' : 'hosted'));
     finished(reply.raw, () => snapshot.release());
-    if (consistent) {
-      snapshot.record();
-      await snapshot.open();
-    } else await snapshot.openLocal();
-    const cut = consistent ? consistentCut(await snapshot.close()) : [];
-    return send(reply, snapshot, { prefix, access, partitions, cut });
+    if (!consistent) return send(reply, snapshot, await localPieces(snapshot, { prefix, access, partitions }));
+    snapshot.record();
+    await snapshot.open();
+    const cut = consistentCut(await snapshot.close());
+    return send(reply, snapshot, backupPieces(snapshot.at(cut), headerOf(snapshot, { prefix, access, partitions })));
   });
 
   const openBackups = new Map<
@@ -99,21 +99,32 @@ export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void 
     else if (body.step === 'read') {
       take(body.id);
       finished(reply.raw, () => snapshot.release());
-      return send(reply, snapshot, { ...body, partitions });
+      return send(reply, snapshot, backupPieces(snapshot.at(body.cut), headerOf(snapshot, { ...body, partitions })));
     }
     return {};
   });
 
-  function send(reply: FastifyReply, snapshot: BackupSnapshot, contents: Contents): FastifyReply {
-    const { prefix, access, partitions: asked, cut } = contents;
-    const { view, partitions } = snapshot.at(cut);
-    const part = asked && { partitions: asked, of: snapshot.count };
-    const origin = { ...parts.origin, prefix, timeMs: Date.now(), ...(access && { access }), ...part };
-    reply.raw.setTimeout(idleMs, () => reply.raw.destroy());
-    reply.header('content-disposition', 'attachment; filename="skerry-backup.jsonl"');
-    const pieces = pacePieces(backupPieces(view, partitions, origin), snapshot);
-    return reply.type('application/x-ndjson').send(Readable.from(pieces));
+  function headerOf({ count }: BackupSnapshot, { prefix, access, partitions }: Contents): BackupHeader {
+    const part = partitions && { partitions, of: count };
+    return { ...parts.origin, prefix, timeMs: Date.now(), ...(access && { access }), ...part };
   }
+
+  async function localPieces(snapshot: BackupSnapshot, asked: Contents): Promise<Iterable<string>> {
+    const { facts, header: local } = await snapshot.openLocal();
+    const header = { ...headerOf(snapshot, asked), ...local };
+    const { failedKeys, ...contents } = localContents(snapshot.at([]), facts, header);
+    const partitions = contents.partitions.map(({ partition }) => partition);
+    const of = snapshot.count;
+    const missing = Array.from({ length: of }, (_, id) => id).filter((id) => !partitions.includes(id));
+    const gap = asked.partitions === undefined && missing.length > 0 && { partitions, missing, of };
+    return backupPieces(contents, { ...header, ...gap, ...(failedKeys.length > 0 && { failedKeys }) });
+  }
+}
+
+function send(reply: FastifyReply, snapshot: BackupSnapshot, pieces: Iterable<string>): FastifyReply {
+  reply.raw.setTimeout(idleMs, () => reply.raw.destroy());
+  reply.header('content-disposition', 'attachment; filename="skerry-backup.jsonl"');
+  return reply.type('application/x-ndjson').send(Readable.from(pacePieces(pieces, snapshot)));
 }
 
 /** Lets the event loop run between pieces. The view must not be read once it is released. */

@@ -29,7 +29,7 @@ export interface SavedReplica {
   readonly region: string;
   readonly partition: number;
   readonly modulus: number;
-  readonly halt: Pick<Halted, 'origins' | 'keys' | 'keyCount'> | null;
+  readonly halt: (Pick<Halted, 'keys' | 'keyCount'> & { readonly origins: readonly string[] }) | null;
   /** From `storedKnowledge`. */
   readonly knowledge: Uint8Array;
   /** From `storedStates`, by key. */

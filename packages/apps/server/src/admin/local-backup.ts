@@ -1,0 +1,89 @@
+import { changeRulesPrefix, recordsUnder } from '@skerry/delivery-records';
+import { accessPrefix, schemaPrefix } from '@skerry/node';
+import { isSystemKey } from '@skerry/protocol';
+import {
+  storedKnowledge,
+  storedStates,
+  withPendingWrites,
+  type OutOfServiceReplica,
+  type StorageReader,
+  type StoredPartition,
+  type UnsettledWrites,
+} from '@skerry/replica';
+import type { BackupContents, BackupHeader } from './backup-lines.ts';
+
+/** What a node has besides its storage. Take it before the view is opened, so that a write which settles meanwhile is in one of them. */
+export interface LocalFacts {
+  /** By partition. */
+  readonly unsettled: readonly UnsettledWrites[];
+  readonly outOfService: readonly OutOfServiceReplica[];
+  /** The number of partitions that the region started with. */
+  readonly initialPartitions: number;
+}
+
+type Scope = Pick<BackupHeader, 'prefix' | 'access'>;
+
+/**
+ * The contents of a backup of one node. Its keys include the pending writes. For `skerry backup merge`, further lines have each
+ * replica's committed state with its tombstones and causal context, and the pending writes themselves.
+ */
+export function localContents(
+  { view, partitions }: BackupContents,
+  facts: LocalFacts,
+  scope: Scope,
+): BackupContents & { readonly failedKeys: readonly string[] } {
+  const shown = partitions.map((one) => withPendingWrites(view, one, facts.unsettled[one.partition]?.pending ?? []));
+  function* lines(): Generator<object, void, undefined> {
+    for (const partition of partitions) yield* replicaLines({ view, partition }, facts, scope);
+    for (const { key, write } of facts.unsettled.flatMap(({ pending }) => pending))
+      if (prefixesOf(scope).some((prefix) => isUnder(key, prefix)))
+        yield { skerry: 'pending', key, write: base64(write) };
+  }
+  return {
+    view,
+    partitions: shown.map(({ partition }) => partition),
+    moreLines: lines(),
+    failedKeys: shown.flatMap(({ failedKeys }) => failedKeys).filter((key) => key.startsWith(scope.prefix)),
+  };
+}
+
+function* replicaLines(
+  { view, partition: stored }: { readonly view: StorageReader; readonly partition: StoredPartition },
+  { unsettled, outOfService, initialPartitions }: LocalFacts,
+  scope: Scope,
+): Generator<object, void, undefined> {
+  const { partition, applied, modulus } = stored;
+  const knowledge = storedKnowledge(view, stored);
+  if (knowledge === null) return;
+  yield {
+    skerry: 'replica',
+    partition,
+    modulus: modulus === 0 ? initialPartitions : modulus,
+    applied,
+    outOfService: outOfService.find((one) => one.partition === partition),
+    preparedKeys: unsettled[partition]?.preparedKeys ?? [],
+    knowledge: base64(knowledge),
+  };
+  for (const prefix of prefixesOf(scope))
+    for (const { key, state } of storedStates(view, stored, prefix))
+      if (isUnder(key, prefix)) yield { skerry: 'state', key, state: base64(state) };
+}
+
+/** The prefixes of all keys from which the lines of a backup are made. They do not overlap. */
+function prefixesOf({ prefix, access }: Scope): string[] {
+  return [
+    ...(isSystemKey(prefix) ? [] : [prefix]),
+    ...(access === true ? [accessPrefix] : [schemaPrefix, changeRulesPrefix]),
+    recordsUnder('apply', prefix),
+    recordsUnder('schema', prefix),
+  ];
+}
+
+/** A user's prefix never includes system keys, even if it is empty. */
+function isUnder(key: string, prefix: string): boolean {
+  return key.startsWith(prefix) && isSystemKey(key) === isSystemKey(prefix);
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+}
