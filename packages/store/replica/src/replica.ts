@@ -261,6 +261,7 @@ export class Replica {
     const { outOfService, options, connected } = this.#turn;
     const replicas = this.outOfService().map(({ partition, kind }) => ({ partition, kind }));
     outOfService.record(options.node, replicas);
+    this.#places.reviewBypasses();
     for (const peer of connected) this.#turn.send(peer, { kind: 'outOfService', replicas });
   }
 
@@ -304,7 +305,7 @@ export class Replica {
 
   /** Requests a progress page from a `changes` watch. */
   watchProgress(handle: RequestHandle): void {
-    this.#watches.requestProgress(handle);
+    this.#router.requestProgress(handle);
   }
 
   /** Cancels a request whose caller no longer needs a response. A write in progress may still be applied. */
@@ -362,6 +363,7 @@ export class Replica {
       case 'ask':
       case 'asked':
       case 'told':
+      case 'progressAsk':
         return this.#router.subRequests.receive(from, message);
       default:
         // This compiles only if every message without a partition has a case above.
@@ -562,6 +564,13 @@ export class Replica {
     return this.#partitions.flatMap(({ id, outOfService }) =>
       outOfService ? [{ ...outOfService, partition: id }] : [],
     );
+  }
+
+  /** The partitions whose majority is halted, or whose replica on this node is out of service. Waiting does not bring them back. */
+  stoppedPartitions(): PartitionId[] {
+    return this.#turn.slices
+      .all()
+      .filter((id) => this.#partitions[id]?.outOfService != null || this.#places.isMajorityHalted(id));
   }
 
   /** The open and the last completed anti-entropy exchanges of this node, without routine comparisons. */
@@ -781,7 +790,7 @@ export class Replica {
 
   /** How long before the latest turn the node had last heard from the leader of partition 0. */
   get stalenessMs(): number | undefined {
-    return this.#partitions[0]?.staleness.ms;
+    return this.#partitions[0]?.staleness.contactMs;
   }
 
   status(): NodeStatus {

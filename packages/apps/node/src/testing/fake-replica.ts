@@ -273,6 +273,10 @@ export class FakeReplica implements ReplicaLike {
     return [];
   }
 
+  stoppedPartitions(): PartitionId[] {
+    return [];
+  }
+
   catchUps(): ReturnType<ReplicaLike['catchUps']> {
     return [];
   }

@@ -193,7 +193,7 @@ export class Admin {
       return { ...parentStatus, ...remoteStatusFields, partition: partition.id, pending: 0 };
     }
     const { role, term, commit, firstIndex, lastIndex, config } = partition.raft.status();
-    if (this.#places.isRemote(partition.id)) return this.#remoteStatus(partition);
+    if (!this.#places.isHosted(partition.id)) return this.#remoteStatus(partition);
     return {
       partition: partition.id,
       role: partition.outOfService?.kind ?? role,
@@ -279,7 +279,7 @@ export class Admin {
       (this.#places.hosted.every(
         ({ config, isConfigDurable }) => isConfigDurable && !membersOf(config).includes(node),
       ) &&
-        this.#partitions.every(({ id }) => !this.#places.isRemote(id) || this.#places.isRemovedFrom(id, node)))
+        this.#partitions.every(({ id }) => this.#places.isHosted(id) || this.#places.isRemovedFrom(id, node)))
     );
   }
 
@@ -291,7 +291,7 @@ export class Admin {
     const named = this.#partitions.filter(({ id, leader, config }) => {
       if (partition !== null) return id === partition;
       if (to === null) return leader === this.#turn.options.node;
-      return this.#turn.slices.has(id) && !this.#places.isRemote(id) && config.voters.includes(to);
+      return this.#places.isHosted(id) && config.voters.includes(to);
     });
     if (partition !== null && named.length === 0)
       return { code: 'BAD_REQUEST', detail: `partition ${partition} does not exist` };

@@ -50,7 +50,7 @@ export class ReplicationProgress {
   /** True if every partition has reached the positions that some other region once reported. */
   isCaughtUp(): boolean {
     return this.#existingPartitions().every(({ id, links }) =>
-      this.#places.isRemote(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
+      !this.#places.isHosted(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
     );
   }
 
@@ -58,7 +58,7 @@ export class ReplicationProgress {
     let writes: number | null = 0;
     let oldestMs: number | null = 0;
     for (const partition of this.#existingPartitions()) {
-      const part = this.#places.isRemote(partition.id)
+      const part = !this.#places.isHosted(partition.id)
         ? this.#reportedProgress(partition.id, region)
         : localProgress(partition, region);
       writes = writes === null || part === null || part.writes === null ? null : writes + part.writes;

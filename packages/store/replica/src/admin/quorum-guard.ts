@@ -103,7 +103,7 @@ export class QuorumGuard {
 
   #votersOf(id: PartitionId): readonly NodeId[] {
     const { places, partitions } = this.#parts;
-    return places.isRemote(id) ? places.replicasOf(id) : (partitions[id] as Partition).config.voters;
+    return !places.isHosted(id) ? places.replicasOf(id) : (partitions[id] as Partition).config.voters;
   }
 }
 

@@ -200,7 +200,7 @@ export class RegionDirectory {
     if (!isDataFrame(frame)) return;
     const { now, options } = this.#turn;
     const partition = this.#partitionOf(partitionOfFrame(frame));
-    const { links } = partition === null || this.#places.isRemote(partition.id) ? this.#first : partition;
+    const { links } = partition === null || !this.#places.isHosted(partition.id) ? this.#first : partition;
     const beatMs = links.heartbeats.of(from)?.atMs ?? now.monoMs;
     const isOverdue = now.monoMs - beatMs > linkSilenceMs(options.timing) / 2;
     if (isOverdue) this.receiving(from);

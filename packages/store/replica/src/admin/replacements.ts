@@ -52,7 +52,7 @@ export class Replacements {
     const { node, replica } = this.#turn.options;
     if (this.#ownIndex !== null || !isListed(members, node, replica)) return;
     const isAdmittedTo = ({ id, config, state }: Partition): boolean =>
-      this.#places.isRemote(id)
+      !this.#places.isHosted(id)
         ? this.#places.isRemovedFrom(id, node)
         : !isJoining(config) && state.admittedAs(node) === replica;
     if (!this.#partitions.every((one) => !this.#turn.slices.has(one.id) || isAdmittedTo(one))) return;

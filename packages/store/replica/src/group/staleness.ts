@@ -12,6 +12,8 @@ export class Staleness {
   /** When each peer last responded to this replica as the leader. */
   readonly #respondedMs: Map<NodeId, number> = new Map();
   #lastContactMs = Number.NEGATIVE_INFINITY;
+  /** The last contact while the replica was in service. Later ones do not make its state any fresher. */
+  #lastFollowedMs = Number.NEGATIVE_INFINITY;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
@@ -19,11 +21,18 @@ export class Staleness {
 
   /** The staleness in milliseconds, or undefined if there has been no contact with a leader since the start. */
   get ms(): number | undefined {
+    return this.#msSince(this.#lastFollowedMs);
+  }
+
+  /** Like {@link ms}, but also counts the contacts of a replica that is out of service, whose node reads from the leader. */
+  get contactMs(): number | undefined {
+    return this.#msSince(this.#lastContactMs);
+  }
+
+  #msSince(atMs: number): number | undefined {
     const { isLeader, config, turn } = this.#partition;
     if (isLeader && config.voters.length === 1 && config.votersOutgoing.length === 0) return 0;
-    return this.#lastContactMs === Number.NEGATIVE_INFINITY
-      ? undefined
-      : Math.ceil(turn.now.monoMs - this.#lastContactMs);
+    return atMs === Number.NEGATIVE_INFINITY ? undefined : Math.ceil(turn.now.monoMs - atMs);
   }
 
   onMessage(from: NodeId, { kind, term }: Message): void {
@@ -36,6 +45,7 @@ export class Staleness {
       const majorityMs = Math.min(this.#majorityMs(config.voters), this.#majorityMs(config.votersOutgoing));
       this.#lastContactMs = Math.max(this.#lastContactMs, majorityMs);
     }
+    if (this.#partition.outOfService === null) this.#lastFollowedMs = this.#lastContactMs;
   }
 
   /** The latest time since which a majority of `voters` has responded. It runs for every response, so it does not sort a copy. */

@@ -19,6 +19,8 @@ export type LifeNotice =
 /** A peer message that a node may send at any cluster version, because a peer that does not know it ignores it. */
 export type Notice =
   | LifeNotice
+  /** Requests a progress page from the sub-request `ask`, which is a watch of revisions. */
+  | { readonly kind: 'progressAsk'; readonly ask: number }
   /** Sent to the leader by a halted replica; see `SnapshotRepair`. */
   | { readonly kind: 'snapshotAsk'; readonly partition: PartitionId }
   /** The sender's replicas that are out of service. Sent when they change, and to a peer that connects while there are any. */

@@ -117,6 +117,7 @@ const notices: Alternatives<Notice> = {
   receivingFrom: [21, { region }],
   outOfService: [30, { replicas: outOfServiceReport }],
   snapshotAsk: [31, { partition }],
+  progressAsk: [32, { ask: count }],
 };
 const notice = taggedUnion(notices);
 

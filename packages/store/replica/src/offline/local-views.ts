@@ -1,4 +1,4 @@
-import { applyOperation, deadlineOf, valueAsOf, type Value } from '@skerry/crdt';
+import { applyOperation, deadlineOf, valueAsOf, type CausalContext, type Operation, type Value } from '@skerry/crdt';
 import type { HeldWrite, PendingWrites } from './pending.ts';
 import type { NewerRemoteValues } from './newer-remote-values.ts';
 import { deduplicationKey } from '../state/promotion/duplicate-writes.ts';
@@ -93,10 +93,9 @@ export class LocalViews {
     if (last === undefined) return committed;
     const { context } = state.header;
     if (pending.isLastWriteSufficient(key) && state.duplicates.needsNoRewrite(last) && isRegisterOnly(committed))
-      return applyOperation(committed, last.write.op, context).state;
+      return withPendingWrite(committed, last.write.op, context);
     let view = committed;
-    for (const op of state.duplicates.distinctOperations(held, committed))
-      view = applyOperation(view, op, context).state;
+    for (const op of state.duplicates.distinctOperations(held, committed)) view = withPendingWrite(view, op, context);
     if (cache.size >= cachedViewsMax) cache.clear();
     cache.set(key, { remoteValue, held: [...held], view, dedupKeys: new Set(held.map(deduplicationKey)) });
     return view;
@@ -112,11 +111,23 @@ export class LocalViews {
       const one = held[at] as HeldWrite;
       // A duplicate must count as the original write, which needs a full recomputation.
       if (cached.dedupKeys.has(deduplicationKey(one)) || !copies.needsNoRewrite(one)) return false;
-      cached.view = applyOperation(cached.view, one.write.op, header.context).state;
+      cached.view = merged(cached.view, one.write.op, header.context);
       cached.dedupKeys.add(deduplicationKey(one));
       cached.held.push(one);
     }
     return true;
+  }
+}
+
+/**
+ * Leaves out a pending write that cannot be applied. Its promotion halts the partition and names it (I35). The write is durable,
+ * so an exception here would end the process at each read of the key, also after a restart.
+ */
+export function withPendingWrite(view: Value | null, op: Operation, context: CausalContext): Value | null {
+  try {
+    return applyOperation(view, op, context).state;
+  } catch {
+    return view;
   }
 }
 

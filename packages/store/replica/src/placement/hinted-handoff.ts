@@ -44,6 +44,9 @@ export class HintedHandoff {
     const { after: _, ...request } = given;
     const { operation } = request;
     if (id === undefined || others.length > 0) return false;
+    // A state that has diverged or conflicts must be neither read nor built upon.
+    const { outOfService = null } = this.#parts.partitions[id] ?? {};
+    if (outOfService !== null && outOfService.kind !== 'halted') return false;
     if (isKeyRead(operation) && !operation.consistent) this.#read({ ...request, operation }, id, callbacks);
     else if (
       !isQuorumlessWrite(operation) ||

@@ -61,6 +61,7 @@ export class LeaderBalancer {
               (node) =>
                 connected.has(node) &&
                 !peersFull.has(node) &&
+                this.#turn.outOfService.kindOf(node, id) === null &&
                 !disks.isSlow(node) &&
                 !this.connectivity.isWorseConnected(node),
             )

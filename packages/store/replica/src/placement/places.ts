@@ -60,8 +60,10 @@ export class Places {
    * its leader failed before reporting the change.
    */
   readonly #notHostedBy: Map<PartitionId, Set<NodeId>> = new Map();
-  /** The partitions whose requests this node forwards to other nodes. */
+  /** The partitions of which this node has no usable replica, so that it forwards their requests to other nodes. */
   readonly #remote: Set<PartitionId> = new Set();
+  /** The partitions that this node hosts, but forwards because its replica is out of service. */
+  readonly #bypassed: Set<PartitionId> = new Set();
   #checkedMs = Number.NEGATIVE_INFINITY;
   #reportedMs = Number.NEGATIVE_INFINITY;
   /** This node's latest report of the groups that it leads, as JSON. */
@@ -88,7 +90,36 @@ export class Places {
 
   /** True if this node does not serve the partition, or the partition does not exist. */
   isRemote(partition: PartitionId): boolean {
-    return this.#remote.has(partition) || !this.#turn.slices.has(partition);
+    return !this.isHosted(partition) || this.#bypassed.has(partition);
+  }
+
+  /** True if this node is in the partition's group, even if its replica is out of service. */
+  isHosted(partition: PartitionId): boolean {
+    return !this.#remote.has(partition) && this.#turn.slices.has(partition);
+  }
+
+  isMajorityHalted(partition: PartitionId): boolean {
+    return this.#turn.outOfService.isMajorityHalted(partition, this.replicasOf(partition));
+  }
+
+  /**
+   * Decides which replicas that are out of service to bypass. A halted one has an old but correct state, so it serves what it
+   * can while no other replica can do better.
+   */
+  reviewBypasses(): void {
+    if (this.#turn.outOfService.isEmpty && this.#bypassed.size === 0) return;
+    for (const { id, outOfService } of this.#partitions) {
+      const isBypassed =
+        outOfService?.kind === 'halted'
+          ? !this.isMajorityHalted(id) && this.reachableReplicaOf(id) !== null
+          : outOfService !== null;
+      if (!isBypassed) this.#bypassed.delete(id);
+      else if (!this.#bypassed.has(id)) {
+        this.#bypassed.add(id);
+        // A replica leaves service during a flush, where no request may start.
+        this.#turn.at(this.#turn.now.monoMs, () => this.#events.onRemote(id));
+      }
+    }
   }
 
   /**
@@ -96,7 +127,9 @@ export class Places {
    * and no reads.
    */
   acceptsMessage(partition: PartitionId, { kind }: PeerMessage): boolean {
-    const isRemote = this.isRemote(partition);
+    const isRemote = !this.isHosted(partition);
+    const { outOfService = null } = this.#partitions[partition] ?? {};
+    if (kind === 'viewAsk' && outOfService !== null && outOfService.kind !== 'halted') return false;
     // `push` carries pending writes, and `viewAsk` is a read with `r` above 1.
     if (kind === 'push' || kind === 'viewAsk') return !isRemote || !this.#canFinishLeaving(partition);
     return true;
@@ -117,18 +150,18 @@ export class Places {
   isDormant(partition: Partition): boolean {
     const { slices, options } = this.#turn;
     if (!slices.has(partition.id)) return true;
-    if (!this.isRemote(partition.id) || partition.hasState) return false;
+    if (this.isHosted(partition.id) || partition.hasState) return false;
     return partition.membership.desiredRoleOf(options.node) === null && !partition.hasWork;
   }
 
   /** The partitions whose groups this node is in, or is about to join. */
   get hosted(): readonly Partition[] {
-    return this.#partitions.filter(({ id }) => !this.isRemote(id));
+    return this.#partitions.filter(({ id }) => this.isHosted(id));
   }
 
   /** The number of partitions whose requests this node forwards. */
   get remoteCount(): number {
-    return this.#remote.size;
+    return this.#bypassed.size === 0 ? this.#remote.size : new Set([...this.#remote, ...this.#bypassed]).size;
   }
 
   /** The partition's Raft group, or null if no leader has reported it. */
@@ -140,18 +173,19 @@ export class Places {
   /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null {
     const leader = this.#partitions[partition]?.leader ?? null;
-    return leader === null || this.isRemote(partition) ? (this.groupOf(partition)?.leader ?? leader) : leader;
+    return leader === null || !this.isHosted(partition) ? (this.groupOf(partition)?.leader ?? leader) : leader;
   }
 
   /** The voters of the partition's group, the outgoing ones included. */
   replicasOf(partition: PartitionId): readonly NodeId[] {
-    const config = this.isRemote(partition) ? undefined : this.#partitions[partition]?.config;
+    const config = this.isHosted(partition) ? this.#partitions[partition]?.config : undefined;
     if (config !== undefined) return [...new Set([...config.voters, ...config.votersOutgoing])];
     return this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
   }
 
   /** The replicas according to the leader's report or else the placement table, without the nodes in `#notHostedBy`. */
   #knownReplicasOf(partition: PartitionId): readonly NodeId[] {
+    if (this.#bypassed.has(partition)) return this.replicasOf(partition);
     const replicaNodes = this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
     const notHostedBy = this.#notHostedBy.get(partition);
     return notHostedBy === undefined ? replicaNodes : replicaNodes.filter((node) => !notHostedBy.has(node));
@@ -183,13 +217,21 @@ export class Places {
 
   /** A peer that can serve the partition, preferably its leader. Returns null if none is reachable. */
   reachableReplicaOf(partition: PartitionId): NodeId | null {
-    const group = this.groupOf(partition);
+    const { options, outOfService } = this.#turn;
+    const own = this.isHosted(partition) ? this.#partitions[partition] : undefined;
+    const group = own?.outOfService ? { leader: own.leader, voters: own.config.voters } : this.groupOf(partition);
     if (group === null) return null;
-    const { options } = this.#turn;
-    const notHostedBy = this.#notHostedBy.get(partition) ?? noNodes;
-    const canServe = (node: NodeId): boolean =>
-      node !== options.node && this.#turn.canReach(node) && !notHostedBy.has(node);
-    return canServe(group.leader) ? group.leader : (group.voters.find(canServe) ?? null);
+    const notHostedBy = (own?.outOfService ? null : this.#notHostedBy.get(partition)) ?? noNodes;
+    const find = (kind: 'halted' | null): NodeId | undefined => {
+      const canServe = (node: NodeId): boolean =>
+        node !== options.node &&
+        this.#turn.canReach(node) &&
+        !notHostedBy.has(node) &&
+        outOfService.kindOf(node, partition) === kind;
+      return group.leader !== null && canServe(group.leader) ? group.leader : group.voters.find(canServe);
+    };
+    // A halted replica still serves local reads, but no better than this node's own.
+    return find(null) ?? (own?.outOfService?.kind === 'halted' ? null : (find('halted') ?? null));
   }
 
   /**
@@ -232,8 +274,12 @@ export class Places {
 
   tick(): void {
     const { now, slices } = this.#turn;
-    if ((this.#table === null && !slices.isSplit) || now.monoMs - this.#checkedMs < checkEveryMs) return;
+    this.reviewBypasses();
+    const isPlaced = this.#table !== null || slices.isSplit;
+    if ((!isPlaced && this.#bypassed.size === 0) || now.monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = now.monoMs;
+    for (const id of this.#bypassed) this.#queryPromoted(this.#partitions[id] as Partition);
+    if (!isPlaced) return;
     for (const partition of this.#partitions)
       if (partition.id !== 0 && slices.has(partition.id)) this.#checkPartition(partition);
     this.#reportLedGroups();
@@ -244,7 +290,7 @@ export class Places {
     const group = this.groupOf(parent);
     if (group !== null && !this.#reports.has(half.id))
       this.#reports.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#turn.now.monoMs });
-    if (!half.hasState || this.#remote.has(parent)) this.#remote.add(half.id);
+    if (!half.hasState || this.#remote.has(parent) || this.#bypassed.has(parent)) this.#remote.add(half.id);
   }
 
   /**

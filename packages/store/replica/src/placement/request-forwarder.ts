@@ -3,6 +3,7 @@ import { parseReceipt, ticketText, type After, type Answer, type Causality, type
 import { isHistoryQuery, mergeQuery, timedOutQuery } from '../reads/history-pages.ts';
 import { timedOutLeases } from '../reads/lease-reads.ts';
 import { mergeAnswers, timedOutList } from '../reads/merge.ts';
+import { needsSinglePartition } from '../reads/revisions.ts';
 import { parseLocalReceipt } from '../state/public-ids.ts';
 import { isSeenIn, causalityForSlice } from '../state/regions/session-slices.ts';
 import { fromClientForm, rankOf, toClientForm } from '../state/slice.ts';
@@ -270,7 +271,8 @@ export class RequestForwarder {
     const answers: Answer[] = [];
     const answer = (given: Answer): void => {
       const isPaged = operation.kind === 'list' || operation.kind === 'conflicts' || isHistoryQuery(operation);
-      if (!isPaged || waitOnly === true || given.kind === 'error') return responder.answer(given);
+      if (!isPaged || waitOnly === true || given.kind === 'error' || needsSinglePartition(operation))
+        return responder.answer(given);
       if (answers.push(given) < groups.length) return;
       const merged = isHistoryQuery(operation)
         ? mergeQuery(operation, answers, this.#turn.slices.all().length)
@@ -391,6 +393,7 @@ function timeoutAnswer(
     case 'purge':
     case 'compact':
     case 'txn':
+    case 'program':
     case 'leaseGrant':
     case 'leaseKeepAlive':
     case 'leaseRevoke': {

@@ -14,10 +14,32 @@ type AnyOperation = ClientRequest['operation'];
  */
 export const placeholderKey = '\u0000';
 
-const firstPartition: readonly PartitionId[] = [partitionId(0)];
+export const firstPartition: readonly PartitionId[] = [partitionId(0)];
 
 export function isKeyRead(operation: AnyOperation): operation is Extract<AnyOperation, { kind: 'get' | 'read' }> {
   return operation.kind === 'get' || operation.kind === 'read';
+}
+
+const regionWideKinds: ReadonlySet<AnyOperation['kind']> = new Set([
+  'regions',
+  'voters',
+  'forceVoters',
+  'addNonVoter',
+  'setVoting',
+  'addRegion',
+  'evictRegion',
+  'removeRegion',
+  'changeMembers',
+  'splitPartitions',
+  'setHistory',
+  'finalizeUpgrade',
+  'lockRegions',
+  'setLockRegion',
+]);
+
+/** An operation on the state of the whole region. Every node has that in partition 0, unless its replica is out of service. */
+export function isRegionWide({ kind }: AnyOperation): boolean {
+  return regionWideKinds.has(kind);
 }
 
 /** A quorum-less write. */

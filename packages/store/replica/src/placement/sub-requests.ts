@@ -1,12 +1,13 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { ClientRequest } from '@skerry/api';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
+import type { Notice } from '../messages/notice.ts';
 import type { PlacementMessage } from '../messages/placement-message.ts';
 import type { NodeAnswer, RequestHandle, Seen } from '../replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
-import { partitionsSeenBy } from './scope.ts';
+import { isRegionWide, partitionsSeenBy } from './scope.ts';
 
-type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }>;
+type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }> | Extract<Notice, { kind: 'progressAsk' }>;
 
 export type SubRequest = ClientRequest & {
   /** The receiver runs only the wait stage, and returns an empty key response that may be marked `behind`. */
@@ -39,6 +40,8 @@ interface Outgoing extends Assignment {
 export interface SentSubRequest {
   /** Requests the next page of a watch. */
   readonly ready: () => void;
+  /** Requests a progress page from a watch of revisions. */
+  readonly requestProgress: () => void;
   readonly cancel: () => void;
 }
 
@@ -68,6 +71,7 @@ export interface SubRequestServer {
   /** Returns false if one of the partitions is not on this node. */
   serve(handle: RequestHandle, assignment: Assignment): boolean;
   ready(handle: RequestHandle): void;
+  requestProgress(handle: RequestHandle): void;
   cancel(handle: RequestHandle): void;
   seen(partitions: readonly PartitionId[]): Seen['partitions'];
   /** Reports the positions that another node had applied when it responded. */
@@ -135,7 +139,7 @@ export class SubRequests {
       if (answer === null) return;
       receivedCount = count;
       if (from !== turn.options.node) this.#server.onSeen(seen);
-      if (answer.kind !== 'watch') open.delete(ask);
+      if (!isStream(answer)) open.delete(ask);
       onAnswer(answer);
     };
     const ask = this.#peerRequests.add({
@@ -149,7 +153,8 @@ export class SubRequests {
       sendControl(true);
       open.delete(ask);
     };
-    return { ready: () => sendControl(false), cancel };
+    const requestProgress = (): void => this.#transmit(to, { kind: 'progressAsk', ask });
+    return { ready: () => sendControl(false), requestProgress, cancel };
   }
 
   flush(): void {
@@ -163,7 +168,10 @@ export class SubRequests {
 
   receive(from: NodeId, message: SubRequestMessage): void {
     if (message.kind === 'told') this.#peerRequests.receive(from, message);
-    else if (message.kind === 'asked') {
+    else if (message.kind === 'progressAsk') {
+      const handle = this.#handles.get(handleKeyOf(from, message.ask));
+      if (handle !== undefined) this.#server.requestProgress(handle);
+    } else if (message.kind === 'asked') {
       const handle = this.#handles.get(handleKeyOf(from, message.ask));
       if (handle !== undefined && message.isOver) this.#drop(handle);
       else if (handle !== undefined) this.#server.ready(handle);
@@ -196,7 +204,7 @@ export class SubRequests {
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     for (const served of this.#served.values()) {
-      if (served.request.operation.kind !== 'watch' || monoMs - served.respondedMs < keepaliveMs) continue;
+      if (!isStream(served.request.operation) || monoMs - served.respondedMs < keepaliveMs) continue;
       served.respondedMs = monoMs;
       this.#respond(served.from, served.ask, { answer: null, count: served.responseCount, seen: [] });
     }
@@ -217,7 +225,9 @@ export class SubRequests {
   }
 
   #timeoutMs({ request, givenUp = 0 }: Outgoing): number {
-    if (request.operation.kind === 'watch') return 3 * keepaliveMs;
+    if (isStream(request.operation)) return 3 * keepaliveMs;
+    // These may take long, and a second attempt could find its own change and refuse it.
+    if (isRegionWide(request.operation)) return Number.POSITIVE_INFINITY;
     const { roundTrips, options } = this.#turn;
     return roundTrips.attemptTimeoutMs(options.timing.forwardRetryMs) * 2 ** Math.min(givenUp, doublingsMax);
   }
@@ -227,7 +237,7 @@ export class SubRequests {
     if (served === undefined) return;
     const partitions = partitionsSeenBy(served.request, served.partitions, this.#turn);
     served.respondedMs = this.#turn.now.monoMs;
-    if (answer.kind !== 'watch') this.#drop(handle);
+    if (!isStream(answer)) this.#drop(handle);
     this.#respond(served.from, served.ask, {
       answer,
       count: ++served.responseCount,
@@ -262,6 +272,11 @@ export class SubRequests {
     if (to === this.#turn.options.node) this.receive(to, message);
     else this.#turn.send(to, message);
   }
+}
+
+/** True for a watch, and for each of its pages. */
+function isStream({ kind }: { readonly kind: string }): boolean {
+  return kind === 'watch' || kind === 'changes';
 }
 
 function handleKeyOf(node: NodeId, ask: number): string {

@@ -18,20 +18,21 @@ export class LeaderContact {
   isBehind(partition: Partition): boolean {
     // A rebuilt region lacks the other regions' data. The partition is recorded, so that its watchers learn when that ends.
     if (!partition.turn.isSynchronized) this.#behind.add(partition);
-    return this.#behind.has(partition);
+    return this.#behind.has(partition) || partition.outOfService !== null;
   }
 
   check(partition: Partition): void {
     const { now, storageStalled, isSynchronized } = partition.turn;
     // A follower with a full disk is in contact with the leader, but cannot store its entries.
-    if (!partition.hasState || (partition.canPropose && (partition.isLeader || !storageStalled))) {
+    const isInService = partition.outOfService === null;
+    if (!partition.hasState || (isInService && partition.canPropose && (partition.isLeader || !storageStalled))) {
       this.#lostSinceMs.delete(partition);
       if (this.#behind.has(partition) && partition.hasState && isSynchronized) this.#catchUp(partition);
       return;
     }
     const lostMs = this.#lostSinceMs.get(partition) ?? now.monoMs;
     this.#lostSinceMs.set(partition, lostMs);
-    if (now.monoMs - lostMs < behindAfterMs || this.#behind.has(partition)) return;
+    if ((isInService && now.monoMs - lostMs < behindAfterMs) || this.#behind.has(partition)) return;
     this.#behind.add(partition);
     this.#onChange(partition);
   }

@@ -175,7 +175,7 @@ function newestOf(partition: Partition, key: string, views: readonly View[]): Ne
 function mergedView({ state }: Partition, { copy, writes }: Newest): Value | null {
   let { value } = copy;
   for (const op of state.duplicates.distinctOperations(writes, value))
-    value = applyOperation(value, op, state.header.context).state;
+    value = withPendingWrite(value, op, state.header.context);
   return value;
 }
 

@@ -42,7 +42,10 @@ const stateTooSlow: Answer = errorAnswer(
   'too much data changed while the watch was sending its state: start the watch again and read faster, or raise limits.logKeepBytes',
 );
 
-const replicaGone: Answer = errorAnswer('NO_LEADER', 'the node has left the region: start the watch on another one');
+const replicaGone: Answer = errorAnswer(
+  'NO_LEADER',
+  'the node no longer serves the partition itself: start the watch again',
+);
 
 /** The changes of one log entry, by the set of watchers that gets them. */
 type ChangesByGroup<Event> = Map<ReadonlySet<Watcher<Event>>, EntryChanges<Event>>;

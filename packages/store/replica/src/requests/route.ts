@@ -1,7 +1,7 @@
-import type { PartitionId } from '@skerry/base';
+import { partitionId, type PartitionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { Places } from '../placement/places.ts';
-import { scopeOf } from '../placement/scope.ts';
+import { isRegionWide, scopeOf } from '../placement/scope.ts';
 import { needsSinglePartition } from '../reads/revisions.ts';
 import type { Turn } from '../turn/turn.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
@@ -22,7 +22,10 @@ export type Route = 'serve' | 'forward' | 'family';
 export function routeOf(open: OpenRequest, { turn, regionState }: PartitionCore, places: Places): Route {
   if (open.partitions !== null || (places.remoteCount === 0 && !turn.slices.isSplit)) return 'serve';
   // Operations on region-wide revisions need a region with one partition, and are refused locally in any other.
-  if (needsSinglePartition(open.request.operation)) return 'serve';
+  const isFirstRemote = places.isRemote(partitionId(0));
+  if (needsSinglePartition(open.request.operation))
+    return isFirstRemote && turn.slices.count === 1 ? 'forward' : 'serve';
+  if (isFirstRemote && isRegionWide(open.request.operation)) return 'forward';
   // A purge erases a key's history. It is refused locally if history was never enabled (generation 0).
   if (open.request.operation.kind === 'purge' && regionState.history.generation === 0) return 'serve';
   // Leases without a key (etcd leases and Consul sessions) are refused locally if the region has several partitions.

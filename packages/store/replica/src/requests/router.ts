@@ -2,10 +2,11 @@ import { NumberTable, type PartitionId } from '@skerry/base';
 import { isRenewal, type Answer, type ChangesOperation, type ClientRequest } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { DescendantRequests, isDescendantRequest } from '../placement/descendant-requests.ts';
+import { ForwardedChanges } from '../placement/forwarded-changes.ts';
 import { JoinedWatch } from '../placement/joined-watch.ts';
 import type { Places } from '../placement/places.ts';
 import { RequestForwarder } from '../placement/request-forwarder.ts';
-import { afterOf, scopeOf, withRemainingTime } from '../placement/scope.ts';
+import { afterOf, firstPartition, isRegionWide, scopeOf, withRemainingTime } from '../placement/scope.ts';
 import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
 import { parseCursor } from '../reads/cursors.ts';
 import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
@@ -16,6 +17,7 @@ import type { Turn } from '../turn/turn.ts';
 import { refusalOf, type Refusal } from '../validation/validate.ts';
 import { markBehind, readAnswer } from '../writes/answers.ts';
 import { idAtVersion } from './failed-condition.ts';
+import { readsHaltedState, refusalOfHalted } from './halted-partitions.ts';
 import { LaggingWatches } from './lagging-watches.ts';
 import { OpenRequest, type RequestTable } from './open-request.ts';
 import { regionCallOf, RegionStage } from './region-stage.ts';
@@ -60,6 +62,7 @@ export class RequestRouter {
   /** Watches whose events this node merges from sub-requests. */
   readonly #joinedWatches: Map<RequestHandle, JoinedWatch> = new Map();
   readonly #laggingWatches: LaggingWatches;
+  readonly #forwardedChanges: ForwardedChanges;
 
   constructor(turn: Turn, parts: RequestRouterParts) {
     const { partitions, places, keyReads, seen, onSeen } = parts;
@@ -73,10 +76,12 @@ export class RequestRouter {
     this.subRequests = new SubRequests(turn, parts.peerRequests, {
       serve: (handle, assignment) => this.#startSubRequest(handle, assignment),
       ready: (handle) => this.ready(handle),
+      requestProgress: (handle) => this.requestProgress(handle),
       cancel: (handle) => this.cancel(handle),
       seen,
       onSeen,
     });
+    this.#forwardedChanges = new ForwardedChanges(turn, places, this.subRequests);
     const forwarder = new RequestForwarder(turn, { partitions, places, subRequests: this.subRequests, seen });
     const proceed = this.#proceed.bind(this);
     this.#forwarder = forwarder;
@@ -163,6 +168,7 @@ export class RequestRouter {
       refusalOfVersion(open.request.operation, this.#turn.versions) ??
       refusalOfDeadlines(open.request.operation) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
+      refusalOfHalted(open, this.#turn, this.#parts.places) ??
       (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal);
     if (call === null || !this.#regionStage.parkIfReadsFirst(open, call)) this.#route(open);
@@ -213,10 +219,17 @@ export class RequestRouter {
     const { operation } = request;
     if (request.waitOnly === true) return open.answer(readAnswer(null, null));
     if (operation.kind === 'watch') return this.#startWatch(open, operation, route);
+    if (operation.kind === 'changes' && route === 'forward') {
+      this.#close(open);
+      return this.#forwardedChanges.start(open.handle, request);
+    }
     if (operation.kind === 'changes')
       return whenHistoryBegun(this.#firstPartition, open.responder().isOpen, () => this.#startChanges(open, operation));
-    if (route === 'serve') return this.#serveStage.serve(open, request);
-    const partitions = partitionsOf(open, this.#turn);
+    if (route === 'serve') {
+      open.behind ||= readsHaltedState(open, this.#turn, this.#parts.places);
+      return this.#serveStage.serve(open, request);
+    }
+    const partitions = isRegionWide(operation) ? firstPartition : partitionsOf(open, this.#turn);
     const responder = this.#localVisibility.delayResponse(request, open.responder());
     if (route === 'family') this.#descendants.ask(request, partitions, responder);
     else this.#forwarder.ask(request, partitions, responder);
@@ -309,9 +322,15 @@ export class RequestRouter {
 
   /** The client has room for the next page of its watch. */
   ready(handle: RequestHandle): void {
-    const joined = this.#joinedWatches.get(handle);
-    if (joined === undefined) this.#parts.watches.ready(handle);
-    else joined.ready();
+    const forwarded = this.#joinedWatches.get(handle) ?? this.#forwardedChanges.find(handle);
+    if (forwarded === undefined) this.#parts.watches.ready(handle);
+    else forwarded.ready();
+  }
+
+  /** Requests a progress page from a watch of revisions. */
+  requestProgress(handle: RequestHandle): void {
+    this.#parts.watches.requestProgress(handle);
+    this.#forwardedChanges.find(handle)?.requestProgress();
   }
 
   /** The caller no longer wants a response. A write that is under way may still be applied. */
@@ -322,6 +341,7 @@ export class RequestRouter {
     this.#joinedWatches.get(handle)?.stop();
     this.#joinedWatches.delete(handle);
     this.#laggingWatches.delete(handle);
+    this.#forwardedChanges.stop(handle);
   }
 
   flush(): void {

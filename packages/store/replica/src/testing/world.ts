@@ -63,6 +63,8 @@ interface Frame {
 export interface WorldOptions {
   /** Delivers each tick at its time, also to a node that could rest. */
   readonly ticksIdleNodes?: boolean;
+  /** By default, an exception in applying an entry fails the test. */
+  readonly allowsHalts?: boolean;
   readonly nodeCount?: number;
   readonly partitionCount?: number;
   readonly seed?: number;
@@ -504,6 +506,9 @@ export class World {
     const used = { log: 0, listings: 0, watches: 0 };
     const effects = replica.flush(now, (slice) => ++used[slice] < this.piecesPerTurn);
     replica.assertNoMissedWakeUp();
+    for (const { id, outOfService } of replica.partitionsForTests)
+      if (outOfService?.kind === 'halted' && this.#options.allowsHalts !== true)
+        throw new Error(`partition ${id} of ${machine.name} has halted: ${outOfService.cause}`);
     if (replica.outdatedBy !== null && machine.isRestored !== true)
       throw new Error(`${replica.outdatedBy} shows that ${machine.name} has lost committed entries`);
     machine.isIdle = effects === null && !replica.isBehind;

@@ -1,0 +1,46 @@
+import type { PartitionId } from '@skerry/base';
+import type { ClientRequest } from '@skerry/api';
+import type { Places } from '../placement/places.ts';
+import { consistentKeysOf, isQuorumlessWrite } from '../placement/scope.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Refusal } from '../validation/validate.ts';
+import type { OpenRequest } from './open-request.ts';
+import { partitionsOf } from './route.ts';
+
+/* How requests are answered while a partition is halted (I35). */
+
+/**
+ * Refuses a new call that needs the leader of a partition whose majority is halted, because no election will help. A retry
+ * may be in the log already, so it waits and ends as undecided. Renewals wait too, so that they arrive with the recovery.
+ */
+export function refusalOfHalted(open: OpenRequest, turn: Turn, places: Places): Refusal | null {
+  if (turn.outOfService.isEmpty || open.request.id?.retry === true) return null;
+  const halted = partitionsToLead(open, turn).find((id) => places.isMajorityHalted(id));
+  if (halted === undefined) return null;
+  return {
+    code: 'NO_LEADER',
+    detail: `partition ${halted} has halted before a write that it cannot apply; do not repeat writes in another region, and run skerry status`,
+  };
+}
+
+/** True if this node is about to answer the request from a state that stands still. */
+export function readsHaltedState(open: OpenRequest, turn: Turn, places: Places): boolean {
+  if (turn.outOfService.isEmpty || !isLocalRead(open.request.operation)) return false;
+  return partitionsOf(open, turn).some(
+    (id) => turn.outOfService.kindOf(turn.options.node, id) !== null || places.isMajorityHalted(id),
+  );
+}
+
+function isLocalRead(operation: ClientRequest['operation']): boolean {
+  if (operation.kind === 'conflicts') return true;
+  return 'consistent' in operation && !operation.consistent && !isQuorumlessWrite(operation);
+}
+
+/** A transaction needs all of its partitions. Otherwise it would lock keys in the others until the recovery. */
+function partitionsToLead(open: OpenRequest, turn: Turn): readonly PartitionId[] {
+  const { operation } = open.request;
+  const keys = consistentKeysOf(operation);
+  const needsLeader = ['leaseGrant', 'leaseRevoke', 'compact', 'program'].includes(operation.kind);
+  if (typeof keys === 'string' || (needsLeader && !isLocalRead(operation))) return partitionsOf(open, turn);
+  return keys.map((key) => turn.slices.partitionOf(key));
+}
