@@ -88,6 +88,7 @@ export { decodePeerFrame, encodePeerFrame } from './messages/peer-frame.ts';
 export type { PeerMessage } from './messages/peer-message.ts';
 export { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
 export { CongestionWindow, type Flow } from './traffic/congestion-window.ts';
+export type { Mismatch } from './admin/mismatches.ts';
 export type { Halted, OutOfService, OutOfServiceReplica } from './turn/out-of-service.ts';
 export type { CatchUp } from './regions/anti-entropy.ts';
 export type { HousekeepingStall, HousekeepingTask } from './writes/housekeeping-monitor.ts';

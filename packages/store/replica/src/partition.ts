@@ -5,6 +5,7 @@ import { CausalityWaits } from './offline/causality.ts';
 import { ClusterTime } from './group/cluster-time.ts';
 import { CommittedEntries } from './group/committed.ts';
 import { DiskFailover } from './group/disk-failover.ts';
+import { Divergence } from './group/divergence.ts';
 import { ForgottenReplica } from './group/forgotten-replica.ts';
 import { ReplicaRemoval } from './group/replica-removal.ts';
 import { PartitionSplit } from './group/partition-split.ts';
@@ -86,6 +87,7 @@ export class Partition implements OfflineCore {
   readonly expiryBarrier: ExpiryBarrier = new ExpiryBarrier(this);
   readonly deadlineSweep: DeadlineSweep = new DeadlineSweep(this, (region) => this.links.reports.timeOf(region));
   readonly staleness: Staleness = new Staleness(this);
+  readonly divergence: Divergence = new Divergence(this);
   readonly turn: Turn;
   readonly regionState: RegionState;
   readonly clock: HybridClock;
@@ -120,6 +122,8 @@ export class Partition implements OfflineCore {
   #generation: number;
   #storageHealthy = true;
   #snapshotInstalled = false;
+  /** True if the replica has halted. `outOfService` does not show that if it has diverged too. */
+  #isHalted = false;
   #lastPruneMs = 0;
   /** The term in which this node was last elected. */
   #ledTerm = 0;
@@ -286,6 +290,7 @@ export class Partition implements OfflineCore {
   peerUp(node: NodeId): void {
     this.promotions.peerUp(node);
     this.links.peerUp();
+    this.divergence.peerUp();
     // Messages that were in flight on the previous connection are lost.
     if (node === this.leader) this.#resendToLeader();
   }
@@ -297,6 +302,7 @@ export class Partition implements OfflineCore {
     if (this.isLeader) this.raft.reportUnreachable(node);
     this.#snapshotSender.peerDown(node);
     this.promotions.peerDown(node);
+    this.divergence.receive(node, null);
     if (wasClosedByPeer && node === this.leader) this.raft.leaderLost();
   }
 
@@ -379,6 +385,7 @@ export class Partition implements OfflineCore {
   /** Takes the replica out of service, or returns it to service with null. */
   setOutOfService(reason: OutOfService | null): void {
     this.outOfService = reason;
+    if (reason?.kind === 'diverged') this.#snapshotSender.abortAll();
     this.turn.schedule.keepAwake(this.id);
     this.#setLeader(this.raft.status().leader);
     this.#events.onServiceChanged(this);
@@ -500,7 +507,7 @@ export class Partition implements OfflineCore {
   }
 
   get #canApply(): boolean {
-    return !this.#committed.isEmpty && this.outOfService?.kind !== 'halted';
+    return !this.#committed.isEmpty && !this.#isHalted;
   }
 
   /** Applies committed entries. Returns true if there were any and all of them were applied. */
@@ -534,7 +541,9 @@ export class Partition implements OfflineCore {
   }
 
   #haltBefore(entry: Entry, failedWrite: Suspect | null, cause: string): false {
-    this.setOutOfService(haltedBefore(entry, this.state, { failedWrite, cause }));
+    this.#isHalted = true;
+    // A halted replica serves local reads and gives snapshots, which a diverged one must not.
+    if (!this.divergence.isStopped) this.setOutOfService(haltedBefore(entry, this.state, { failedWrite, cause }));
     // A restart then tries the entry again at once, without an election, and so before any cluster time passes.
     this.persistCommit(entry.index);
     this.#host.saveState();
@@ -665,6 +674,7 @@ export class Partition implements OfflineCore {
     this.#host.saveState();
     this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.receiver.stagedGeneration));
     this.log.deleteKeepingVote(this.raft.status());
+    this.divergence.onStateReplaced();
   }
 
   /** Returns true if the staged snapshot was installed. */
@@ -692,6 +702,7 @@ export class Partition implements OfflineCore {
     const hadState = this.hasState;
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
+    this.divergence.onStateReplaced();
     // Otherwise this node, if elected, would continue from its older cluster time, and leases would expire late.
     this.#continueTimeFromState();
     this.turn.versions.raise(this.state.header.clusterVersion);
@@ -710,7 +721,8 @@ export class Partition implements OfflineCore {
     this.expiryBarrier.review();
     this.causality.wakeSatisfied();
     this.#events.onInstalled(this);
-    if (this.outOfService?.kind === 'halted') this.setOutOfService(null);
+    this.#isHalted = false;
+    if (this.outOfService !== null && this.outOfService.kind !== 'conflicting') this.setOutOfService(null);
   }
 
   /**
@@ -732,6 +744,7 @@ export class Partition implements OfflineCore {
   #setState(state: StateMachine): void {
     this.state = state;
     this.split.restart();
+    this.regionState.hashes.onStateOpened();
   }
 
   #newState(initial: StateOptions['initial']): StateMachine {

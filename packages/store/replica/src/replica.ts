@@ -37,6 +37,7 @@ import { Transactions } from './transactions/transactions.ts';
 import { randomWriter } from './node-records/restored.ts';
 import type { OutOfServiceReplica } from './turn/out-of-service.ts';
 import { Turn } from './turn/turn.ts';
+import { mismatchesOf, mismatchMetrics, type Mismatch } from './admin/mismatches.ts';
 import { partitionMetrics } from './admin/metrics.ts';
 import { ReadCache } from './reads/read-cache.ts';
 import { Watches } from './reads/watches.ts';
@@ -154,6 +155,7 @@ export class Replica {
     this.#upgrade = new Upgrade(this.#turn, { ...hosted, onChange: () => this.#regions.changed() });
     this.#router = this.#newRouter(peerRequests);
     this.#admin.membersChanged();
+    for (const { divergence } of this.#partitions) divergence.resume();
     for (const partition of this.#partitions) partition.replay();
     // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
     // other nodes.
@@ -254,6 +256,7 @@ export class Replica {
         this.#host.regionState.time.onTopologyChanged();
       },
     };
+    this.#host.regionState.hashes.onStateOpened();
     return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events, isSoleVoter });
   }
 
@@ -278,6 +281,9 @@ export class Replica {
   }
 
   #onSplit(child: Partition, parent: PartitionId): void {
+    // The new replica was copied from the old one.
+    const inherited = this.#partitions[parent]?.outOfService;
+    if (inherited?.kind === 'diverged' && child.hasState) child.divergence.stop(inherited.index);
     this.#regions.applied();
     this.#admin.membersChanged();
     this.#router.onSplit(child.id, parent);
@@ -573,6 +579,21 @@ export class Replica {
       .filter((id) => this.#partitions[id]?.outOfService != null || this.#places.isMajorityHalted(id));
   }
 
+  /** The differences that the hashes of this node's replicas currently show. */
+  mismatches(): Mismatch[] {
+    return this.#places.hosted.flatMap(mismatchesOf);
+  }
+
+  /** How often such a difference has appeared since the node started. */
+  get mismatchCount(): number {
+    return this.#turn.mismatchCount;
+  }
+
+  /** Recomputes the hashes of all values from storage, in the background. A replica does that by itself when it opens. */
+  scrubValues(): void {
+    this.#host.regionState.hashes.restartScrub();
+  }
+
   /** The open and the last completed anti-entropy exchanges of this node, without routine comparisons. */
   catchUps(): CatchUp[] {
     return this.#partitions.flatMap(({ links }) => links.antiEntropy.catchUps);
@@ -627,6 +648,7 @@ export class Replica {
     if (this.#turn.runningTime.tick(count))
       for (const partition of this.#partitions) if (partition.isLeader) partition.raft.heartbeatWithin(1);
     this.#checkStorage();
+    this.#host.regionState.hashes.tick();
     schedule.ticks += count;
     for (let id = 0; id < this.#partitions.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#partitions[id] as Partition).tick();
@@ -812,6 +834,8 @@ export class Replica {
       ...this.#router.metrics(),
       ...this.#readCache.metrics(),
       ...this.#voters.metrics(),
+      ...mismatchMetrics(this.mismatches()),
+      hash_mismatches_total: this.mismatchCount,
       // Includes the hints for partitions that this node does not host.
       pending_writes: this.#partitions.reduce((sum, { pending }) => sum + pending.count, 0),
       watches_open: this.#watches.count,

@@ -277,6 +277,14 @@ export class FakeReplica implements ReplicaLike {
     return [];
   }
 
+  mismatches(): ReturnType<ReplicaLike['mismatches']> {
+    return [];
+  }
+
+  readonly mismatchCount = 0;
+
+  scrubValues(): void {}
+
   catchUps(): ReturnType<ReplicaLike['catchUps']> {
     return [];
   }

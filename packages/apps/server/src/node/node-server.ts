@@ -175,6 +175,7 @@ export class NodeServer {
     this.#scrub = new BackgroundScrub({
       scrub: (options) => storage.scrub(options),
       intervalMs: config.scrubIntervalMs,
+      onRepeat: () => core.replica?.scrubValues(),
       onFailure: (cause) => this.fail(cause),
     });
   }

@@ -103,6 +103,9 @@ export const metricGroups: readonly MetricGroup[] = [
       replicas_halted: 'Replicas of this node that have halted before an entry that they cannot apply.',
       replicas_diverged:
         'Replicas of this node that have stopped because their state differs from that of the majority.',
+      replicas_mismatched: 'Replicas of this node whose hashes differ from those of another replica in the region.',
+      region_values_mismatched: 'Partitions of this node in which a write has other bytes than in another region.',
+      hash_mismatches_total: 'Differences of either kind that have appeared.',
       replicas_conflicting:
         "Replicas of this node that stand aside because their committed entries conflict with the leader's.",
       housekeeping_stalled_seconds:

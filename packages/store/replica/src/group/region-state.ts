@@ -3,20 +3,23 @@ import type { StateHeader } from '../state/header.ts';
 import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Turn } from '../turn/turn.ts';
+import { HashExchange, type HashedPartition } from './hash-exchange.ts';
 import { RegionTime, type TimedPartition } from './region-time.ts';
 import type { MemberRelease } from '../messages/announcement.ts';
 
 /** The state of the whole region, as this node has applied it. Partition 0 records it, and the other partitions follow. */
 export class RegionState {
   readonly time: RegionTime;
+  readonly hashes: HashExchange;
   readonly #turn: Turn;
   readonly #partitions: readonly TimedPartition[];
 
   /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
-  constructor(turn: Turn, partitions: readonly TimedPartition[]) {
+  constructor(turn: Turn, partitions: readonly (TimedPartition & HashedPartition)[]) {
     this.#turn = turn;
     this.#partitions = partitions;
-    this.time = new RegionTime(turn, partitions);
+    this.hashes = new HashExchange(turn, partitions);
+    this.time = new RegionTime(turn, partitions, this.hashes);
   }
 
   /** The header of partition 0. */

@@ -2,9 +2,11 @@ import type { NodeId, PartitionId } from '@skerry/base';
 import { decoded, encoded, record } from '../state/record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { timesKey } from '../store/keys.ts';
+import type { PeerMessage } from '../messages/peer-message.ts';
 import { timeReportFields, type TimeReport } from '../messages/time-report.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { ClusterTime, TimeReading } from './cluster-time.ts';
+import type { HashExchange } from './hash-exchange.ts';
 
 export interface TimedPartition {
   readonly id: PartitionId;
@@ -14,6 +16,9 @@ export interface TimedPartition {
   readonly isLeader: boolean;
   readonly hasState: boolean;
 }
+
+/** The replicas' hashes travel with the time reports, so that comparing them takes no message of its own. */
+type HashCarriage = Pick<HashExchange, 'reportsByPeer' | 'receive'>;
 
 const storedLayout = record<TimeReport>(timeReportFields);
 
@@ -41,6 +46,7 @@ const saveEveryMs = { min: 1_000, maxWithLeases: 5_000, max: 60_000 };
 export class RegionTime {
   readonly #turn: Turn;
   readonly #partitions: readonly TimedPartition[];
+  readonly #hashes: HashCarriage;
   readonly #stored: TimeReport | null;
   readonly #startMs: number;
   /**
@@ -55,8 +61,9 @@ export class RegionTime {
   #isChanged = false;
 
   /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
-  constructor(turn: Turn, partitions: readonly TimedPartition[]) {
+  constructor(turn: Turn, partitions: readonly TimedPartition[], hashes: HashCarriage) {
     this.#turn = turn;
+    this.#hashes = hashes;
     this.#partitions = partitions;
     this.#stored = decoded(storedLayout, turn.store.get(timesKey));
     this.#leadMs = this.#stored?.leadMs ?? 0;
@@ -111,12 +118,17 @@ export class RegionTime {
   sendTo(peers: Iterable<NodeId>): void {
     const { connected, epoch } = this.#turn;
     const message = { kind: 'times', epoch: epoch.value, ...this.#report() } as const;
-    for (const peer of peers) if (connected.has(peer)) this.#turn.send(peer, message);
+    const hashesByPeer = this.#hashes.reportsByPeer();
+    for (const peer of peers) {
+      const hashes = hashesByPeer.get(peer);
+      if (connected.has(peer)) this.#turn.send(peer, hashes === undefined ? message : { ...message, hashes });
+    }
   }
 
-  receive(from: NodeId, { epoch, leadMs, partitions }: TimeReport & { readonly epoch: number }): void {
+  receive(from: NodeId, { epoch, leadMs, partitions, hashes = [] }: Extract<PeerMessage, { kind: 'times' }>): void {
     // In another epoch, the same index names another entry.
     if (epoch !== this.#turn.epoch.value) return;
+    if (this.#hashes.receive(from, hashes)) this.#isChanged = true;
     this.#leadMs = Math.max(this.#leadMs, leadMs);
     for (const reading of partitions) {
       if (reading.partition !== 0) this.#reportedMs = Math.max(this.#reportedMs, reading.clusterMs);

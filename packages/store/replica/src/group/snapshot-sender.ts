@@ -106,6 +106,10 @@ export class SnapshotSender {
     if (this.#transfers.has(to)) this.#end(to, false);
   }
 
+  abortAll(): void {
+    for (const to of this.#transfers.keys()) this.#end(to, false);
+  }
+
   get activeCount(): number {
     return this.#transfers.size;
   }

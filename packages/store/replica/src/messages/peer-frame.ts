@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, plainBytes, Slab, type ClientId } from '@skerry/base';
+import { ByteReader, ByteWriter, DecodeError, plainBytes, Slab, type ClientId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 import { decodeMessage, decodeSnapshotMeta, encodeMessage, encodeSnapshotMeta, type Message } from '@skerry/raft';
 import { decodeGossip, encodeGossip } from '../gossip/message.ts';
@@ -30,6 +30,7 @@ import {
 import { positionsLayout } from '../state/regions/region-record.ts';
 import { taggedUnion } from '../state/tagged.ts';
 import { admittedLivesLayout, callerLayout } from './admitted-life.ts';
+import { hashReportsLayout, type HashReport } from './hash-report.ts';
 import { outOfServiceKinds, type Notice, type OutOfServiceReport } from './notice.ts';
 import type { ReplicaValue, PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
@@ -57,7 +58,18 @@ const outOfServiceReport = list(
 
 const announcementCode = 51;
 
-const codedMessage = union<Exclude<PeerMessage, Notice>>('kind of peer message', {
+/** The `hashes` of a `times` message. They follow it as a notice, which release 0.6 skips. */
+interface TrailingHashes {
+  readonly kind: 'hashes';
+  readonly hashes: readonly HashReport[];
+}
+
+type CodedMessage =
+  | Exclude<PeerMessage, Notice | { readonly kind: 'times' }>
+  | Omit<Extract<PeerMessage, { readonly kind: 'times' }>, 'hashes'>;
+type WireMessage = CodedMessage | Notice | TrailingHashes;
+
+const codedMessage = union<CodedMessage>('kind of peer message', {
   raft: [0, { partition, message }],
   forward: [1, { partition, number: count, commands: list(bytes) }],
   forwardRefused: [2, { partition, number: count, ids }],
@@ -106,7 +118,8 @@ const codedMessage = union<Exclude<PeerMessage, Notice>>('kind of peer message',
  * A notice travels as the only tagged field of an announcement, because a peer rejects an unknown message code, but skips an
  * unknown field. These tags must therefore differ from those of `announcementLayout`.
  */
-const notices: Alternatives<Notice> = {
+const notices: Alternatives<Notice | TrailingHashes> = {
+  hashes: [40, { hashes: hashReportsLayout }],
   rememberedBy: [12, { region }],
   applicant: [13, { caller: callerLayout }],
   admitted: [14, { lives: admittedLivesLayout }],
@@ -119,13 +132,13 @@ const notices: Alternatives<Notice> = {
   snapshotAsk: [31, { partition }],
   progressAsk: [32, { ask: count }],
 };
-const notice = taggedUnion(notices);
+const notice = taggedUnion<Notice | TrailingHashes>(notices);
 
-function isNotice(one: PeerMessage): one is Notice {
+function isNotice(one: WireMessage): one is Notice | TrailingHashes {
   return one.kind in notices;
 }
 
-const layout = list<PeerMessage>({
+const layout = list<WireMessage>({
   write: (w, one) => (isNotice(one) ? notice.write(w.u8(announcementCode), one) : codedMessage.write(w, one)),
   read(r) {
     if (!r.skipU8(announcementCode)) return codedMessage.read(r);
@@ -133,6 +146,28 @@ const layout = list<PeerMessage>({
     return notice.read(r) ?? { kind: 'announcement', fields: decoded(announcementLayout, r.since(start)) };
   },
 });
+
+function hasHashes(one: PeerMessage): boolean {
+  return one.kind === 'times' && one.hashes !== undefined;
+}
+
+function detachHashes(one: PeerMessage): WireMessage[] {
+  return one.kind === 'times' && one.hashes !== undefined ? [one, { kind: 'hashes', hashes: one.hashes }] : [one];
+}
+
+function isPeerMessage(one: WireMessage): one is Exclude<WireMessage, TrailingHashes> {
+  return one.kind !== 'hashes';
+}
+
+function attachHashes(messages: readonly WireMessage[]): PeerMessage[] {
+  return messages.flatMap((one, at): PeerMessage[] => {
+    const next = messages[at + 1];
+    if (one.kind === 'times' && next?.kind === 'hashes') return [{ ...one, hashes: next.hashes }];
+    if (isPeerMessage(one)) return [one];
+    if (messages[at - 1]?.kind !== 'times') throw new DecodeError('hashes follow a message other than `times`');
+    return [];
+  });
+}
 
 const slab = new Slab();
 
@@ -148,7 +183,7 @@ export function encodePeerFrame(messages: readonly PeerMessage[]): Uint8Array {
   let bytes = 0;
   for (const one of messages) bytes += 192 + payloadBytes(one);
   const writer = new ByteWriter(bytes, slab);
-  layout.write(writer, messages);
+  layout.write(writer, messages.some(hasHashes) ? messages.flatMap(detachHashes) : messages);
   return writer.finish();
 }
 
@@ -160,5 +195,5 @@ export function decodePeerFrame(frame: Uint8Array): readonly PeerMessage[] {
   const reader = new ByteReader(plainBytes(frame));
   const messages = layout.read(reader);
   reader.end();
-  return messages;
+  return messages.every(isPeerMessage) ? messages : attachHashes(messages);
 }

@@ -4,6 +4,7 @@ import type { Message, SnapshotMeta } from '@skerry/raft';
 import type { GossipMessage } from '../gossip/message.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
+import type { HashReport } from './hash-report.ts';
 import type { Notice } from './notice.ts';
 import type { PlacementMessage } from './placement-message.ts';
 import type { ProgressMessage } from './progress-message.ts';
@@ -133,7 +134,7 @@ export type PeerMessage =
   | { readonly kind: 'announcement'; readonly fields: Announcement }
   /** See `Epoch`. */
   | { readonly kind: 'epoch'; readonly epoch: number }
-  | ({ readonly kind: 'times'; readonly epoch: number } & TimeReport)
+  | ({ readonly kind: 'times'; readonly epoch: number; readonly hashes?: readonly HashReport[] } & TimeReport)
   /** The members to which the sender has no connection. */
   | { readonly kind: 'unreached'; readonly members: readonly NodeId[] }
   | { readonly kind: 'gossip'; readonly message: GossipMessage }

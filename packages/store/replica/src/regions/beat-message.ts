@@ -12,6 +12,7 @@ import {
   replica,
   stamp,
   text,
+  uint32,
   uint48,
   type Field,
   type Fields,
@@ -48,6 +49,8 @@ export interface BeatItems {
   readonly origin?: ReplicaId | undefined;
   /** The digest of the sender's state at its positions. */
   readonly digest?: Digest | undefined;
+  /** The hash of the bytes of that state's values, from release 0.7. Absent until the sender has scrubbed them. */
+  readonly payloads?: number | undefined;
   readonly announcement?: Announcement | undefined;
   readonly retired?: RetiredReport | undefined;
   /** The logs whose next entry is on its way to the sender in parts. Regions that pull them from the sender keep waiting. */
@@ -128,6 +131,7 @@ export const beatItemTags: Tags<BeatItems> = {
   congested: [29, list(region)],
   arriving: [31, list(replica)],
   slowLinks: [30, map(region, count)],
+  payloads: [40, uint32],
 };
 
 export const beatFields: Fields<Beat> = {

@@ -14,7 +14,7 @@ export class BeatSeries {
   readonly #positions: Map<ReplicaId, { readonly position: OriginPosition; readonly version: number }> = new Map();
   readonly #items: Map<ItemName, { readonly value: unknown; readonly bytes: Uint8Array; readonly version: number }> =
     new Map();
-  /** The last version that changed the reporter's own log, or an item other than the digest and the slow links. */
+  /** The last version that changed the reporter's own log, or an item other than the hashes and the slow links. */
   #newsVersion = 0;
   /** By region, the last version that changed a position in that region's logs. */
   readonly #confirmedVersions: Map<RegionId, number> = new Map();
@@ -47,7 +47,7 @@ export class BeatSeries {
       const bytes = encoded(beatItemTags[name][1] as Field<unknown>, value);
       if (known !== undefined && equalBytes(known.bytes, bytes)) continue;
       this.#items.set(name, { value, bytes, version });
-      if (name !== 'digest' && name !== 'slowLinks') this.#newsVersion = version;
+      if (name !== 'digest' && name !== 'payloads' && name !== 'slowLinks') this.#newsVersion = version;
       this.version = version;
     }
   }

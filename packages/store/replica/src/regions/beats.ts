@@ -194,7 +194,8 @@ export class Beats {
       id === 0
         ? { nodes, regions, voters, lives, roles, slowLinks: turn.liveness.report(), ...turn.routes.report() }
         : {};
-    const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
+    const { payloads } = state.values.records.sums;
+    const items = { origin, digest: { ...digest }, payloads, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));
     if (this.#series === null || !this.#series.canContinue(positions, items)) {

@@ -32,6 +32,7 @@ import { needsCausalMergeSwitch, startsOnCausalMerge } from './merge-rule.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
 import { PageTransfers } from './page-transfers.ts';
+import { PayloadComparison } from './payload-comparison.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { LogRetirement } from './log-retirement.ts';
 import { RemovedRegions } from './removed-regions.ts';
@@ -57,6 +58,7 @@ export class RegionLinks {
   readonly antiEntropy: AntiEntropy;
   readonly announcements: Announcements;
   readonly outbound: Outbound;
+  readonly payloads: PayloadComparison;
   readonly fullRegion: FullRegion;
   readonly #partition: PartitionCore;
   readonly #responder: AntiEntropyResponder;
@@ -99,6 +101,7 @@ export class RegionLinks {
       logReceiver: this.logReceiver,
       onAdopted: () => this.#mismatchCounts.clear(),
     });
+    this.payloads = new PayloadComparison(partition);
     this.#comparisons = new Comparisons(partition, this.antiEntropy);
     this.#responder = new AntiEntropyResponder(partition, send);
     this.#logSender = new LogSender(partition, send);
@@ -451,6 +454,8 @@ export class RegionLinks {
     this.logReceiver.onStreamCount(from, beat.streamCount);
     this.logReceiver.onArriving(from, copy.items.arriving);
     this.#onHeartbeat(from, copy.heartbeat, beat.wallMs);
+    const received = this.heartbeats.of(from);
+    if (received !== null) this.payloads.compare(from, received, copy.items.payloads);
   }
 
   /** Beats without news share one `message`, whose time is then outdated. */

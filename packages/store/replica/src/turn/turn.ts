@@ -102,6 +102,8 @@ export class Turn {
   snapshotBytesSent = 0;
   /** The renewals that have joined a waiting batch without changing when it is sent. */
   quietRenewalCount = 0;
+  /** How often a replica's hashes have begun to differ from those of a peer or another region. */
+  mismatchCount = 0;
   /** How often this node was elected. */
   electionsWon = 0;
   /** How long the entries that this node proposed as a leader took to be applied. */

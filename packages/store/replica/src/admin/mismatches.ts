@@ -1,0 +1,28 @@
+import type { NodeId, PartitionId, RegionId } from '@skerry/base';
+import type { Partition } from '../partition.ts';
+
+/** A difference that the hashes of one of this node's replicas have shown (I36). It does not say which side is wrong. */
+export type Mismatch =
+  /** The replicas on `peers` have another state. The first difference that is still known is at or before `index`. */
+  | {
+      readonly kind: 'replicas';
+      readonly partition: PartitionId;
+      readonly index: number;
+      readonly peers: readonly NodeId[];
+    }
+  /** These regions have the same writes with other bytes. */
+  | { readonly kind: 'regions'; readonly partition: PartitionId; readonly regions: readonly RegionId[] };
+
+export function mismatchesOf({ id: partition, divergence, links }: Partition): Mismatch[] {
+  const { mismatch } = divergence;
+  const regions = links.payloads.differingRegions;
+  return [
+    ...(mismatch === null ? [] : [{ kind: 'replicas', partition, ...mismatch } as const]),
+    ...(regions.length === 0 ? [] : [{ kind: 'regions', partition, regions } as const]),
+  ];
+}
+
+export function mismatchMetrics(mismatches: readonly Mismatch[]): Record<string, number> {
+  const countOf = (kind: Mismatch['kind']): number => mismatches.filter((one) => one.kind === kind).length;
+  return { replicas_mismatched: countOf('replicas'), region_values_mismatched: countOf('regions') };
+}

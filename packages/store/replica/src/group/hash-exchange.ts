@@ -1,0 +1,85 @@
+import type { NodeId } from '@skerry/base';
+import type { HashReport } from '../messages/hash-report.ts';
+import type { ScrubBudget } from '../state/values/value-sums.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { Divergence, ComparedReplica } from './divergence.ts';
+
+export interface HashedPartition extends ComparedReplica {
+  readonly hasState: boolean;
+  readonly divergence: Divergence;
+}
+
+/** One step of the scrub takes about 2 ms, and covers all partitions of the node. */
+const stepLimits: Readonly<ScrubBudget> = { records: 512, bytes: 256 * 1_024 };
+const stepPauseMs = 40;
+
+/** Scrubs the values of a node's replicas, and passes their hashes to and from the peers. The reports travel with `times`. */
+export class HashExchange {
+  readonly #turn: Turn;
+  readonly #partitions: readonly HashedPartition[];
+  /** False while no replica has a pass to make, so that an idle node does not visit its partitions. */
+  #hasWork = true;
+  #nextStepMs = Number.NEGATIVE_INFINITY;
+
+  /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
+  constructor(turn: Turn, partitions: readonly HashedPartition[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+  }
+
+  /** A partition has opened a state, whose values must be scrubbed before their hashes are known. */
+  onStateOpened(): void {
+    this.#hasWork = true;
+  }
+
+  /** Starts another pass over the stored values, which finds those that have changed without a write. */
+  restartScrub(): void {
+    for (const { state } of this.#partitions) state.values.records.sums.restartScrub();
+    this.#hasWork = true;
+  }
+
+  tick(): void {
+    const { now, slices } = this.#turn;
+    if (!this.#hasWork || now.monoMs < this.#nextStepMs) return;
+    const budget = { ...stepLimits };
+    for (const { id, state } of this.#partitions) {
+      const { sums } = state.values.records;
+      if (slices.has(id)) sums.scrub(budget, state.values.digests.root);
+      if (budget.records > 0 && budget.bytes > 0) continue;
+      this.#nextStepMs = now.monoMs + stepPauseMs;
+      return;
+    }
+    this.#hasWork = false;
+  }
+
+  /** Each peer gets the reports of the partitions that it hosts too. */
+  reportsByPeer(): Map<NodeId, HashReport[]> {
+    const byPeer = new Map<NodeId, HashReport[]>();
+    for (const { divergence } of this.#partitions.filter(isComparable)) {
+      const report = divergence.report();
+      if (report === null) continue;
+      for (const peer of divergence.replicas) {
+        const reports = byPeer.get(peer);
+        if (reports === undefined) byPeer.set(peer, [report]);
+        else reports.push(report);
+      }
+    }
+    return byPeer;
+  }
+
+  /** Replaces what a peer has reported. Returns true if the peers should get this node's reports soon. */
+  receive(from: NodeId, reports: readonly HashReport[]): boolean {
+    const byPartition = new Map(reports.map((report) => [report.partition, report] as const));
+    let hasNews = false;
+    for (const partition of this.#partitions) {
+      const report = isComparable(partition) ? byPartition.get(partition.id) : undefined;
+      if (partition.divergence.receive(from, report ?? null)) hasNews = true;
+    }
+    return hasNews;
+  }
+}
+
+/** A replica with a conflicting history has applied other entries, which is a different fault with its own remedy. */
+function isComparable({ hasState, outOfService }: HashedPartition): boolean {
+  return hasState && outOfService?.kind !== 'conflicting';
+}
