@@ -9,6 +9,8 @@ interface ScrubOptions {
   readonly scrub: (options: { budgetMs: number }) => ScrubProgress;
   /** The pause between two full passes. 0 disables scrubbing. */
   readonly intervalMs: number;
+  /** Called when each pass after the first has ended. */
+  readonly onRepeat: () => void;
   readonly onFailure: (cause: unknown) => void;
 }
 
@@ -46,7 +48,7 @@ export class BackgroundScrub {
     try {
       const { wrapped, recordsChecked } = this.#options.scrub({ budgetMs: stepBudgetMs });
       this.recordsChecked += recordsChecked;
-      if (wrapped) this.rounds++;
+      if (wrapped && ++this.rounds > 1) this.#options.onRepeat();
       this.#scheduleStep(wrapped ? this.#options.intervalMs : stepPauseMs);
     } catch (error) {
       this.#options.onFailure(error);
