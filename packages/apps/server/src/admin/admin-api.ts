@@ -5,7 +5,7 @@ import type { ServerTls } from '@skerry/sockets';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import { z } from 'zod';
-import type { NodeAccess, NotReadyReason, TurnLoop, ReplicaLike, OpenRequests } from '@skerry/node';
+import type { NodeAccess, NotReadyReason, TurnLoop, ReplicaLike, OpenRequests, Rights } from '@skerry/node';
 import { auditRoutes, markAudited } from '../http/audit-routes.ts';
 import { callerOf, requireOperate, rightsOf } from '../http/callers.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -45,7 +45,7 @@ export interface AdminApiOptions {
   readonly metrics: Metrics;
   readonly status: () => NodeStatus;
   /** The fields of `/status` other than the replica's status. */
-  readonly describe: () => object;
+  readonly describe: (rights: Rights) => object;
   readonly members: () => readonly object[];
   readonly regions: () => readonly RegionStatus[];
   readonly storagePendingMs: () => number;
@@ -163,12 +163,12 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
     const text = await options.metrics.text(rightsOf(raw));
     return reply.type(options.metrics.contentType).send(text);
   });
-  app.get('/status', async () => {
+  app.get('/status', async ({ raw }) => {
     const regions = options.regions();
     const why = notSynchronized(regions);
     const synchronized = regions.length > 0 && why === null;
     return {
-      ...options.describe(),
+      ...options.describe(rightsOf(raw)),
       ...options.status(),
       regions,
       synchronized,

@@ -1,4 +1,4 @@
-import type { Warning } from '@skerry/node';
+import type { Rights, Warning } from '@skerry/node';
 import type { Halted, OutOfServiceReplica } from '@skerry/replica';
 
 /** `id` tells the console that it is still the same incident. */
@@ -14,7 +14,7 @@ export function outOfServiceWarning(node: string, replica: OutOfServiceReplica):
         id,
         title: 'A replica has halted',
         what: `${subject} has halted before entry ${replica.index} (${writesText(replica)}): ${replica.cause}.`,
-        todo: 'Do not repeat the write in another region. Restart the node with a corrected build or the previous release, or see docs/bad-writes.md.',
+        todo: 'Do not repeat the write in another region. Restart the node with a corrected build or the previous release, or see docs/bad-writes.md#resume-a-halted-partition.',
       };
     case 'diverged':
       return {
@@ -31,6 +31,12 @@ export function outOfServiceWarning(node: string, replica: OutOfServiceReplica):
         todo: 'It may have the only copy of acknowledged writes, so save its data before you rebuild it: see docs/lost-disks.md.',
       };
   }
+}
+
+/** Leaves out the keys whose names the caller may not learn (I17). */
+export function visibleTo(rights: Rights, replica: OutOfServiceReplica): OutOfServiceReplica {
+  if (replica.kind !== 'halted' || rights.mayOperate) return replica;
+  return { ...replica, keys: replica.keys.filter((key) => rights.may('read', key)) };
 }
 
 function writesText({ origins, keys, keyCount }: Halted): string {

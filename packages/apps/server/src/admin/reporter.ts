@@ -12,7 +12,8 @@ export function statusSnapshotOf(status: StatusSnapshot['status'], replica: Repl
   const diskWaitsMs = 1_000 * (metrics['storage_slow_sync_seconds'] ?? 0);
   const stalls = replica?.housekeepingStalls() ?? [];
   const catchUps = replica?.catchUps() ?? [];
-  return { status, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped, stalls, catchUps };
+  const outOfService = replica?.outOfService() ?? [];
+  return { status, outOfService, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped, stalls, catchUps };
 }
 
 /** Logs changes of the node's status, starting from `before`. It polls once a second, so it misses shorter changes. */

@@ -23,6 +23,7 @@ const facts = ({
   indirect = undefined as { via: string[] } | undefined,
   diskWaitsMs = 0,
   conflictsDropped = 0,
+  outOfService = [] as object[],
   stalls = [] as object[],
   catchUps = [] as object[],
 } = {}) =>
@@ -37,6 +38,7 @@ const facts = ({
     })),
     diskWaitsMs,
     conflictsDropped,
+    outOfService,
     stalls,
     catchUps,
   }) as never;
@@ -158,4 +160,24 @@ describe('the log of status changes', () => {
     expect(told(waits(2_500), waits(3_500))).toEqual([]);
     expect(told(waits(3_500), waits(0))).toEqual(['info: the disk is no longer slow']);
   });
+});
+
+test('a halt is logged once, with its partition, index, origin and keys, and so is its end', () => {
+  const halt = {
+    kind: 'halted',
+    partition: 1,
+    index: 7,
+    origins: ['eu'],
+    keys: ['a\nb'],
+    keyCount: 3,
+    cause: 'it threw',
+  };
+  const halted = facts({ outOfService: [halt] });
+  expect(told(facts(), halted)).toEqual([
+    expect.stringContaining(
+      'error: The replica of partition 1 on a has halted before entry 7 (region of origin: eu; keys: "a\\nb" and 2 more): it threw.',
+    ),
+  ]);
+  expect(told(halted, halted)).toEqual([]);
+  expect(told(halted, facts())).toEqual(['info: the replica of partition 1 is in service again']);
 });

@@ -1,9 +1,11 @@
-import type { CatchUp, HousekeepingStall, NodeStatus, RegionStatus } from '@skerry/replica';
+import type { CatchUp, HousekeepingStall, NodeStatus, OutOfServiceReplica, RegionStatus } from '@skerry/replica';
 import { stallText, taskNames } from './housekeeping.ts';
+import { outOfServiceWarning } from './out-of-service.ts';
 
 /** A node's state at one moment. The node periodically compares two snapshots, and logs the differences. */
 export interface StatusSnapshot {
   readonly status: NodeStatus;
+  readonly outOfService: readonly OutOfServiceReplica[];
   readonly regions: readonly RegionStatus[];
   /** The duration of the current or the last sync, if the disk is slow. */
   readonly diskWaitsMs: number;
@@ -15,7 +17,7 @@ export interface StatusSnapshot {
 
 /** A log message about a change. */
 export interface StatusChange {
-  readonly level: 'info' | 'warn';
+  readonly level: 'info' | 'warn' | 'error';
   readonly text: string;
 }
 
@@ -29,6 +31,7 @@ const lastingCatchUpMs = 2_000;
 export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): StatusChange[] {
   return [
     ...diskChanges(before.diskWaitsMs, now.diskWaitsMs),
+    ...serviceChanges(before.outOfService, now),
     ...quorumChanges(before.status, now.status),
     ...leaderChanges(before.status, now.status),
     ...memberChanges(before.status, now.status),
@@ -37,6 +40,23 @@ export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): Stat
     ...housekeepingChanges(before.stalls, now.stalls),
     ...catchUpChanges(before.catchUps, now.catchUps),
   ];
+}
+
+function serviceChanges(
+  before: readonly OutOfServiceReplica[],
+  { outOfService, status }: StatusSnapshot,
+): StatusChange[] {
+  const changes: StatusChange[] = [];
+  for (const replica of outOfService) {
+    const { partition, kind, index } = replica;
+    if (before.some((one) => one.partition === partition && one.kind === kind && one.index === index)) continue;
+    const { what, todo } = outOfServiceWarning(status.node, replica);
+    changes.push({ level: 'error', text: `${what} ${todo}` });
+  }
+  for (const { partition } of before)
+    if (!outOfService.some((one) => one.partition === partition))
+      changes.push({ level: 'info', text: `the replica of partition ${partition} is in service again` });
+  return changes;
 }
 
 /** One message when an exchange has lasted, and one when that exchange ends. */

@@ -34,6 +34,8 @@ export interface MaintenanceSources {
   readonly mesh: () => PeerMesh | null;
   readonly isServing: () => boolean;
   readonly isRemoved: () => boolean;
+  /** See `Replica.stoppedPartitions`. */
+  readonly stoppedPartitions: () => readonly number[];
 }
 
 /**
@@ -162,7 +164,7 @@ export class Maintenance {
     const isProven = fingerprint.equals(storage.get(provenKey) ?? new Uint8Array());
     for (; !this.#isStopped && this.#phase === 'starting'; await delay(pollMs, null, { ref: false })) {
       const view = this.#view();
-      const problem = problemOf(view, this.#isCaughtUp());
+      const problem = problemOf(view, this.#isCaughtUp(), this.#sources.stoppedPartitions());
       if (problem === null) {
         this.#phase = 'serving';
         this.#rollingReason = null;
@@ -197,12 +199,17 @@ export class Maintenance {
   }
 }
 
-function problemOf(view: RegionView, isCaughtUp: boolean): string | null {
+/** The rolling update may be what brings the `stopped` partitions back, so it does not wait for them (I35). */
+function problemOf(view: RegionView, isCaughtUp: boolean, stopped: readonly number[]): string | null {
   const missing = missingLinks(view);
   if (missing.length > 0) return `the node is not connected to ${missing.join(', ')} yet`;
-  if (!hasEveryQuorum(view)) return 'the node does not reach the leader of every partition yet';
-  if (!isCaughtUp || !view.members.includes(view.node)) return 'the node is catching up with the region';
-  const promotions = awaitedPromotions(view);
+  const running = { ...view, partitions: view.partitions.filter(({ partition }) => !stopped.includes(partition)) };
+  const isAllStopped = stopped.length > 0 && running.partitions.length === 0;
+  if (!isAllStopped && !hasEveryQuorum(running)) return 'the node does not reach the leader of every partition yet';
+  // Catching up takes a consistent read of all partitions.
+  if ((!isCaughtUp && stopped.length === 0) || !view.members.includes(view.node))
+    return 'the node is catching up with the region';
+  const promotions = awaitedPromotions(running);
   return promotions.length === 0 ? null : `the node does not vote in these partitions yet: ${promotions.join(', ')}`;
 }
 

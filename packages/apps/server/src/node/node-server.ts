@@ -3,10 +3,19 @@ import type { ErrorCode } from '@skerry/protocol';
 import { handshakeFeatures, unversionedRelease, releaseText, type NodeStatus } from '@skerry/replica';
 import { listenBacklog, queueConnections, type ServerTls } from '@skerry/sockets';
 import type { FastifyInstance } from 'fastify';
-import { SkerryNode, fatalOf, type NodeAccess, type Fatal, type NotReadyReason, type ReplicaLike } from '@skerry/node';
+import {
+  SkerryNode,
+  fatalOf,
+  type NodeAccess,
+  type Fatal,
+  type NotReadyReason,
+  type ReplicaLike,
+  type Rights,
+} from '@skerry/node';
 import { makeAdminApi } from '../admin/admin-api.ts';
 import { tokenOf } from '../http/callers.ts';
 import { configuredRegions, unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
+import { visibleTo } from '../admin/out-of-service.ts';
 import { addRelay } from '../admin/relay.ts';
 import { statusSnapshotOf, logStatusChanges } from '../admin/reporter.ts';
 import { BackgroundScrub } from './background-scrub.ts';
@@ -125,6 +134,7 @@ export class NodeServer {
       mesh: () => this.#mesh,
       isServing: () => core.readiness.notReadyReason === null,
       isRemoved: () => this.#isRemoved,
+      stoppedPartitions: () => core.replica?.stoppedPartitions() ?? [],
     });
     this.#admin = makeAdminApi({
       config,
@@ -151,7 +161,7 @@ export class NodeServer {
         recordsScrubbed: () => this.#scrub.recordsChecked,
       }),
       status: () => this.status(),
-      describe: () => this.#describe(),
+      describe: (rights) => this.#describe(rights),
       members: () => core.directory,
       regions: () => this.#regions(),
       storagePendingMs: () => Math.round(storage.pendingForMs()),
@@ -427,11 +437,12 @@ export class NodeServer {
     return exposureWarning(this.#parts.config, { hasRules: this.access.table.isOn });
   }
 
-  #describe(): object {
+  #describe(rights: Rights): object {
     const { config, version, storage, openFiles, memoryLimitBytes } = this.#parts;
     const { replica, incarnation } = storage.identity;
     const upgrade = this.#core.replica?.upgradeStatus() ?? null;
-    const started = { replica: this.#core.replica, links: this.#links, mesh: this.#mesh };
+    const outOfService = this.#core.replica?.outOfService().map((one) => visibleTo(rights, one)) ?? [];
+    const started = { outOfService, replica: this.#core.replica, links: this.#links, mesh: this.#mesh };
     return {
       version,
       upgrade,
@@ -444,6 +455,7 @@ export class NodeServer {
       stopping: this.#stopped !== null,
       exposed: this.#exposureWarning(),
       warnings: nodeWarnings(config, { ...started, access: this.access, upgrade, openFiles, memoryLimitBytes }),
+      outOfService,
       configuredRegions: configuredRegions(config),
       notReady: this.#core.notReadyReason?.detail ?? null,
       clients: this.#core.gateway.connectionCount,

@@ -1,4 +1,4 @@
-import type { UpgradeStatus } from '@skerry/replica';
+import type { OutOfServiceReplica, UpgradeStatus } from '@skerry/replica';
 import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@skerry/node';
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
@@ -14,6 +14,7 @@ import type { LinkedRegions } from '../links/region-link.ts';
 /** A part is null until the node has started it. */
 interface WarningSources {
   readonly access: NodeAccess;
+  readonly outOfService: readonly OutOfServiceReplica[];
   readonly openFiles: OpenFiles;
   readonly memoryLimitBytes: number;
   readonly replica: ReplicaLike | null;
@@ -25,11 +26,11 @@ interface WarningSources {
 /** The warnings in a node's `/status`, which `skerry status` and the console show. */
 export function nodeWarnings(
   config: ServerConfig,
-  { access, replica, links, mesh, upgrade, openFiles, memoryLimitBytes }: WarningSources,
+  { access, outOfService, replica, links, mesh, upgrade, openFiles, memoryLimitBytes }: WarningSources,
 ): Warning[] {
   const regions = replica?.regions() ?? [];
   return [
-    ...(replica?.outOfService().map((one) => outOfServiceWarning(config.node, one)) ?? []),
+    ...outOfService.map((one) => outOfServiceWarning(config.node, one)),
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),
