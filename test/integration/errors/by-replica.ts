@@ -396,9 +396,9 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   ],
   NO_LEADER: [
     {
-      what: 'a leadership transfer of a partition without a leader',
+      what: 'a listing of lock regions without a leader',
       on: alone,
-      provoke: (node) => codeOf(node, { kind: 'transferLeadership', partition: 0, to: null }, { timeoutMs: 50 }),
+      provoke: (node) => codeOf(node, { kind: 'lockRegions' }, { timeoutMs: 50 }),
       counted,
     },
     {

@@ -225,8 +225,7 @@ function allChanges(operation: Operation): RecordChange[] {
 function failureOf(answer: NodeAnswer | null): object | null {
   if (answer === null) return { unknown: 'the caller stopped waiting' };
   if (answer.kind !== 'error') return null;
-  // A change that timed out without a leader may already be in the log.
-  const isRefused = errorEntry(answer.code).definite && answer.code !== 'NO_LEADER';
+  const isRefused = errorEntry(answer.code).definite;
   return { [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` };
 }
 

@@ -98,7 +98,7 @@ export class AutoJoinAdmitter {
       log.warn({ audit: true, peer: node, replica }, `autoJoin: ${action}`);
       return true;
     }
-    if (answer.code === 'NO_LEADER') return false;
+    if (answer.code === 'NO_LEADER' || answer.code === 'TIMEOUT') return false;
     if (answer.code !== 'MEMBER_EXISTS') log.warn({ peer: node, code: answer.code }, `autoJoin: ${answer.detail}`);
     return answer.code === 'MEMBER_EXISTS' || answer.code === 'BAD_REQUEST';
   }

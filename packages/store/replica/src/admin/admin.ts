@@ -13,6 +13,7 @@ import { blankMember, type MemberRecord } from '../state/cluster/member-record.t
 import { usableAddresses, addressFields } from '../validation/addresses.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../validation/validate.ts';
+import { changeTimedOut } from '../writes/answers.ts';
 import { QuorumGuard } from './quorum-guard.ts';
 import { RemovalDetector } from './removal.ts';
 import { Replacements } from './replacements.ts';
@@ -168,7 +169,7 @@ export class Admin {
           responder.answer({
             kind: 'error',
             code: 'NO_LEADER',
-            detail: 'timed out while reading the current members from the leader',
+            detail: 'timed out while reading the current members from the leader; nothing was changed',
           });
       });
     return null;
@@ -325,12 +326,7 @@ export class Admin {
       const { monoMs } = this.#turn.now;
       if (!responder.isOpen()) return;
       if (isDone()) return responder.answer({ kind: 'done' });
-      if (timeoutMs !== null && monoMs - startMs >= timeoutMs)
-        return responder.answer({
-          kind: 'error',
-          code: 'NO_LEADER',
-          detail: 'the operation timed out, but may still take effect',
-        });
+      if (timeoutMs !== null && monoMs - startMs >= timeoutMs) return responder.answer(changeTimedOut);
       if (monoMs - lastAttemptMs >= retryEveryMs) {
         lastAttemptMs = monoMs;
         act();

@@ -7,7 +7,7 @@ import { frontEndsOf, hasUnsavedLockState, readLockState } from '../state/lock-r
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../validation/validate.ts';
-import { errorAnswer, writeAnswer } from '../writes/answers.ts';
+import { changeTimedOut, errorAnswer, writeAnswer } from '../writes/answers.ts';
 import { ProxyWaiter } from '../writes/proxy-waiter.ts';
 import { newInternalClientId } from '../writes/internal-client.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
@@ -146,7 +146,7 @@ function answerOf(outcome: WriteOutcome): Answer {
     case 'notApplied':
       return errorAnswer('NO_LEADER', 'the region has no quorum, so the rule was not changed');
     case 'undecided':
-      return errorAnswer('NO_LEADER', 'the operation timed out, but may still take effect');
+      return changeTimedOut;
     default:
       return writeAnswer('set', '', outcome);
   }

@@ -14,7 +14,7 @@ import type { Announcement } from '../messages/announcement.ts';
 import type { Responder } from '../turn/responder.ts';
 import { rosterAgeMsMax } from '../versions/region-versions.ts';
 import type { Turn } from '../turn/turn.ts';
-import { errorAnswer } from '../writes/answers.ts';
+import { changeTimedOut, errorAnswer } from '../writes/answers.ts';
 import { obstaclesOf, upgradeStatus } from './upgrade-status.ts';
 
 interface UpgradeParts {
@@ -132,10 +132,7 @@ export class Upgrade {
       }
     };
     this.#partitionZero.linearize({ isOpen, serve: check });
-    if (timeoutMs !== null)
-      turn.atDeadline(startMs + timeoutMs, isOpen, () =>
-        answer(errorAnswer('NO_LEADER', 'the region has no quorum; the finalization may still take effect')),
-      );
+    if (timeoutMs !== null) turn.atDeadline(startMs + timeoutMs, isOpen, () => answer(changeTimedOut));
   }
 
   get #partitionZero(): Partition {

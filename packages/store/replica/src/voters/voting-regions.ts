@@ -6,7 +6,7 @@ import { isRemoved } from '../state/regions/removals.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
-import { errorAnswer } from '../writes/answers.ts';
+import { changeTimedOut, errorAnswer } from '../writes/answers.ts';
 import { compareSets } from './agreement.ts';
 import { FreshReports } from './fresh-reports.ts';
 import { VoterMessenger, type Delivery } from './messenger.ts';
@@ -76,7 +76,7 @@ export class VotingRegions {
     }
     if (timeoutMs !== null)
       this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>
-        answer(errorAnswer('NO_LEADER', 'partition 0 has no quorum')),
+        answer(operation.kind === 'voters' ? errorAnswer('NO_LEADER', 'partition 0 has no quorum') : changeTimedOut),
       );
     return null;
   }

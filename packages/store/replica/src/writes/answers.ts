@@ -20,6 +20,13 @@ import type { WriteOutcome } from './waiting-writes.ts';
 
 type WriteKind = WriteOperation['kind'] | 'program' | 'resolve';
 
+/** The response to an administrative change that has timed out. It is indefinite, because its command may be in the log (I8). */
+export const changeTimedOut: Answer = {
+  kind: 'error',
+  code: 'TIMEOUT',
+  detail: 'the change timed out, but may still take effect; check the current state before you repeat it',
+};
+
 export function errorAnswer(code: ReplicaErrorCode, detail: string): Answer {
   return { kind: 'error', code, detail };
 }
