@@ -20,7 +20,8 @@ export function answerOf<K extends Answer['kind']>(
   { settlement }: CallResult,
   kind: K,
 ): Extract<Answer, { readonly kind: K }> {
-  if (settlement.kind === 'expired') throw new SkerryError({ code: 'TIMEOUT' });
+  if (settlement.kind === 'expired')
+    throw new SkerryError({ code: 'TIMEOUT', detail: kind === 'done' ? 'the change may still take effect' : '' });
   return expect(settlement.answer, kind);
 }
 

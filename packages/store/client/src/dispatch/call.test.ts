@@ -19,6 +19,27 @@ const failed = (code: string, definite: boolean): object => ({
   settlement: { kind: 'failed', code, definite },
 });
 
+describe('a repeatable administrative change', () => {
+  const sent = (): Call => {
+    const call = read({ isChange: true });
+    call.ready(start);
+    return call;
+  };
+
+  it('is refused definitely only if no earlier attempt was lost', () => {
+    expect(sent().answered(errorAnswer('UPGRADE_FIRST'), start)).toMatchObject(failed('UPGRADE_FIRST', true));
+    const call = sent();
+    call.lost(start);
+    call.ready(start);
+    expect(call.answered(errorAnswer('UPGRADE_FIRST'), start)).toMatchObject(failed('UPGRADE_FIRST', false));
+  });
+
+  it('is indefinite if it is aborted after it was sent', () => {
+    expect(read({ isChange: true }).stop('ABORTED')).toMatchObject(failed('ABORTED', true));
+    expect(sent().stop('ABORTED')).toMatchObject(failed('ABORTED', false));
+  });
+});
+
 describe('a non-blocking write', () => {
   it('is notApplied if it was not sent before its deadline', () => {
     const call = write();

@@ -19,6 +19,8 @@ export class Call {
   #renewals = 0;
   #mayBeApplied = false;
   #wasSent = false;
+  /** An earlier attempt of an administrative change got no result, and no later response says what became of it. */
+  #mayHaveChanged = false;
   /** The connection of the last attempt has fallen silent. */
   #isSilenced = false;
   /** The last attempt was refused as OVERLOADED, so the next one needs the retry budget. */
@@ -59,6 +61,7 @@ export class Call {
     if (this.#phase !== 'inFlight') return this.tick(nowMs);
     if (answer.kind !== 'error') return this.#settle({ kind: 'answer', answer });
     this.#phase = 'waiting';
+    if (answer.code === 'STOPPING') this.#mayHaveChanged = this.#options.isChange === true;
     if (this.#options.write && (answer.ticket !== undefined || answer.code === 'STOPPING')) this.#mayBeApplied = true;
     // A node reports such a refusal without a ticket only once it knows that no earlier attempt can be applied.
     else if (isAdmitRefusal(answer.code)) this.#mayBeApplied = false;
@@ -100,6 +103,7 @@ export class Call {
     if (this.#phase !== 'inFlight') return this.tick(nowMs);
     this.#phase = 'waiting';
     if (this.#options.write) this.#mayBeApplied = true;
+    this.#mayHaveChanged = this.#options.isChange === true;
     if (!this.#options.repeatable) return this.#fail('CONNECTION_LOST', 'the outcome is unknown');
     return this.tick(nowMs);
   }
@@ -138,12 +142,15 @@ export class Call {
   /** The caller aborted, or the client was closed. */
   stop(code: 'ABORTED' | 'CLOSED'): CallAction {
     if (this.#phase === 'settled') return idle;
+    if (this.#options.isChange === true && (this.#mayHaveChanged || this.#phase === 'inFlight'))
+      return this.#settle({ kind: 'failed', code, detail: 'the change may still take effect', definite: false });
     return this.#fail(code, this.mayBeApplied ? 'the write may have been applied' : 'nothing was applied');
   }
 
   /** Fails the call, because the attempt that `ready` requested cannot be sent. */
   refuse(code: ErrorCode, detail: string, details?: ErrorDetails): CallAction {
-    return this.#settle({ kind: 'failed', code, detail, definite: !this.#mayBeApplied, ...(details && { details }) });
+    const definite = !this.#mayBeApplied && !this.#mayHaveChanged;
+    return this.#settle({ kind: 'failed', code, detail, definite, ...(details && { details }) });
   }
 
   #backOff(nowMs: number): CallAction {
@@ -157,9 +164,10 @@ export class Call {
   }
 
   #fail(code: ErrorCode, detail: string, details?: ErrorDetails): CallAction {
-    const definite = ofClient.has(code)
+    const isKnown = ofClient.has(code)
       ? !this.mayBeApplied && (this.#options.repeatable || !this.#wasSent)
       : errorEntry(code).definite && (!this.mayBeApplied || ofEveryAttempt.has(code));
+    const definite = isKnown && !this.#mayHaveChanged;
     return this.#settle({ kind: 'failed', code, detail, definite, ...(details && { details }) });
   }
 
@@ -172,6 +180,8 @@ export class Call {
 export interface CallOptions {
   /** True if the call is a write, which has a write ID and an outcome. */
   readonly write: boolean;
+  /** True if the call is an administrative change, which has no write ID. Default false. */
+  readonly isChange?: boolean;
   /** True if the call may be sent again when its response is missing. */
   readonly repeatable: boolean;
   /** The timeout, or null for a blocking call. */

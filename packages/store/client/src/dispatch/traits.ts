@@ -160,6 +160,14 @@ export function isForLeader({
   return byLeader && others === null && !kind.startsWith('lease') && kind !== 'renewLeases';
 }
 
+/** True if the call changes the cluster without being a write. Only such calls are not repeatable, but two of them are. */
+export function isAdminChange({
+  operation: { kind },
+  repeatable,
+}: Pick<Traits, 'repeatable'> & { readonly operation: Operation | ControlOperation }): boolean {
+  return !repeatable || kind === 'splitPartitions' || kind === 'setHistory';
+}
+
 /** A write that is acknowledged without a quorum, and promoted later. */
 export function isQuorumless(operation: Operation | ControlOperation): boolean {
   const { kind } = operation;

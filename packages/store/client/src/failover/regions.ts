@@ -4,6 +4,7 @@ import { Call, type Settlement } from '../dispatch/call.ts';
 import { Directory, RegionDirectory, type Endpoints, type Told } from '../connection/directory.ts';
 import { Dispatcher } from '../dispatch/dispatcher.ts';
 import type { DispatcherOptions } from '../dispatch/options.ts';
+import { isAdminChange } from '../dispatch/traits.ts';
 import { detailFrom, SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 import { RetryBudget } from '../dispatch/retry-budget.ts';
@@ -241,7 +242,11 @@ export class Regions {
     const graceMs = write ? this.#options.graceMs : this.#options.readGraceMs;
     const retryBudget = isRenewal(operation) ? undefined : this.#retryBudget;
     const nowMs = this.#host.nowMs();
-    const call = new Call({ write, repeatable, timeoutMs, graceMs, random: this.#host.random, retryBudget }, nowMs);
+    const isChange = isAdminChange(request);
+    const call = new Call(
+      { write, isChange, repeatable, timeoutMs, graceMs, random: this.#host.random, retryBudget },
+      nowMs,
+    );
     this.#callCount++;
     this.#bytes += request.bytes;
     return new Promise((resolve, reject) => {

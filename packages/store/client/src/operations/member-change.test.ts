@@ -38,8 +38,8 @@ it('after a lost response, a membership change retries only the additions and re
 });
 
 it('a membership change fails on any error that is not explained by an earlier attempt whose response was lost', async () => {
-  await expect(asked(['MEMBER_UNKNOWN'])).rejects.toMatchObject({ code: 'MEMBER_UNKNOWN' });
-  await expect(asked(['CONNECTION_LOST', 'NO_LEADER'])).rejects.toMatchObject({ code: 'NO_LEADER' });
+  await expect(asked(['MEMBER_UNKNOWN'])).rejects.toMatchObject({ code: 'MEMBER_UNKNOWN', definite: true });
+  await expect(asked(['CONNECTION_LOST', 'NO_LEADER'])).rejects.toMatchObject({ code: 'NO_LEADER', definite: false });
 });
 
 it('the option force is sent to the node', async () => {

@@ -23,8 +23,20 @@ export async function untilChanged(change: MemberChange, ask: (change: MemberCha
       if (code === 'CONNECTION_LOST') isRepeated = true;
       else if (isRepeated && code === 'MEMBER_EXISTS' && left.add.length === 1) left = { ...left, add: [] };
       else if (isRepeated && code === 'MEMBER_UNKNOWN' && left.remove.length === 1) left = { ...left, remove: [] };
-      else throw error;
+      else throw isRepeated && error instanceof SkerryError ? afterLostAttempt(error) : error;
       if (left.add.length + left.remove.length === 0) return;
     }
   }
+}
+
+/** The refusal of a retry says nothing about the attempt whose response was lost (I8). */
+function afterLostAttempt({ code, detail, details, region }: SkerryError): SkerryError {
+  const earlier = 'an earlier attempt got no response, and may still take effect';
+  return new SkerryError({
+    code,
+    detail: detail === '' ? earlier : `${detail}; ${earlier}`,
+    details,
+    region,
+    definite: false,
+  });
 }
