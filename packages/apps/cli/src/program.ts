@@ -305,7 +305,8 @@ async function reportTypedError(error: SkerryError, terminal: Terminal): Promise
   if (error.ticket !== null)
     terminal.err(`The write may have been applied. To get the outcome, run: skerry resolve ${error.ticket}\n`);
   if (error.code === 'TIMEOUT') return exitCode.timeout;
-  if (isViolation && error.definite) return exitCode.refused;
+  if (!error.definite) return exitCode.failure;
+  if (isViolation) return exitCode.refused;
   const { httpStatus } = errorEntry(error.code);
   return httpStatus === 404 || httpStatus === 409 || httpStatus === 412 ? exitCode.refused : exitCode.failure;
 }

@@ -1,6 +1,6 @@
 import type { Client } from '@skerry/client';
 import { locateNode, request, type KnownNode, type Located, type NotLocated } from '@skerry/sockets';
-import { CliError } from '@skerry/processes';
+import { CliError, exitCode } from '@skerry/processes';
 import type { Credentials } from './credentials.ts';
 
 /** A command's connection, through which it reaches the other nodes of the same cluster. */
@@ -38,10 +38,18 @@ export class AdminRefusal extends CliError {
   readonly problem: Problem;
 
   constructor(node: string, status: number, problem: Problem) {
-    super(`${node} returned HTTP ${status}${problem.detail === undefined ? '' : `: ${problem.detail}`}`);
+    super(
+      `${node} returned HTTP ${status}${problem.detail === undefined ? '' : `: ${problem.detail}`}`,
+      status === 504 ? exitCode.timeout : exitCode.failure,
+    );
     this.status = status;
     this.problem = problem;
   }
+}
+
+/** True if the node may have received an HTTP request that failed for the reason `why`. */
+export function mayHaveArrived(why: string, signal: AbortSignal): boolean {
+  return signal.aborted || /ECONNRESET|EPIPE|UND_ERR_SOCKET/.test(why);
 }
 
 /** Sends a GET, or a POST of `body`. Rejects with {@link AdminRefusal}, or with {@link CliError} if the node is unreachable. */
@@ -53,7 +61,8 @@ export async function requestAdmin(
   const response = await request(url, { ...credentials, signal, ...(body && post) }).catch((error: unknown) => {
     const { cause, message } = error as Error;
     const why = (cause as NodeJS.ErrnoException | undefined)?.code ?? message;
-    throw new CliError(`${node} is unreachable at ${new URL(url).origin} (${why})`);
+    const effect = body !== undefined && mayHaveArrived(why, signal) ? '; the request may still take effect' : '';
+    throw new CliError(`${node} is unreachable at ${new URL(url).origin} (${why})${effect}`);
   });
   if (response.ok) return response;
   throw new AdminRefusal(node, response.status, (await response.json().catch(() => ({}))) as Problem);

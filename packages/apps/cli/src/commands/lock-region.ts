@@ -122,7 +122,13 @@ async function change(
   const endMs = db.runtime.nowMs() + timeout;
   const read = async (): Promise<LockRegionRule> => {
     const timeoutMs = Math.max(pollTimeoutMs, Math.ceil(endMs - db.runtime.nowMs()));
-    const rules = await db.lockRegions({ blocking: false, timeoutMs, signal });
+    const rules = await db.lockRegions({ blocking: false, timeoutMs, signal }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      throw new CliError(
+        `the change is stored, but its state is unknown (${(error as Error).message}); see skerry lock-region ls`,
+        exitCode.timeout,
+      );
+    });
     return rules.find((one) => one.prefix === prefix) ?? { prefix, region: null, acceptedIn: [], pending: null };
   };
   reportIfHomeIsDown(session);

@@ -106,7 +106,11 @@ function onAdminSession(
     const signal = AbortSignal.any([terminal.interrupted, ...deadline]);
     return body(session, { db, signal, credentials: context.credentials }).catch((error: unknown) => {
       if (deadline[0]?.aborted !== true) throw error;
-      throw new CliError('timed out. To see the cluster version, run: skerry upgrade status', exitCode.timeout);
+      const effect = command.name() === 'finalize' ? ', but the finalization may still take effect' : '';
+      throw new CliError(
+        `timed out${effect}. To see the cluster version, run: skerry upgrade status`,
+        exitCode.timeout,
+      );
     });
   });
 }

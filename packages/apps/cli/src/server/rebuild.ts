@@ -75,6 +75,12 @@ async function replaceMember(
     await db.changeMembers({ ...change, blocking: false, timeoutMs: orderTimeoutMs, signal });
   } catch (error) {
     if (!isTypedError(error)) throw error;
+    if (!error.definite)
+      throw new CliError(
+        `the region may still accept the rebuilt node (${error.message}). Its old data remains set aside. Run the ` +
+          'command again when the region has a quorum',
+        exitCode.timeout,
+      );
     throw new CliError(
       `no member accepted the rebuilt node (${error.message}). Its old data remains set aside. Try again when the ` +
         'region has a quorum',

@@ -1,6 +1,7 @@
 import { loginPath, type ErrorDetails, type HttpViolation, type LoginOptions } from '@skerry/protocol';
 import { currentToken, request, urlUnder } from '@skerry/sockets';
 import { CliError, exitCode } from '@skerry/processes';
+import { mayHaveArrived } from '../cluster/admin.ts';
 import { visible } from '../output/format.ts';
 import type { CliContext } from './command.ts';
 import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
@@ -33,15 +34,17 @@ export class ApiError extends CliError {
   readonly status: number;
   readonly problem: CommonResponseFields;
 
-  constructor(status: number, problem: CommonResponseFields) {
-    const isRefusal = [403, 404].includes(status) || refusalCodes.includes(problem.code);
+  /** `mayHaveChanged`: an earlier attempt got no response, so a refusal is not definite (I8). */
+  constructor(status: number, problem: CommonResponseFields, mayHaveChanged = false) {
+    const isRefusal = !mayHaveChanged && ([403, 404].includes(status) || refusalCodes.includes(problem.code));
+    const earlier = mayHaveChanged ? '. An earlier attempt got no response, and may have been applied' : '';
     // A node of 0.5 or earlier names an unknown route only in the text.
     const isUnknownRoute = problem.code === 'NOT_FOUND' && problem.detail?.startsWith('/v1/') === true;
     const isUnknown = problem.code === 'UNKNOWN_FIELD' || isUnknownRoute;
     const hint = isUnknown ? '. If the node runs Skerry 0.5 or earlier, upgrade it, or use the CLI of its release' : '';
     super(
-      `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}${hint}`,
-      isRefusal ? exitCode.refused : exitCode.failure,
+      `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}${hint}${earlier}`,
+      isRefusal ? exitCode.refused : status === 504 ? exitCode.timeout : exitCode.failure,
     );
     this.status = status;
     this.problem = problem;
@@ -83,11 +86,15 @@ export async function callApi<Body>(
     } catch (error) {
       const why = reasonOf(error);
       problems.push(`${endpoint}: ${why}`);
-      mayHaveChanged ||= !isQuery && (signal.aborted || /ECONNRESET|EPIPE|UND_ERR_SOCKET/.test(why));
+      mayHaveChanged ||= !isQuery && mayHaveArrived(why, signal);
       continue;
     }
     if (!response.ok)
-      throw new ApiError(response.status, (await response.json().catch(() => ({}))) as CommonResponseFields);
+      throw new ApiError(
+        response.status,
+        (await response.json().catch(() => ({}))) as CommonResponseFields,
+        mayHaveChanged,
+      );
     const answer = (await response.json()) as Body & CommonResponseFields;
     for (const warning of answer.warnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
     return answer;
