@@ -61,9 +61,11 @@ test('a scrub interval beyond the range of a timer is kept', () => {
   vi.useFakeTimers();
   try {
     const dayMs = 86_400_000;
+    const onRepeat = vi.fn<() => void>();
     const scrub = new BackgroundScrub({
       scrub: () => ({ wrapped: true, recordsChecked: 0, bytesChecked: 0 }),
       intervalMs: 30 * dayMs,
+      onRepeat,
       onFailure: () => {},
     });
     scrub.start();
@@ -73,6 +75,7 @@ test('a scrub interval beyond the range of a timer is kept', () => {
     expect(scrub.rounds).toBe(1);
     vi.advanceTimersByTime(dayMs);
     expect(scrub.rounds).toBe(2);
+    expect(onRepeat).toHaveBeenCalledOnce();
   } finally {
     vi.useRealTimers();
   }

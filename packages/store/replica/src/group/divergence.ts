@@ -51,7 +51,7 @@ export class Divergence {
   #isSuspect = false;
   #isStopped = false;
   /** What the last report was based on, and the time until which reports are sent. */
-  #reported: { readonly state: StateMachine; readonly applied: number; readonly passCount: number } | null = null;
+  #reported: readonly unknown[] = [];
   #reportUntilMs = 0;
 
   constructor(partition: ComparedReplica) {
@@ -102,23 +102,21 @@ export class Divergence {
 
   /** A peer has connected, and may have missed reports. */
   peerUp(): void {
-    this.#reported = null;
+    this.#reported = [];
   }
 
   /** Null if the peers have had enough time to compare the current state. */
   report(): HashReport | null {
     const { id, slice, state, turn } = this.#partition;
-    const { applied } = state;
-    const { passCount } = state.values.records.sums;
-    const last = this.#reported;
-    if (last?.state !== state || last.applied !== applied || last.passCount !== passCount) {
-      this.#reported = { state, applied, passCount };
+    const basis = [state, state.applied, state.values.records.sums.passCount, state.recordScrub.result];
+    if (basis.some((one, at) => one !== this.#reported[at])) {
+      this.#reported = basis;
       this.#reportUntilMs = turn.now.monoMs + reportForMs;
     }
     const suspects = this.#suspects();
     const mismatches = this.#mismatches();
     if (turn.now.monoMs > this.#reportUntilMs && suspects.length + mismatches.length === 0) return null;
-    const hashes = withoutRepeats([...mismatches, ...state.checkpoints.latest(reportedCountMax)]);
+    const hashes = withoutRepeats([...mismatches, ...hashesOf(state, reportedCountMax)]);
     return { partition: id, modulus: slice.modulus, hashes, suspects };
   }
 
@@ -174,7 +172,7 @@ export class Divergence {
 
   /** The current hashes go first, because a new pass of the scrub can change the hash at the applied index. */
   #mismatchesWith({ hashes }: HashReport): StateHash[] {
-    const own = [...this.#partition.state.checkpoints.latest(), ...this.#mismatches()];
+    const own = [...hashesOf(this.#partition.state), ...this.#mismatches()];
     return hashes
       .flatMap((theirs) => {
         const mine = own.find((one) => isSamePlace(one, theirs));
@@ -197,6 +195,10 @@ export class Divergence {
   #summary(): string {
     return `${this.#suspects().join()} ${this.mismatch?.peers.join() ?? ''}`;
   }
+}
+
+function hashesOf({ checkpoints, recordScrub: { result } }: StateMachine, countMax?: number): StateHash[] {
+  return [...checkpoints.latest(countMax), ...(result === null ? [] : [result])];
 }
 
 /** Keeps the last hash for each place. */

@@ -13,7 +13,7 @@ export interface HashedPartition extends ComparedReplica {
 const stepLimits: Readonly<ScrubBudget> = { records: 512, bytes: 256 * 1_024 };
 const stepPauseMs = 40;
 
-/** Scrubs the values of a node's replicas, and passes their hashes to and from the peers. The reports travel with `times`. */
+/** Scrubs a node's replicas, and passes their hashes to and from the peers. The reports travel with `times`. */
 export class HashExchange {
   readonly #turn: Turn;
   readonly #partitions: readonly HashedPartition[];
@@ -29,12 +29,16 @@ export class HashExchange {
 
   /** A partition has opened a state, whose values must be scrubbed before their hashes are known. */
   onStateOpened(): void {
+    this.#nextStepMs = Number.NEGATIVE_INFINITY;
     this.#hasWork = true;
   }
 
-  /** Starts another pass over the stored values, which finds those that have changed without a write. */
+  /** Starts another pass over the stored records, which finds those that have changed without a write. */
   restartScrub(): void {
-    for (const { state } of this.#partitions) state.values.records.sums.restartScrub();
+    for (const { state } of this.#partitions) {
+      state.values.records.sums.restartScrub();
+      state.recordScrub.isWanted = true;
+    }
     this.#hasWork = true;
   }
 
@@ -42,14 +46,12 @@ export class HashExchange {
     const { now, slices } = this.#turn;
     if (!this.#hasWork || now.monoMs < this.#nextStepMs) return;
     const budget = { ...stepLimits };
-    for (const { id, state } of this.#partitions) {
-      const { sums } = state.values.records;
-      if (slices.has(id)) sums.scrub(budget, state.values.digests.root);
-      if (budget.records > 0 && budget.bytes > 0) continue;
-      this.#nextStepMs = now.monoMs + stepPauseMs;
-      return;
-    }
-    this.#hasWork = false;
+    const states = this.#partitions.filter(({ id }) => slices.has(id)).map(({ state }) => state);
+    const hasBudget = (): boolean => budget.records > 0 && budget.bytes > 0;
+    for (const { values } of states) if (hasBudget()) values.records.sums.scrub(budget, values.digests.root);
+    for (const { recordScrub } of states) if (hasBudget()) recordScrub.step(budget, now.monoMs);
+    this.#hasWork = states.some(({ values, recordScrub }) => values.records.sums.isScrubbing || recordScrub.isWanted);
+    this.#nextStepMs = now.monoMs + stepPauseMs;
   }
 
   /** Each peer gets the reports of the partitions that it hosts too. */
@@ -74,8 +76,16 @@ export class HashExchange {
     for (const partition of this.#partitions) {
       const report = isComparable(partition) ? byPartition.get(partition.id) : undefined;
       if (partition.divergence.receive(from, report ?? null)) hasNews = true;
+      if (report !== undefined) this.#scrubIfPeerDid(partition, report);
     }
     return hasNews;
+  }
+
+  /** A hash of the records is of use only if the other replicas compute theirs at the same index. */
+  #scrubIfPeerDid({ state: { applied, recordScrub } }: HashedPartition, { hashes }: HashReport): void {
+    if (recordScrub.result?.index === applied) return;
+    if (hashes.some(({ covers, index }) => covers === 'records' && index === applied))
+      recordScrub.isWanted = this.#hasWork = true;
   }
 }
 

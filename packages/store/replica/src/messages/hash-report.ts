@@ -1,6 +1,6 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { StateHash } from '../state/checkpoints.ts';
-import { count, list, node, record, uint32, type Field } from '../state/record.ts';
+import { hashScopes, type StateHash } from '../state/checkpoints.ts';
+import { count, list, node, oneOf, record, uint32, type Field } from '../state/record.ts';
 import { partition } from './placement-message.ts';
 
 /** What one replica reports to the others about its state; see `group/divergence.ts`. */
@@ -17,7 +17,15 @@ export const hashReportsLayout: Field<readonly HashReport[]> = list(
   record<HashReport>({
     partition,
     modulus: count,
-    hashes: list(record<StateHash>({ after: count, index: count, term: count, hash: uint32 })),
+    hashes: list(
+      record<StateHash>({
+        covers: oneOf('scope of a hash', hashScopes),
+        after: count,
+        index: count,
+        term: count,
+        hash: uint32,
+      }),
+    ),
     suspects: list(node),
   }),
 );

@@ -119,7 +119,7 @@ const codedMessage = union<CodedMessage>('kind of peer message', {
  * unknown field. These tags must therefore differ from those of `announcementLayout`.
  */
 const notices: Alternatives<Notice | TrailingHashes> = {
-  hashes: [40, { hashes: hashReportsLayout }],
+  hashes: [50, { hashes: hashReportsLayout }],
   rememberedBy: [12, { region }],
   applicant: [13, { caller: callerLayout }],
   admitted: [14, { lives: admittedLivesLayout }],

@@ -4,12 +4,13 @@ import type { WriteHash } from '../store/write-hash.ts';
 import type { StateHeader } from './header.ts';
 import type { ValueSums } from './values/value-sums.ts';
 
+export const hashScopes = ['writes', 'values', 'records'] as const;
+
 /** A replica's hash at one place in the log. Sound replicas have the same `hash` if all other fields are equal. */
 export interface StateHash {
-  /**
-   * The hash covers what the entries after this index have written. 0 means that it covers all values in the state
-   * instead.
-   */
+  /** The `writes` of a range of entries, all `values` in the state, or its other `records`. */
+  readonly covers: (typeof hashScopes)[number];
+  /** The range of entries begins after this index. It is 0 for a hash of the state. */
   readonly after: number;
   /** The last entry that the hash covers. */
   readonly index: number;
@@ -76,13 +77,13 @@ export class Checkpoints {
     const after = this.#after;
     const ofValues = sums.ofReplica(digests.root);
     return [
-      ...(after === 0 || after === index ? [] : [{ after, index, term, hash: this.#running >>> 0 }]),
-      ...(ofValues === null ? [] : [{ after: 0, index, term, hash: ofValues }]),
+      ...(after === index ? [] : [{ covers: 'writes', after, index, term, hash: this.#running >>> 0 } as const]),
+      ...(ofValues === null ? [] : [{ covers: 'values', after: 0, index, term, hash: ofValues } as const]),
     ];
   }
 }
 
 /** True if the two hashes cover the same entries or the same state. */
 export function isSamePlace(a: StateHash, b: StateHash): boolean {
-  return a.index === b.index && a.after === b.after && a.term === b.term;
+  return a.index === b.index && a.covers === b.covers && a.after === b.after && a.term === b.term;
 }

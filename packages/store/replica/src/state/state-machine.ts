@@ -35,6 +35,7 @@ import { Members } from './cluster/members.ts';
 import { Placement } from './cluster/placement.ts';
 import { Receipts, type ClientWriteId } from './promotion/receipts.ts';
 import type { BackupRecording } from './recording.ts';
+import { RecordScrub } from './record-scrub.ts';
 import { Regions } from './regions/regions.ts';
 import { isSmallResult, type CommandResult, type KeyedResult } from './result.ts';
 import { sessionCreatedMs, Sessions, type Session } from './sessions.ts';
@@ -82,6 +83,7 @@ export class StateMachine implements Machine {
   readonly regions: Regions;
   readonly crossPartition: CrossPartitionState;
   readonly checkpoints: Checkpoints;
+  readonly recordScrub: RecordScrub;
   readonly recordings: Set<BackupRecording> = new Set();
   readonly store: StagedStore;
   readonly owns: (key: string) => boolean;
@@ -123,6 +125,7 @@ export class StateMachine implements Machine {
       isReserved: (key) => this.crossPartition.isReserved(key),
     });
     this.regions = new Regions({ ...parts, values: this.values });
+    this.recordScrub = new RecordScrub(parts, !isNew);
     const { digests, records } = this.values;
     this.checkpoints = new Checkpoints({
       header: this.header,

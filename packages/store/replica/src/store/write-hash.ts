@@ -18,6 +18,11 @@ const isUnhashed: readonly boolean[] = Array.from({ length: 128 }, (_, code) =>
   unhashedKinds.includes(String.fromCharCode(code)),
 );
 
+/** True if the storage key belongs to a kind of state record that replicas compare. */
+export function isHashedRecord(key: string): boolean {
+  return isUnhashed[key.charCodeAt(stateKindLength - 1)] !== true;
+}
+
 /** Hashes the records that one log entry writes. The result does not depend on the order of the writes. */
 export class WriteHash {
   /** CRC-32, by the fastest way for the size. */
@@ -42,12 +47,14 @@ export class WriteHash {
 
   /** Adds a write of the applied state. `value` is null for a delete. */
   addRecord(key: string, value: Uint8Array | null): void {
-    // The hash begins at the kind, because replicas keep their states under different generations.
-    const start = stateKindLength - 1;
-    if (!this.#isOpen || isUnhashed[key.charCodeAt(start)] === true) return;
+    if (this.#isOpen && isHashedRecord(key)) this.add(this.hashOf(key, value));
+  }
+
+  /** The hash begins at the kind of record, because replicas keep their states under different generations. */
+  hashOf(key: string, value: Uint8Array | null): number {
     let hash = value === null ? 1 : this.checksum(value);
-    for (let at = start; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x0100_0193);
-    this.add(hash);
+    for (let at = stateKindLength - 1; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x0100_0193);
+    return hash;
   }
 
   /** Adds the hash of a change that has not been encoded. */
