@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { closeSync, ftruncateSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -21,12 +22,17 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
   const folder = disk === null ? '' : join(disk.folder, 'node');
   const ballast = join(disk?.folder ?? '', 'ballast');
   let full: boolean[] = [];
+  let isStalled = false;
   let storage: FolderStorage;
+  const onFull = (now: boolean, stalled = now): void => {
+    isStalled = stalled;
+    if (now !== (full.at(-1) ?? false)) full.push(now);
+  };
 
   const open = (options: Partial<OpenStorageOptions> = {}): Promise<FolderStorage> =>
     openStorage({
       folder,
-      events: { onFull: (now) => full.push(now), onCorrupt: () => {} },
+      events: { onFull, onCorrupt: () => {} },
       reserveBytes: 0,
       spacePollMs: 20,
       journalFileBytes,
@@ -67,6 +73,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
 
   beforeEach(() => {
     full = [];
+    isStalled = false;
     // lmdb-js prints every failed commit.
     vi.spyOn(console, 'error').mockImplementation(() => {});
   });
@@ -86,6 +93,7 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     );
     await vi.waitFor(() => expect(full).toEqual([true]));
     await vi.waitFor(() => expect(storage.pendingForMs()).toBeGreaterThan(100));
+    expect(isStalled).toBe(true);
     const durable = batchesIn(storage);
     expect(durable).toEqual(upTo(durable.length));
     expect(durable.length).toBeLessThan(40);
@@ -128,9 +136,31 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     fill(3 * 1_024 * kibibyte);
     await vi.waitFor(() => expect(full).toEqual([true]));
     await storage.submit(batch(1));
-    expect(batchesIn(storage)).toEqual([0, 1]);
+    expect([batchesIn(storage), isStalled]).toEqual([[0, 1], false]);
     rmSync(ballast);
     await vi.waitFor(() => expect(full).toEqual([true, false]));
+  });
+
+  it('has space again after deletes on its reserve, and reuses the pages of a file that does not shrink', async () => {
+    storage = await open({ reserveBytes: 4_096 * kibibyte });
+    const fillUp = async (): Promise<string[]> => {
+      const keys: string[] = [];
+      while (full.at(-1) !== true) {
+        keys.push(`random/${keys.length}`);
+        await storage.submit([{ key: keys.at(-1) as string, value: randomBytes(30 * kibibyte) }]);
+      }
+      return keys;
+    };
+    for (let round = 0; round < 3; round++) {
+      const keys = await fillUp();
+      expect(keys.length * 30).toBeGreaterThan(4_096);
+      await storage.submit(keys.map((key) => ({ key, value: null })));
+      await vi.waitFor(async () => expect((await storage.stats()).bytesUsed).toBeLessThan(512 * kibibyte));
+      await vi.waitFor(() => expect([full.at(-1), isStalled]).toEqual([false, false]));
+    }
+    await storage.close();
+    storage = await open();
+    expect([...storage.scan({ from: 'random/', to: 'random0' })]).toEqual([]);
   });
 
   it('reports low space as soon as it is opened, including when its own size limit is the cause', async () => {

@@ -24,6 +24,7 @@ import { LmdbReader } from './lmdb-reader.ts';
 import type { OpenFolder } from './open-folder.ts';
 import { encodeBatch, encodeCompressing, type EncodedBatch } from './record.ts';
 import { Scrubber, type ScrubProgress } from './scrub.ts';
+import { fitsOnDisk, Space } from './space.ts';
 import { freeBytes, SpaceWatch } from './space-watch.ts';
 
 export interface StorageStats {
@@ -32,7 +33,7 @@ export interface StorageStats {
   readonly bytesUsed: number;
   readonly fileBytes: number;
   /**
-   * The space on the disk or under the database's size limit, whichever is less. Null if the file system does not
+   * The space on the disk and in free pages, or under the database's size limit, whichever is less. Null if the file system does not
    * report it.
    */
   readonly space: { readonly freeBytes: number; readonly capacityBytes: number } | null;
@@ -73,19 +74,13 @@ export interface LmdbStorageParts extends OpenFolder {
 /** The identity record is stored among the replica's records, and is excluded from the record count. */
 const ownRecordCount = 1;
 
-/**
- * A conservative estimate of the disk space that a group needs: twice its size, a leaf page and part of a branch page
- * per record, and an allowance for the free list. A group is committed only if that much is free, because LMDB does not
- * survive every write to a full disk (see {@link survivesFullDisk}).
- */
-const spacePerByte = 2;
-const spacePerRecord = 6 * 1_024;
-const spacePerGroup = 256 * 1_024;
-
 /** Implements `Storage` directly on LMDB. `JournalStorage` uses it as the tree behind the journal. */
 export class LmdbStorage implements FolderStorage {
   readonly identity: StorageIdentity;
   readonly folder: string;
+  readonly space: Space;
+  /** Called after each periodic measurement of the space. */
+  onSpacePolled: () => void = () => {};
   readonly #parts: LmdbStorageParts;
   readonly #reader: LmdbReader;
   readonly #commits: GroupCommit<EncodedBatch>;
@@ -95,9 +90,7 @@ export class LmdbStorage implements FolderStorage {
   readonly #openViews: Set<() => void> = new Set();
   /** True while a group commit is waiting for disk space. */
   #stalled = false;
-  /** True if the free space, on the disk or below `mapBytesMax`, is less than the reserve. */
-  #nearlyFull = false;
-  #reportedFull = false;
+  #reported = { full: false, isStalled: false };
   #closed: Promise<void> | null = null;
 
   constructor(parts: LmdbStorageParts) {
@@ -106,10 +99,14 @@ export class LmdbStorage implements FolderStorage {
     this.folder = parts.folder;
     this.#reader = new LmdbReader(parts.environment, this.#onCorrupt, null);
     this.#scrubber = new Scrubber(this.#reader, parts.scrubFrom);
+    this.space = new Space({ ...parts, onMeasured: () => this.#onMeasured() });
     this.#commits = new GroupCommit({
-      commit: (group) => commitGroup(parts.environment, group),
+      commit: async (group) => {
+        await commitGroup(parts.environment, group);
+        for (const { bytes, keys } of group) this.space.recordCommit({ bytes, records: keys.length });
+      },
       isOutOfSpace: (error, size) => this.#isOutOfSpace(error, size),
-      mayFit: (size) => this.#mayFit(size),
+      mayFit: (size) => this.space.mayFit(size),
       onStalled: (stalled) => {
         this.#stalled = stalled;
         this.#reportFull();
@@ -119,10 +116,12 @@ export class LmdbStorage implements FolderStorage {
     this.#spaceWatch = new SpaceWatch({
       folder: parts.folder,
       pollMs: parts.spacePollMs,
-      onFree: (free) => this.#onFree(free),
+      onFree: (free) => {
+        this.space.measure(free);
+        this.onSpacePolled();
+      },
     });
-    const free = freeBytes(parts.folder);
-    if (free !== null) this.#onFree(free);
+    this.space.measure();
   }
 
   get(key: string): Uint8Array | undefined {
@@ -136,7 +135,9 @@ export class LmdbStorage implements FolderStorage {
   view(): StorageView {
     // Views of the same snapshot share a reference-counted transaction, so each view must release it exactly once.
     const transaction = this.#parts.environment.useReadTransaction();
+    const unpin = this.space.pinPages();
     const close = (): void => {
+      unpin();
       if (this.#openViews.delete(close)) transaction.done();
     };
     this.#openViews.add(close);
@@ -165,10 +166,13 @@ export class LmdbStorage implements FolderStorage {
     const disk = await statfs(this.folder).catch(() => null);
     const { mapBytesMax } = this.#parts;
     return {
-      space: disk && {
-        freeBytes: Math.max(0, Math.min(disk.bavail * disk.bsize, mapBytesMax - pagesUsed * pageBytes)),
-        capacityBytes: Math.min(disk.blocks * disk.bsize, mapBytesMax),
-      },
+      space:
+        disk === null || this.#closed !== null
+          ? null
+          : {
+              freeBytes: this.space.availableBytes(disk.bavail * disk.bsize),
+              capacityBytes: Math.min(disk.blocks * disk.bsize, mapBytesMax),
+            },
       recordCount: recordCount - ownRecordCount,
       bytesUsed: pagesUsed * pageBytes,
       fileBytes: size,
@@ -212,30 +216,19 @@ export class LmdbStorage implements FolderStorage {
     const isFull =
       number === errorNumber.enospc ||
       number === errorNumber.edquot ||
-      (number === errorNumber.eio && !this.#mayFit(size));
+      (number === errorNumber.eio && !fitsOnDisk(freeBytes(this.folder), size));
     return isFull && survivesFullDisk(error);
   }
 
-  #mayFit({ bytes, records }: GroupSize): boolean {
-    // Local file systems serve this call from memory, even while the disk hangs.
-    const free = freeBytes(this.folder);
-    return free === null || free >= spacePerGroup + bytes * spacePerByte + records * spacePerRecord;
-  }
-
-  #onFree(free: number): void {
-    const { pageBytes, pagesUsed } = environmentStats(this.#parts.environment);
-    const left = Math.min(free, this.#parts.mapBytesMax - pagesUsed * pageBytes);
-    const { reserveBytes } = this.#parts;
-    // Hysteresis: the condition clears only at 125% of the reserve, so that single writes do not make it flap.
-    this.#nearlyFull = left < (this.#nearlyFull ? reserveBytes * 1.25 : reserveBytes);
-    if (this.#stalled && !this.#nearlyFull) this.#commits.retryNow();
+  #onMeasured(): void {
+    if (this.#stalled && !this.space.isFull) this.#commits.retryNow();
     this.#reportFull();
   }
 
   #reportFull(): void {
-    const full = this.#stalled || this.#nearlyFull;
-    if (full === this.#reportedFull) return;
-    this.#reportedFull = full;
-    this.#parts.events.onFull(full);
+    const [full, isStalled] = [this.#stalled || this.space.isFull, this.#stalled];
+    if (full === this.#reported.full && isStalled === this.#reported.isStalled) return;
+    this.#reported = { full, isStalled };
+    this.#parts.events.onFull(full, isStalled);
   }
 }

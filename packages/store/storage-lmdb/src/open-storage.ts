@@ -1,3 +1,4 @@
+import { statfsSync } from 'node:fs';
 import { StorageFailedError, type StorageEvents } from '@skerry/replica';
 import { defaultGroupCommitLimits, type GroupCommitLimits } from './group-commit.ts';
 import { errorNumber, errorNumberOf } from './environment.ts';
@@ -13,8 +14,8 @@ import { openFolder, type OpenFolder, type OpenFolderOptions } from './open-fold
 export interface OpenStorageOptions extends OpenFolderOptions {
   readonly events: StorageEvents;
   /**
-   * With less free space than this, the storage calls `onFull(true)` but still accepts writes. The default is 16 MiB or
-   * two journal files, whichever is larger. With 0, it reports a full disk only when a write fails.
+   * With less space than this, the storage reports that it is full but still accepts writes. The default is 2% of the disk
+   * up to 256 MiB, but at least 16 MiB and two journal files. With 0, it reports a full disk only when a write fails.
    */
   readonly reserveBytes?: number;
   /** The interval between checks of the free disk space. Default 1 s. */
@@ -27,7 +28,9 @@ export interface OpenStorageOptions extends OpenFolderOptions {
 }
 
 const mebibyte = 1_024 * 1_024;
-const defaultReserveBytes = 16 * mebibyte;
+const reserveBytesMin = 16 * mebibyte;
+const reserveBytesMax = 256 * mebibyte;
+const reserveShare = 0.02;
 const defaultSpacePollMs = 1_000;
 const defaultFilePollMs = 1_000;
 const defaultJournalFileBytes = 8 * mebibyte;
@@ -46,19 +49,23 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
     const disk = new FolderDisk(opened.folder);
     await disk.removeUnfinished();
     const journal = await Journal.open({ disk, state, fileBytes });
-    const { tellFull, events } = joinFull(options.events);
+    const { onFull, onWaiting, events } = joinFull(options.events);
     const onFailed = (failure: StorageFailedError): void => options.events.onFailed?.(failure);
     const pollMs = options.filePollMs ?? defaultFilePollMs;
     const watch = new FolderWatch({ ...opened, journal: disk, pollMs, onLost: onFailed });
     const tree = treeOf({ ...opened, identity: { ...opened.identity, formatVersion } }, { ...options, events });
-    return new JournalStorage({
+    const storage = new JournalStorage({
       ...journal,
       tree,
       limits: limitsOf(options),
-      onFull: tellFull,
+      space: tree.space,
+      onFull,
+      onWaiting,
       watch,
       onFailed,
     });
+    tree.onSpacePolled = () => storage.reclaimSpace();
+    return storage;
   });
 }
 
@@ -67,10 +74,20 @@ export function treeOf(opened: OpenFolder, options: OpenStorageOptions): LmdbSto
   return new LmdbStorage({
     ...opened,
     events: options.events,
-    reserveBytes: options.reserveBytes ?? Math.max(defaultReserveBytes, 2 * (options.journalFileBytes ?? 0)),
+    reserveBytes: options.reserveBytes ?? Math.max(reserveOf(opened.folder), 2 * (options.journalFileBytes ?? 0)),
     spacePollMs: options.spacePollMs ?? defaultSpacePollMs,
     groupCommitLimits: limitsOf(options),
   });
+}
+
+/** Deletes write before they free anything, so a disk that holds more keys needs a larger reserve. */
+function reserveOf(folder: string): number {
+  try {
+    const { blocks, bsize } = statfsSync(folder);
+    return Math.max(reserveBytesMin, Math.min(reserveBytesMax, blocks * bsize * reserveShare));
+  } catch {
+    return reserveBytesMin;
+  }
 }
 
 function limitsOf({ groupCommitLimits }: OpenStorageOptions): GroupCommitLimits {
@@ -91,20 +108,29 @@ export function tellingOfRoom({ folder }: OpenFolder, wanted: string): (cause: u
 }
 
 /**
- * Combines the disk-full reports of the tree and the journal. The disk counts as full while either reports it as full.
+ * Combines the reports of the tree and the journal. The disk is full while either says so. The journal goes on while
+ * only the tree waits for space, so writes are stalled only once the journal waits too.
  */
 function joinFull(events: StorageEvents): {
   readonly events: StorageEvents;
-  readonly tellFull: (full: boolean) => void;
+  readonly onFull: (full: boolean) => void;
+  readonly onWaiting: (isWaiting: boolean) => void;
 } {
-  const says = { tree: false, other: false };
-  const tell = (part: keyof typeof says, full: boolean): void => {
-    const before = says.tree || says.other;
-    says[part] = full;
-    if (before !== (says.tree || says.other)) events.onFull(full);
+  const state = { isTreeFull: false, isTreeWaiting: false, isJournalFull: false, isJournalWaiting: false };
+  let reported = { full: false, isStalled: false };
+  const update = (change: Partial<typeof state>): void => {
+    const { isTreeFull, isTreeWaiting, isJournalFull, isJournalWaiting } = Object.assign(state, change);
+    const [full, isStalled] = [isTreeFull || isJournalFull, isJournalFull || (isJournalWaiting && isTreeWaiting)];
+    if (full === reported.full && isStalled === reported.isStalled) return;
+    reported = { full, isStalled };
+    events.onFull(full, isStalled);
   };
   return {
-    events: { onFull: (full) => tell('tree', full), onCorrupt: (problem) => events.onCorrupt(problem) },
-    tellFull: (full) => tell('other', full),
+    events: {
+      onFull: (isTreeFull, isTreeWaiting = isTreeFull) => update({ isTreeFull, isTreeWaiting }),
+      onCorrupt: (problem) => events.onCorrupt(problem),
+    },
+    onFull: (isJournalFull) => update({ isJournalFull }),
+    onWaiting: (isJournalWaiting) => update({ isJournalWaiting }),
   };
 }

@@ -14,6 +14,7 @@ import type { StorageIdentity } from '../identity.ts';
 import type { FolderStorage, StorageStats } from '../lmdb-storage.ts';
 import { crc32 } from '../record.ts';
 import type { ScrubProgress } from '../scrub.ts';
+import type { Space } from '../space.ts';
 import { decodeJournalBatch, encodeJournalBatch, type JournalBatch } from './batch.ts';
 import { OutOfSpaceError } from './disk.ts';
 import { inOrder } from './in-order.ts';
@@ -35,6 +36,10 @@ export interface JournalStorageOptions extends OpenJournal {
   readonly limits: GroupCommitLimits;
   /** Called with true when the disk has no space for the journal, and with false when it has space again. */
   readonly onFull: (full: boolean) => void;
+  /** Called with true when submits wait, for space or for a checkpoint, and with false when they continue. */
+  readonly onWaiting?: (isWaiting: boolean) => void;
+  /** Default: none, for a tree whose space is not limited. */
+  readonly space?: Space;
   /** Holds back acknowledgments while the files may be lost. Default: none, for a journal that is not in a directory. */
   readonly watch?: FolderWatch;
   /** Called when a checkpoint fails permanently. */
@@ -60,6 +65,14 @@ const sliceBytesMax = 512 * 1_024;
  * journal, for which clients are waiting.
  */
 const slicesAtOnce = 4;
+/** A fast writer could use up the reserve between two polls, so the space is also measured after this many bytes. */
+const measureEveryBytes = 256 * 1_024;
+/**
+ * An early checkpoint writes a whole new file. It follows this many bytes at the next poll, and fewer bytes only after
+ * some polls, because renewals keep writing a little.
+ */
+const earlyCheckpointBytes = 32 * 1_024;
+const earlyCheckpointPolls = 4;
 
 /**
  * Implements `Storage` with a journal (write-ahead log) in front of the LMDB tree. A batch is durable once it is in the
@@ -84,6 +97,12 @@ export class JournalStorage implements FolderStorage {
   readonly #watch: FolderWatch | undefined;
   /** The running checkpoint, or null if there is none. */
   #carrying: Promise<void> | null = null;
+  readonly #space: Space | undefined;
+  #unmeasuredBytes = 0;
+  /** The polls that have found the disk full and unsaved writes in the journal, since the last early checkpoint. */
+  #fullPolls = 0;
+  /** The progress of ending the current file for an early checkpoint. */
+  #earlyEnd: 'none' | 'preparing' | 'due' = 'none';
   #treeFailure: StorageFailedError | null = null;
   #closing = false;
   #closed: Promise<void> | null = null;
@@ -107,10 +126,39 @@ export class JournalStorage implements FolderStorage {
       isOutOfSpace: (error) => error instanceof OutOfSpaceError,
       mayFit: () => !this.#isBehind,
       // If commits stall because checkpoints lag, the tree itself reports whether the cause is a full disk.
-      onStalled: (stalled) => options.onFull(stalled && !this.#isBehind),
+      onStalled: (stalled) => {
+        options.onFull(stalled && !this.#isBehind);
+        options.onWaiting?.(stalled);
+      },
       limits: { ...options.limits, groupBytesMax: Math.min(groupBytesMax, options.limits.groupBytesMax) },
     });
+    this.#space = options.space;
+    if (this.#space !== undefined) {
+      this.#space.journalUse = () => ({
+        surplusBytes: this.#journal.bytes - 2 * this.#journal.fileBytes,
+        pendingBytes: this.#overlay.bytes,
+      });
+      this.#space.measure();
+    }
     this.#carry();
+  }
+
+  /**
+   * Call it periodically. A delete frees pages only at its checkpoint, and a node with a full disk writes too little to
+   * reach one. This method therefore ends the current file early.
+   */
+  reclaimSpace(): void {
+    this.#carry();
+    const { bytes } = this.#overlay;
+    if (this.#space?.isFull !== true || bytes === 0 || this.#carrying !== null || this.#earlyEnd !== 'none') return;
+    if (++this.#fullPolls < earlyCheckpointPolls && bytes < earlyCheckpointBytes) return;
+    this.#fullPolls = 0;
+    this.#earlyEnd = 'preparing';
+    void this.#journal.prepareNext().then((isPrepared) => {
+      this.#earlyEnd = isPrepared ? 'due' : 'none';
+      // The empty batch starts the next file even on an idle node. A failure reaches the next real submit.
+      if (isPrepared) this.submit([]).catch(() => {});
+    });
   }
 
   get(key: string): Uint8Array | undefined {
@@ -174,15 +222,31 @@ export class JournalStorage implements FolderStorage {
 
   async #commit(group: readonly JournalBatch[]): Promise<void> {
     if (this.#treeFailure !== null) throw this.#treeFailure;
-    if (group.every(({ bytes }) => bytes === 0)) return;
-    const file = await this.#journal.append(group.map(({ content }) => content));
+    const endsFile = this.#earlyEnd === 'due';
+    if (!endsFile && group.every(({ bytes }) => bytes === 0)) return;
+    const contents = group.map(({ content }) => content);
+    const file = await this.#journal.append(contents, { endsFile, savesSpace: this.#space?.isTight === true });
+    if (endsFile) this.#earlyEnd = 'none';
     if (this.#watch?.isConfirmed === false) await this.#watch.confirm();
-    for (const batch of group) this.#overlay.add(batch, file);
+    for (const batch of group) {
+      this.#overlay.add(batch, file);
+      this.#unmeasuredBytes += batch.bytes;
+    }
+    if (this.#unmeasuredBytes >= measureEveryBytes) this.#measure();
     this.#carry();
   }
 
+  #measure(): void {
+    this.#unmeasuredBytes = 0;
+    if (!this.#closing) this.#space?.measure();
+  }
+
+  get #isCheckpointDue(): boolean {
+    return this.#overlay.fullCount > (this.#space?.isTight === true ? 0 : fullKept);
+  }
+
   #carry(): void {
-    if (this.#closing || this.#overlay.fullCount <= fullKept) return;
+    if (this.#closing || !this.#isCheckpointDue) return;
     this.#carrying ??= this.#carryFull()
       .catch((error: unknown) => {
         if (this.#closing) return;
@@ -202,7 +266,7 @@ export class JournalStorage implements FolderStorage {
    * values come from journal files that still exist, so replaying those files over the tree gives the correct state.
    */
   async #carryFull(): Promise<void> {
-    while (this.#overlay.fullCount > fullKept) {
+    while (this.#isCheckpointDue) {
       const full = this.#overlay.oldestFull() as FullFile;
       let count = 0;
       for await (const writes of slicesOf(full)) {
@@ -215,6 +279,7 @@ export class JournalStorage implements FolderStorage {
       this.#overlay.dropOldest();
       this.#commits.retryNow();
       await this.#journal.free(full.file);
+      this.#measure();
     }
   }
 }

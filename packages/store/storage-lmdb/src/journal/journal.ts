@@ -134,16 +134,30 @@ export class Journal {
   /**
    * Writes the payload as one record, syncs it, and returns its file number. Throws `OutOfSpaceError` if the disk is
    * full and nothing was written. After any other error, the state of the disk is unknown. Calls must not overlap.
+   * - `endsFile`: the record starts the next file, if that exists already.
+   * - `savesSpace`: the next file is not created in advance while an older one waits for its checkpoint.
    */
-  async append(payload: readonly Uint8Array[]): Promise<number> {
+  async append(
+    payload: readonly Uint8Array[],
+    { endsFile = false, savesSpace = false }: { readonly endsFile?: boolean; readonly savesSpace?: boolean } = {},
+  ): Promise<number> {
     const bytes = recordBytes(payload.reduce((sum, { length }) => sum + length, 0));
-    if (this.#at + bytes + pageBytes > this.#fileBytes) await this.#goOn(bytes);
+    const endsEarly = endsFile && this.#nextBytes >= bytes + 2 * pageBytes;
+    if (endsEarly || this.#at + bytes + pageBytes > this.#fileBytes) await this.#goOn(bytes);
     await this.#write('batch', this.#count + 1, payload);
     this.#count++;
     this.#at += bytes;
     // Create the next file in advance. If the disk is full, the append that needs the file reports the error.
-    if (this.#at > this.#fileBytes / 4) this.#makeNext(0).catch(() => {});
+    if (this.#at > this.#fileBytes / 4 && !(savesSpace && this.#first < this.#file)) void this.prepareNext();
     return this.#file;
+  }
+
+  /** Creates the next file, and returns whether it exists now. */
+  prepareNext(): Promise<boolean> {
+    return this.#makeNext(0).then(
+      () => true,
+      () => false,
+    );
   }
 
   /** Removes the files up to `last`, which have been durably checkpointed. Some of them may contain no batch. */
