@@ -105,3 +105,4 @@ export {
 export { dropCoveredMarks } from './offline/session-marks.ts';
 export type { ClockStatus } from './admin/clock-status.ts';
 export { storedOutdatedBy } from './node-records/outdated.ts';
+export type { Retained, RetentionKind, SpaceStatus } from './admin/space-status.ts';

@@ -21,6 +21,8 @@ import { PlacementReconciler } from './placement/placement-reconciler.ts';
 import { Places } from './placement/places.ts';
 import { IssuedDots } from './offline/issued-dots.ts';
 import { QuorumlessWrites } from './offline/quorumless.ts';
+import { spaceStatus, type SpaceStatus } from './admin/space-status.ts';
+import { isPartitionFull } from './group/space.ts';
 import { clockStatus, type ClockStatus } from './admin/clock-status.ts';
 import type { LinkVerdict, LogBatch, RegionCaller } from './ports/link.ts';
 import { RegionLives } from './lives/region-lives.ts';
@@ -556,6 +558,10 @@ export class Replica {
     return placementWarnings(this.#places.table, this.#admin.members);
   }
 
+  spaceStatus(): SpaceStatus {
+    return spaceStatus(this.#turn, this.#places.hosted);
+  }
+
   clockStatus(): ClockStatus {
     return clockStatus(this.#turn.clocks, this.#partitions);
   }
@@ -852,6 +858,8 @@ export class Replica {
       timestamps_ahead_seconds: this.clockStatus().stampsAheadMs / 1_000,
       storage_slow_sync_seconds: this.#turn.disks.slowSyncMs / 1_000,
       storage_full: this.#turn.storageFull ? 1 : 0,
+      storage_stalled: this.#turn.storageStalled ? 1 : 0,
+      partitions_full: this.#places.hosted.filter(isPartitionFull).length,
       peers_connected: this.#turn.connected.size,
       members_dead: this.#turn.dead?.size ?? 0,
       partitions_elsewhere: this.#places.remoteCount,

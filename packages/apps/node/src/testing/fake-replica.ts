@@ -289,6 +289,10 @@ export class FakeReplica implements ReplicaLike {
     return [];
   }
 
+  spaceStatus(): ReturnType<ReplicaLike['spaceStatus']> {
+    return { disk: 'ok', fullPartitions: [], fullNodes: [], catchingUp: [], retained: null, laggingRegions: [] };
+  }
+
   placementWarnings(): ReturnType<ReplicaLike['placementWarnings']> {
     return [];
   }

@@ -23,6 +23,7 @@ import { addDevRoutes } from './console/dev-cluster.ts';
 import { addEventRoutes, addPageRoutes } from './console/routes.ts';
 import { collectLeasedKeys } from './eviction-preview.ts';
 import type { Metrics } from './metrics.ts';
+import { spaceProblem } from './space.ts';
 import { healthWarnings, notSynchronized, regionHealth } from './region-health.ts';
 
 /** The parts that exist once the node has started. */
@@ -197,6 +198,10 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     const rollingReason = mode === 'rolling' ? options.rollingNotReadyReason() : null;
     if (rollingReason !== null) throw new HttpError('NO_LEADER', rollingReason);
     const needsQuorum = mode === 'consistent' || mode === 'synced';
+    const space = started()?.replica.spaceStatus();
+    const noSpace = space === undefined ? null : spaceProblem(config, space);
+    // The other modes pass, because deletes and renewals must still reach the node through a load balancer.
+    if (needsQuorum && noSpace !== null) throw new HttpError('STORAGE_FULL', noSpace);
     if (needsQuorum) requireLeaders(status(), started()?.mesh.peersWithLostData() ?? []);
     if (needsQuorum && !(await options.hasCaughtUp()))
       throw new HttpError('NO_LEADER', 'the node is catching up with the region');
@@ -209,7 +214,10 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
       status: 'ok',
       mode,
       regions,
-      warnings: [...(why === null ? [] : [why]), ...healthWarnings(regions, config.timing.maxClockSkewMs)],
+      warnings: [
+        ...[why, noSpace].filter((text) => text !== null),
+        ...healthWarnings(regions, config.timing.maxClockSkewMs),
+      ],
     };
   });
 }

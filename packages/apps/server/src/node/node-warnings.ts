@@ -3,6 +3,7 @@ import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@s
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { outOfServiceWarning } from '../admin/out-of-service.ts';
+import { spaceWarnings } from '../admin/space.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
@@ -31,6 +32,7 @@ export function nodeWarnings(
   const regions = replica?.regions() ?? [];
   return [
     ...outOfService.map((one) => outOfServiceWarning(config.node, one)),
+    ...(replica === null ? [] : spaceWarnings(config, replica.spaceStatus())),
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),

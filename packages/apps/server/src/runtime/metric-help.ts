@@ -118,7 +118,9 @@ export const metricGroups: readonly MetricGroup[] = [
   {
     title: 'Storage',
     help: {
-      storage_full: '1 if the disk is full.',
+      storage_full: '1 if only the reserve of the disk is left, or less.',
+      storage_stalled: '1 if the reserve is used up too, so that the node stores nothing.',
+      partitions_full: 'Partitions on this node that accept only deletes and renewals, because no majority has space.',
       storage_sync_duration_seconds: 'Latency until a write batch is durable.',
       storage_last_sync_seconds: 'Duration of the last disk sync.',
       storage_slow_sync_seconds:
@@ -132,7 +134,8 @@ export const metricGroups: readonly MetricGroup[] = [
       storage_records_scrubbed_total: 'Records checked for corruption.',
       storage_used_bytes: 'Database bytes in use.',
       storage_file_bytes: 'Database file size, including reusable space.',
-      storage_free_bytes: 'Space left on the disk or below the 64 GiB database limit, whichever is less.',
+      storage_free_bytes:
+        'Space left on the disk and in free database pages, or below the 64 GiB database limit, whichever is less.',
       storage_capacity_bytes: 'Size of the disk, or the database limit if that is less.',
       storage_journal_bytes: 'Write-ahead log bytes not yet in the database.',
       storage_runs_bytes: 'Former name of skerry_storage_journal_bytes.',

@@ -34,6 +34,8 @@ export class FullRegion {
   readonly #parts: FullRegionParts;
   /** Each region's positions at the last completed search for its removals. */
   readonly #searched: Map<RegionId, Positions> = new Map();
+  /** The positions that the catch-up must reach. They are fixed at its start, because the other regions keep writing. */
+  #target: Positions = new Map();
   #searchStartMs: number | null = null;
   #nextSearchMs = 0;
   #searchCount = 0;
@@ -63,6 +65,7 @@ export class FullRegion {
 
   #nextIntake(): Intake {
     if (isPartitionFull(this.#partition)) return 'full';
+    if (this.intake === 'full') this.#target = this.#partition.state.header.ahead?.positions ?? new Map();
     // Without a region to catch up from, the logs are the only way forward.
     return this.intake !== 'pulling' && this.#regionsCoveringMerges().length > 0 ? 'catchingUp' : 'pulling';
   }
@@ -80,8 +83,7 @@ export class FullRegion {
 
   /** The reachable regions that have all the log entries whose effects were merged here ahead of the logs. */
   #regionsCoveringMerges(): RegionId[] {
-    const { header, regions } = this.#partition.state;
-    const merged = regions.unreached(header.ahead?.positions ?? new Map());
+    const merged = this.#partition.state.regions.unreached(this.#target);
     return merged.size === 0 ? [] : this.#regionsWhere((_, positions) => covers(positions, merged));
   }
 

@@ -12,7 +12,8 @@ import { timedOutRead, writeAnswer } from '../writes/answers.ts';
 import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
 import { noVoterText, type VoterView } from '../voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
-import { isRemovalStep, isRemoval } from './second-step.ts';
+import { isRemovalStep } from '../validation/needs-space.ts';
+import { isRemoval } from './second-step.ts';
 
 type Operation = ClientRequest['operation'];
 

@@ -26,8 +26,6 @@ export function isRemoval(operation: Operation): operation is RemovalOperation {
   return isRemovalStep(operation);
 }
 
-export { isRemovalStep };
-
 /**
  * True for a delete that runs only its second step. Below cluster version 0.4 it is an ordinary delete, as in
  * release 0.3.

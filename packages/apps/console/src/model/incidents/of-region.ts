@@ -178,8 +178,10 @@ function diskFindings(node: NodeView, region: RegionView): Finding[] {
       {
         ...common,
         title: `The disk of ${name} is full`,
-        effect: 'The node rejects writes and continues to serve reads.',
-        nextStep: 'Free some disk space. The node then resumes automatically.',
+        effect:
+          'The node rejects writes that need space. Reads continue, and deletes and renewals do while its reserve lasts.',
+        nextStep:
+          'Find large prefixes with `skerry kv du` and delete keys, or enlarge the disk. The node then resumes automatically.',
         startedAtMs: latest(faultStarts([node], 'diskFull')),
       },
     ];
