@@ -1,14 +1,7 @@
 import type { Answer } from '@skerry/api';
 import type { NodeId, PartitionId } from '@skerry/base';
-import {
-  applyOperation,
-  compareStamps,
-  equalDots,
-  equalStamps,
-  valueDigest,
-  valueStamp,
-  type Value,
-} from '@skerry/crdt';
+import { compareStamps, equalDots, equalStamps, valueDigest, valueStamp, type Value } from '@skerry/crdt';
+import { withPendingWrite } from '../offline/local-views.ts';
 import type { Partition } from '../partition.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
