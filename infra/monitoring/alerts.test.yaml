@@ -240,6 +240,19 @@ tests:
         eval_time: 8m
         exp_samples:
           - { labels: '{alertname="SkerryExpiryLag",region="north"}', value: 1 }
+  - name: a halted replica fires an alert at once, which names its entry
+    interval: 1m
+    input_series:
+      - series: 'skerry_halted_entry_info{region="north",node="a",partition="1",index="42",origin="south",keys="k"}'
+        values: '1 1'
+    alert_rule_test:
+      - alertname: SkerryReplicaHalted
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, region: north, node: a, partition: '1', index: '42', origin: south, keys: k }
+            exp_annotations:
+              summary: 'a: partition 1 has halted before entry 42 (region of origin: south; keys: k)'
+              runbook_url: docs/operations.md#skerryreplicahalted
   - name: an overdue lease and stalled collection fire alerts, but a lease that is late once does not
     interval: 1m
     input_series:

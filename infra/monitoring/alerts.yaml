@@ -47,6 +47,14 @@ groups:
         annotations:
           summary: '{{ $labels.region }}: partition {{ $labels.partition }} had {{ $value }} leader elections in 15 minutes'
           runbook_url: docs/operations.md#skerryelections
+      - alert: SkerryReplicaHalted
+        expr: max by (region, node, partition, index, origin, keys) (skerry_halted_entry_info) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.node }}: partition {{ $labels.partition }} has halted before entry {{ $labels.index }}
+            (region of origin: {{ $labels.origin }}; keys: {{ $labels.keys }})
+          runbook_url: docs/operations.md#skerryreplicahalted
       - alert: SkerryDiskLow
         expr: min by (region, node) (skerry_storage_free_bytes / skerry_storage_capacity_bytes) < 0.15
         for: 5m

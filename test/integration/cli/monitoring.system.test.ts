@@ -26,6 +26,8 @@ test('the alerts and the dashboard query only metrics that a node or an agent ex
   const known = new Set(Array.from((await scrape()).matchAll(/^(skerry_\w+)/gm), ([, name]) => name));
   // A node exports this metric only after its first conflict.
   known.add('skerry_conflicts_recorded_total');
+  // Exported only while a replica is halted.
+  known.add('skerry_halted_entry_info');
   // Exported only with TLS.
   known.add('skerry_certificate_expiry_timestamp_seconds');
   // Exported only with NATS.

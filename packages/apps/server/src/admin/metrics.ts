@@ -1,9 +1,10 @@
 import { isLagKnown } from '@skerry/protocol';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
-import type { NodeStatus, RegionStatus, Replica } from '@skerry/replica';
+import type { NodeStatus, OutOfServiceReplica, RegionStatus, Replica } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
 import type { Rights } from '@skerry/node';
 import { histogramOf, type LatencySource } from './histograms.ts';
+import { keysText, visibleTo } from './out-of-service.ts';
 import { helpOf } from '../runtime/metric-help.ts';
 import type { PrefixCensus } from '../delivery/services/metrics/rollout-census.ts';
 import { RolloutMetrics } from '../delivery/services/metrics/rollout-metrics.ts';
@@ -18,6 +19,7 @@ export interface MetricSources {
     Record<string, readonly [label: string, counts: ReadonlyMap<string, number> | undefined]>
   >;
   readonly status: () => NodeStatus;
+  readonly outOfService: () => readonly OutOfServiceReplica[];
   readonly regions: () => readonly RegionStatus[];
   readonly conflicts: () => ReturnType<Replica['conflictCounts']>;
   readonly storage: () => Promise<StorageStats>;
@@ -28,6 +30,7 @@ export interface MetricSources {
 
 const prefix = 'skerry_';
 const lagSampleMs = 500;
+const labelKeysMax = 3;
 
 /** Renders the metrics in the Prometheus text format. All names start with `skerry_`, and values are in base units. */
 export class Metrics {
@@ -68,7 +71,26 @@ export class Metrics {
       const labels = { reason, loser_region: loserRegion, winner_region: winnerRegion };
       this.#set('conflicts_recorded_total', count, labels);
     }
-    return `${await this.#registry.metrics()}\n${rollouts}`;
+    return `${await this.#registry.metrics()}\n${await this.#haltedEntriesText(rights)}\n${rollouts}`;
+  }
+
+  /** The keys depend on the scraper's rights, so concurrent scrapes must not share this gauge. */
+  #haltedEntriesText(rights: Rights): Promise<string> {
+    const registry = new Registry();
+    registry.setDefaultLabels(this.sources.labels);
+    const gauge = new Gauge({
+      name: `${prefix}halted_entry_info`,
+      help: helpOf('halted_entry_info'),
+      labelNames: ['partition', 'index', 'origin', 'keys'],
+      registers: [registry],
+    });
+    for (const replica of this.sources.outOfService().map((one) => visibleTo(rights, one))) {
+      if (replica.kind !== 'halted') continue;
+      const { partition, index, origins } = replica;
+      const keys = keysText({ ...replica, keys: replica.keys.slice(0, labelKeysMax) });
+      gauge.set({ partition, index, origin: origins.join(', ') || 'unknown', keys }, 1);
+    }
+    return registry.metrics();
   }
 
   #setStorage(stats: StorageStats): void {

@@ -39,10 +39,14 @@ export function visibleTo(rights: Rights, replica: OutOfServiceReplica): OutOfSe
   return { ...replica, keys: replica.keys.filter((key) => rights.may('read', key)) };
 }
 
-function writesText({ origins, keys, keyCount }: Halted): string {
-  const from = `${origins.length === 1 ? 'region' : 'regions'} of origin: ${origins.join(', ') || 'unknown'}`;
-  if (keyCount === 0) return `${from}; no keys`;
-  if (keys.length === 0) return `${from}; keys: ${keyCount}, named in the node's log`;
+export function keysText({ keys, keyCount }: Halted): string {
+  if (keyCount === 0) return 'none';
+  if (keys.length === 0) return `${keyCount}, named in the node's log`;
   const more = keyCount > keys.length ? ` and ${keyCount - keys.length} more` : '';
-  return `${from}; keys: ${keys.map((key) => JSON.stringify(key)).join(', ')}${more}`;
+  return keys.map((key) => JSON.stringify(key)).join(', ') + more;
+}
+
+function writesText(halted: Halted): string {
+  const { origins } = halted;
+  return `${origins.length > 1 ? 'regions' : 'region'} of origin: ${origins.join(', ') || 'unknown'}; keys: ${keysText(halted)}`;
 }

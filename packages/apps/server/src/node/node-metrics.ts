@@ -47,6 +47,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
     labels: { region: config.region, node: config.node },
     status: sources.status,
     regions,
+    outOfService: () => started().replica?.outOfService() ?? [],
     conflicts: () => started().replica?.conflictCounts() ?? [],
     storage: () => storage.stats(),
     census: () =>

@@ -92,7 +92,7 @@ export const metricGroups: readonly MetricGroup[] = [
       partition_voters: 'Voting members.',
       leader_partitions: 'Partitions that this node leads.',
       partitions_without_leader: 'Hosted partitions without a known leader.',
-      partitions_elsewhere: 'Partitions not hosted on this node.',
+      partitions_elsewhere: 'Partitions whose calls this node forwards, because it has no replica in service.',
       joint_configurations: 'Partitions with an unfinished membership change.',
       elections_won_total: 'Leader elections won.',
       applied_entries_total: 'Log entries applied.',
@@ -101,6 +101,8 @@ export const metricGroups: readonly MetricGroup[] = [
       expiry_lag_seconds:
         'How long ago the oldest deadline passed that watchers have not heard of, in the partitions that this node leads.',
       replicas_halted: 'Replicas of this node that have halted before an entry that they cannot apply.',
+      halted_entry_info:
+        '1 for each halted replica, with the partition, index, region of origin and first keys of its entry. Only keys that the scraper may read are named.',
       replicas_diverged:
         'Replicas of this node that have stopped because their state differs from that of the majority.',
       replicas_mismatched: 'Replicas of this node whose hashes differ from those of another replica in the region.',
