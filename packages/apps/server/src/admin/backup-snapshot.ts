@@ -1,11 +1,17 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CutPoint, PartitionHistory } from '@skerry/protocol';
-import { storedPartitions, type OpenRecording, type StorageView, type StoredPartition } from '@skerry/replica';
+import {
+  storedPartitions,
+  type OpenRecording,
+  type OutOfServiceReplica,
+  type StorageView,
+  type StoredPartition,
+  type UnsettledWrites,
+} from '@skerry/replica';
 import type { ReplicaLike, OpenRequests } from '@skerry/node';
 import { expectAnswer, requireInTime } from '../http/bodies.ts';
 import { HttpError } from '../http/problem.ts';
 import type { BackupHeader } from './backup-lines.ts';
-import type { LocalFacts } from './local-backup.ts';
 
 export interface BackupParts {
   readonly requests: OpenRequests;
@@ -20,6 +26,15 @@ export interface BackupParts {
   > | null;
   readonly initialPartitions: number;
   readonly origin: Pick<BackupHeader, 'cluster' | 'region' | 'node'>;
+}
+
+/** What a node has besides its storage. Take it before the view is opened, so that a write which settles meanwhile is in one of them. */
+export interface LocalFacts {
+  /** By partition. */
+  readonly unsettled: readonly UnsettledWrites[];
+  readonly outOfService: readonly OutOfServiceReplica[];
+  /** The number of partitions that the region started with. */
+  readonly initialPartitions: number;
 }
 
 const quorumTimeoutMs = 10_000;

@@ -11,7 +11,7 @@ import { readParameters } from '../http/parameters.ts';
 import { HttpError } from '../http/problem.ts';
 import { backupPieces, type BackupHeader } from './backup-lines.ts';
 import { BackupSnapshot, type BackupParts } from './backup-snapshot.ts';
-import { localContents } from './local-backup.ts';
+import { localPieces } from './local-backup.ts';
 
 /**
  * A backup is released after its caller has been silent for this long, because an open view keeps the storage from
@@ -56,7 +56,8 @@ export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void 
     const { prefix = '', consistent = true, access = false, partitions } = asked;
     const snapshot = new BackupSnapshot(parts, partitions ?? (consistent ? 'all' : 'hosted'));
     finished(reply.raw, () => snapshot.release());
-    if (!consistent) return send(reply, snapshot, await localPieces(snapshot, { prefix, access, partitions }));
+    if (!consistent)
+      return send(reply, snapshot, await localPieces(snapshot, headerOf(snapshot, { prefix, access, partitions })));
     snapshot.record();
     await snapshot.open();
     const cut = consistentCut(await snapshot.close());
@@ -107,17 +108,6 @@ export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void 
   function headerOf({ count }: BackupSnapshot, { prefix, access, partitions }: Contents): BackupHeader {
     const part = partitions && { partitions, of: count };
     return { ...parts.origin, prefix, timeMs: Date.now(), ...(access && { access }), ...part };
-  }
-
-  async function localPieces(snapshot: BackupSnapshot, asked: Contents): Promise<Iterable<string>> {
-    const { facts, header: local } = await snapshot.openLocal();
-    const header = { ...headerOf(snapshot, asked), ...local };
-    const { failedKeys, ...contents } = localContents(snapshot.at([]), facts, header);
-    const partitions = contents.partitions.map(({ partition }) => partition);
-    const of = snapshot.count;
-    const missing = Array.from({ length: of }, (_, id) => id).filter((id) => !partitions.includes(id));
-    const gap = asked.partitions === undefined && missing.length > 0 && { partitions, missing, of };
-    return backupPieces(contents, { ...header, ...gap, ...(failedKeys.length > 0 && { failedKeys }) });
   }
 }
 

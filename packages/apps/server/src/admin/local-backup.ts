@@ -5,29 +5,30 @@ import {
   storedKnowledge,
   storedStates,
   withPendingWrites,
-  type OutOfServiceReplica,
   type StorageReader,
   type StoredPartition,
-  type UnsettledWrites,
 } from '@skerry/replica';
-import type { BackupContents, BackupHeader } from './backup-lines.ts';
-
-/** What a node has besides its storage. Take it before the view is opened, so that a write which settles meanwhile is in one of them. */
-export interface LocalFacts {
-  /** By partition. */
-  readonly unsettled: readonly UnsettledWrites[];
-  readonly outOfService: readonly OutOfServiceReplica[];
-  /** The number of partitions that the region started with. */
-  readonly initialPartitions: number;
-}
+import { backupPieces, type BackupContents, type BackupHeader } from './backup-lines.ts';
+import type { BackupSnapshot, LocalFacts } from './backup-snapshot.ts';
 
 type Scope = Pick<BackupHeader, 'prefix' | 'access'>;
+
+/** Opens the snapshot without a quorum, and generates its backup. The header of a part lists its partitions already. */
+export async function localPieces(snapshot: BackupSnapshot, header: BackupHeader): Promise<Iterable<string>> {
+  const { facts, header: local } = await snapshot.openLocal();
+  const { failedKeys, ...contents } = localContents(snapshot.at([]), facts, header);
+  const partitions = contents.partitions.map(({ partition }) => partition);
+  const of = snapshot.count;
+  const missing = Array.from({ length: of }, (_, id) => id).filter((id) => !partitions.includes(id));
+  const gap = header.partitions === undefined && missing.length > 0 && { partitions, missing, of };
+  return backupPieces(contents, { ...header, ...local, ...gap, ...(failedKeys.length > 0 && { failedKeys }) });
+}
 
 /**
  * The contents of a backup of one node. Its keys include the pending writes. For `skerry backup merge`, further lines have each
  * replica's committed state with its tombstones and causal context, and the pending writes themselves.
  */
-export function localContents(
+function localContents(
   { view, partitions }: BackupContents,
   facts: LocalFacts,
   scope: Scope,
