@@ -117,7 +117,7 @@ export const raftBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/store/raft/src/election.ts',
-        find: 'const granted = free && core.log.isUpToDate(message.lastIndex, message.lastTerm);',
+        find: 'const granted = free && isElectable(core, message);',
         replace: 'const granted = free;',
       },
     ],

@@ -10,6 +10,7 @@ import { SyncTimes } from './sync-times.ts';
 import type {
   ConfigState,
   LogIndex,
+  LogPosition,
   LogReader,
   RaftOptions,
   RaftRestored,
@@ -103,6 +104,8 @@ export class RaftCore {
   storageHealthy = true;
   /** See `Raft.setCandidacy`. */
   mayCampaign = true;
+  /** See `Raft.setElectionFloor`. */
+  electionFloor: LogPosition | 'closed' | null = null;
   readonly syncTimes: SyncTimes = new SyncTimes();
   stepDownReason: string | null = null;
   /** The latest term in which this node may have acknowledged entries. Initially, the term that it restored at startup. */
@@ -187,7 +190,15 @@ export class RaftCore {
 
   /** True if this node may campaign: it is a voter, its disk works, and it is not installing a snapshot. */
   get promotable(): boolean {
+    if (!this.reachesFloor(this.log.lastIndex, this.log.lastTerm)) return false;
     return isVoter(this.config, this.id) && this.storageHealthy && this.mayCampaign && !this.log.snapshotInstalling;
+  }
+
+  /** True if a log that ends at this index and term may be elected, as far as {@link electionFloor} is concerned. */
+  reachesFloor(lastIndex: LogIndex, lastTerm: Term): boolean {
+    const floor = this.electionFloor;
+    if (floor === null || floor === 'closed') return floor === null;
+    return lastTerm > floor.term || (lastTerm === floor.term && lastIndex >= floor.index);
   }
 
   send(message: Message): void {

@@ -185,10 +185,14 @@ export function handlePreVote(core: RaftCore, message: PreVoteMessage): void {
     message.term > core.term &&
     !core.inLease &&
     !awaitsSlowElection(core) &&
-    core.log.isUpToDate(message.lastIndex, message.lastTerm) &&
+    isElectable(core, message) &&
     !outranks(core, message);
   const term = granted ? message.term : core.term;
   core.send({ kind: 'preVoteResponse', from: core.id, to: message.from, term, granted, ...commitKnown(core) });
+}
+
+function isElectable(core: RaftCore, { lastIndex, lastTerm }: PreVoteMessage | VoteMessage): boolean {
+  return core.log.isUpToDate(lastIndex, lastTerm) && core.reachesFloor(lastIndex, lastTerm);
 }
 
 /**
@@ -214,7 +218,7 @@ export function handlePreVoteResponse(core: RaftCore, message: PreVoteResponseMe
 /** Handles a RequestVote for the current term (sections 5.2 and 5.4.1). */
 export function handleVote(core: RaftCore, message: VoteMessage): void {
   const free = core.vote === message.from || (core.vote === null && core.leader === null);
-  const granted = free && core.log.isUpToDate(message.lastIndex, message.lastTerm);
+  const granted = free && isElectable(core, message);
   if (granted) {
     // Abandon this node's own campaign, which could only take votes from the candidate that it just voted for.
     if (core.role === 'preCandidate') becomeFollower(core, core.term, null);

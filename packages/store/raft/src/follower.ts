@@ -1,5 +1,6 @@
 import type { RaftCore } from './core.ts';
 import { followLeader } from './election.ts';
+import { contradictsCommitted, lastCommittedHere } from './history.ts';
 import type { AppendMessage, HeartbeatMessage, SnapshotMessage } from './messages.ts';
 import type { NodeId } from '@skerry/base';
 import { logIndex, type LogIndex } from './types.ts';
@@ -8,16 +9,10 @@ import { logIndex, type LogIndex } from './types.ts';
 export function handleAppend(core: RaftCore, message: AppendMessage): void {
   followLeader(core, message.from);
   const { log } = core;
-  if (message.prevIndex < log.commit) {
-    // The append is stale. Committed entries match every leader's log (section 5.4), so no term check is needed, and
-    // their terms may have been compacted anyway.
-    acknowledge(core, message.from, log.commit);
-    return;
-  }
+  if (message.prevIndex < log.commit) return handleStaleAppend(core, message);
   if (log.term(message.prevIndex) !== message.prevTerm) {
-    // Every leader has all committed entries (section 5.4), so a conflict at the commit index means that a disk has lost some.
-    if (message.prevIndex === log.commit) core.outdatedBy = message.from;
-    else reject(core, message);
+    // A leader that lacks a committed entry is either deposed, or will prove a conflict once it commits its own.
+    if (message.prevIndex > log.commit) reject(core, message);
     return;
   }
   log.appendFromLeader(message.entries);
@@ -25,6 +20,20 @@ export function handleAppend(core: RaftCore, message: AppendMessage): void {
   // Entries after `lastNew` may come from another leader, so this leader's commit index does not cover them.
   log.commitTo(Math.min(message.commit, lastNew) as LogIndex);
   acknowledge(core, message.from, lastNew);
+}
+
+/**
+ * Handles an append that starts among the committed entries. Those match every leader's log (section 5.4), unless a disk
+ * has lost entries. If that is in doubt, the node acknowledges only what it was sent, and so gets the rest to compare.
+ */
+function handleStaleAppend(core: RaftCore, message: AppendMessage): void {
+  const { log } = core;
+  const { from, prevIndex, prevTerm } = message;
+  if (contradictsCommitted(log, prevIndex, prevTerm)) return;
+  const last = lastCommittedHere(log, message);
+  if (last !== undefined && contradictsCommitted(log, last.index, last.term)) return acknowledge(core, from, prevIndex);
+  const isCommitOfThisLeader = log.termAt(log.commit) === message.term && core.settings.comparesHistory(from);
+  acknowledge(core, from, isCommitOfThisLeader ? log.commit : (last?.index ?? prevIndex));
 }
 
 /**

@@ -8,7 +8,13 @@ const applyBytesMaxDefault = 4 * 1024 * 1024;
 
 /** Fills in the defaults and asserts that the limits are consistent with each other. */
 export function settingsOf(options: RaftOptions): RaftSettings {
-  const settings = { applyBytesMax: applyBytesMaxDefault, preVote: true, checkQuorum: true, ...options };
+  const defaults = {
+    applyBytesMax: applyBytesMaxDefault,
+    preVote: true,
+    checkQuorum: true,
+    comparesHistory: () => true,
+  };
+  const settings = { ...defaults, ...options };
   const { heartbeatTicks, electionTicksMin, electionTicksMax, appendBytesMax, inflightBytesMax } = settings;
   assert(
     heartbeatTicks >= 1 && heartbeatTicks < electionTicksMin && electionTicksMin <= electionTicksMax,

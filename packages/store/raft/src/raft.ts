@@ -2,6 +2,7 @@ import { emptyBytes, type NodeId } from '@skerry/base';
 import { RaftCore } from './core.ts';
 import { describeStatus } from './describe.ts';
 import { campaign, ownVoteDurable, suspectLeader } from './election.ts';
+import { conflictIn, firstConflict, historyMarks } from './history.ts';
 import { configRefusal, proposeChange } from './membership.ts';
 import type { Message } from './messages.ts';
 import { takeOutput, type Output } from './output.ts';
@@ -13,7 +14,9 @@ import { restTicks, tick } from './tick.ts';
 import { beginTransfer, standDown } from './transfer.ts';
 import type {
   ConfigChange,
+  HistoryMark,
   LogIndex,
+  LogPosition,
   LogReader,
   ProposeRefusal,
   ProposeResult,
@@ -49,6 +52,7 @@ import type {
  * 8. For a `snapshot` message in `messages`, stream the snapshot's data to the recipient. Then call `reportSnapshot`,
  *    whether or not the transfer succeeded.
  * 9. After each `step`, check `outdatedBy`. Once it is set, send nothing more, and never use this log again.
+ * 10. If `step` returns a conflict, pass on no further message of that peer. One of the two nodes must leave the group.
  */
 export class Raft {
   readonly #core: RaftCore;
@@ -84,9 +88,43 @@ export class Raft {
     this.#core.roundTripTicks = ticks;
   }
 
-  /** Processes a message from a peer. A message that is addressed to another node is ignored. */
-  step(message: Message): void {
-    step(this.#core, message);
+  /**
+   * Processes a message from a peer, and returns null. A message that is addressed to another node is ignored. So is one that
+   * proves a conflict between the committed entries of the two nodes, and the result is then the index of the conflict.
+   */
+  step(message: Message): LogIndex | null {
+    const conflict = message.to === this.#core.id ? conflictIn(this.#core, message) : null;
+    if (conflict === null) step(this.#core, message);
+    return conflict;
+  }
+
+  /** A few committed entries, for the {@link conflictWith} of a peer. Messages alone do not show every conflict. */
+  historyMarks(): HistoryMark[] {
+    return historyMarks(this.#core.log);
+  }
+
+  /** The index at which a peer's committed entries conflict with this node's log, or null if no conflict shows. */
+  conflictWith(marks: readonly HistoryMark[]): LogIndex | null {
+    return firstConflict(this.#core.log, marks);
+  }
+
+  /** True if this node knows a leader, and has committed an entry of that leader's term. */
+  get isCurrent(): boolean {
+    const { leader, log, term } = this.#core;
+    return leader !== null && log.termAt(log.commit) === term;
+  }
+
+  get lastPosition(): LogPosition {
+    const { log } = this.#core;
+    return { index: log.lastIndex, term: log.lastTerm };
+  }
+
+  /**
+   * Lets this node campaign with, and vote for, only a log that is at least as up to date as `floor`, or no log at all if it
+   * is `closed`. Null removes the restriction. The node still follows a leader that others have elected.
+   */
+  setElectionFloor(floor: LogPosition | 'closed' | null): void {
+    this.#core.electionFloor = floor;
   }
 
   /**

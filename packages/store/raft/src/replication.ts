@@ -102,11 +102,6 @@ export function handleAppendResponse(core: RaftCore, peer: Progress, message: Ap
     peer.rejected(message.index, probeHint(core, message));
     return;
   }
-  if (message.index > core.log.lastIndex) {
-    // The follower has committed entries that this leader lacks, so a node that had forgotten them voted for it.
-    core.outdatedBy = peer.id;
-    return;
-  }
   const news = peer.accepted(message.index);
   switch (peer.state) {
     case 'probe':

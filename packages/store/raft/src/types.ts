@@ -66,6 +66,18 @@ export interface MemberChange {
 /** A list of member changes. They are evaluated in order and take effect together. */
 export type ConfigChange = readonly MemberChange[];
 
+/** The index and term of an entry. */
+export interface LogPosition {
+  readonly index: LogIndex;
+  readonly term: Term;
+}
+
+/** A committed entry, by which two nodes compare their histories. */
+export interface HistoryMark extends LogPosition {
+  /** The CRC-32 of the entry's data, or null if the entry is compacted. */
+  readonly checksum: number | null;
+}
+
 export interface SnapshotMeta {
   /** The last entry that the snapshot covers. */
   readonly index: LogIndex;
@@ -119,6 +131,11 @@ export interface RaftOptions {
   /** A leader without contact to a majority steps down (thesis 6.2), and voters in contact with a leader refuse
    * to elect another one (thesis 4.2.3). Default true. */
   readonly checkQuorum?: boolean;
+  /**
+   * False for a peer with which the caller cannot exchange `historyMarks`. This node then has such a leader resend the
+   * committed entries that it probes for, and compares those. Default: true for all peers.
+   */
+  readonly comparesHistory?: (peer: NodeId) => boolean;
 }
 
 /**
