@@ -104,5 +104,6 @@ export {
 } from './writes/lease-keys.ts';
 export { dropCoveredMarks } from './offline/session-marks.ts';
 export type { ClockStatus } from './admin/clock-status.ts';
+export type { HistoryConflict } from './node-records/history-conflict.ts';
 export { storedOutdatedBy } from './node-records/outdated.ts';
 export type { Retained, RetentionKind, SpaceStatus } from './admin/space-status.ts';

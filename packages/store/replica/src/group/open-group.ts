@@ -49,11 +49,15 @@ export function openGroup(turn: Turn, id: PartitionId, { isSoleVoter, newestSnap
   // A crash may have come between compacting the log and trimming the feed, so trim the feed to match.
   state.trimFeed(log.firstIndex() - 1);
   const hardState = log.hardState() ?? { term: term(initial.term), vote: null, commit: logIndex(initial.index) };
-  const stored = { hardState, config: state.header.config, applied: logIndex(state.applied) };
-  return { generation, state, log, raft: new Raft(raftOptions(options), log, stored) };
+  // A node that stands aside commits its whole log, as a sole survivor does. The stored commit index lags, so its backup
+  // would otherwise lack the last acknowledged writes.
+  const commit = turn.historyConflict.value === null ? hardState.commit : log.lastIndex();
+  const stored = { hardState: { ...hardState, commit }, config: state.header.config, applied: logIndex(state.applied) };
+  return { generation, state, log, raft: new Raft(raftOptions(turn), log, stored) };
 }
 
-function raftOptions({ node, random, timing, limits }: Turn['options']): ConstructorParameters<typeof Raft>[0] {
+function raftOptions({ options, versions }: Turn): ConstructorParameters<typeof Raft>[0] {
+  const { node, random, timing, limits } = options;
   return {
     id: node,
     random,
@@ -68,5 +72,6 @@ function raftOptions({ node, random, timing, limits }: Turn['options']): Constru
     // one.
     entriesCachedBytesMax: limits.batchBytesMax,
     applyBytesMax,
+    comparesHistory: (peer) => versions.comparesHistory(peer),
   };
 }

@@ -1,6 +1,6 @@
 import { randomHex, replicaId, type PartitionId, type Random, type ReplicaId } from '@skerry/base';
 import { decoded, encoded, count, record, list, replica } from '../state/record.ts';
-import { restoredKey, survivorKey } from '../store/keys.ts';
+import { restoredKey, restoreWaitKey, survivorKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
 /**
@@ -16,6 +16,8 @@ const layout = record<{ readonly writer: ReplicaId; readonly logs: readonly LogO
   writer: replica,
   logs: list(record<LogOnDisk>({ origin: replica, lastDot: count })),
 });
+
+const termsLayout = list(count);
 
 export function randomWriter(random: Random): ReplicaId {
   return replicaId(Number.parseInt(randomHex(random, 6), 16));
@@ -33,13 +35,17 @@ export class RecoveryRecord {
   /** The backup's logs, indexed by partition, followed by the logs that {@link onApplied} has found. */
   #logs: readonly LogOnDisk[];
   /** The backup's Raft term for each partition. Later leaders have higher terms. */
-  #terms: readonly number[] = [];
+  #terms: readonly number[];
+  #isWaiting: boolean;
 
   constructor(own: ReplicaId, store: StagedStore) {
     this.#store = store;
     const stored = decoded(layout, store.get(restoredKey));
     this.writer = stored?.writer ?? own;
     this.#logs = stored?.logs ?? [];
+    const terms = decoded(termsLayout, store.get(restoreWaitKey));
+    this.#terms = terms ?? [];
+    this.#isWaiting = terms !== null;
   }
 
   /** Records a recovery, with the new writer ID and the logs and terms found on disk. */
@@ -47,6 +53,22 @@ export class RecoveryRecord {
     this.writer = writer;
     this.#terms = terms;
     this.#save(logs);
+  }
+
+  /** True until the restored partitions have leaders; see `RestoreWait`. */
+  get isWaiting(): boolean {
+    return this.#isWaiting;
+  }
+
+  /** Stored with the backup's terms, because the node may restart without its flag during the wait. */
+  beginWait(): void {
+    this.#isWaiting = true;
+    this.#store.put(restoreWaitKey, encoded(termsLayout, this.#terms));
+  }
+
+  endWait(): void {
+    if (this.#isWaiting) this.#store.delete(restoreWaitKey);
+    this.#isWaiting = false;
   }
 
   /** Stored, because the node may restart without its flag before the new log begins. */

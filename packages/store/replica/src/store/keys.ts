@@ -69,7 +69,10 @@ export const standingKey = 'm/standing';
 export const restoredKey = 'm/restored';
 /** Present if the last recovery was that of a sole survivor. */
 export const survivorKey = 'm/survivor';
+/** Present while a restored node waits for the election of the newest copies. */
+export const restoreWaitKey = 'm/restore-wait';
 export const outdatedKey = 'm/outdated';
+export const historyConflictKey = 'm/conflict';
 export const historyDefaultKey = 'm/history';
 export const timesKey = 'm/times';
 export const slicesKey = 'm/slices';

@@ -6,6 +6,7 @@ import { isRaftGroupMessage, type PeerMessage } from '../messages/peer-message.t
 import type { Now, ReplicaOptions, RequestHandle, TimeSlice } from '../replica-api.ts';
 import type { Answer } from '@skerry/api';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
+import { HistoryConflictRecord } from '../node-records/history-conflict.ts';
 import { HistoryDefault } from '../node-records/history-default.ts';
 import { LinkOutbox } from '../traffic/link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
@@ -61,6 +62,8 @@ export class Turn {
   readonly restored: RecoveryRecord;
   /** Whether the data directory has turned out to be an older copy. */
   readonly outdated: Outdated;
+  /** Whether the node stands aside, because its committed entries conflict with those of the majority. */
+  readonly historyConflict: HistoryConflictRecord;
   /** Changes when the region is restored or created again, which invalidates its watch cursors. */
   readonly epoch: Epoch;
   /** Whether this node founded its region with key history, and still has to enable it. */
@@ -139,6 +142,7 @@ export class Turn {
     this.schedule = new Schedule(options.timing);
     this.restored = new RecoveryRecord(options.replica, store);
     this.outdated = new Outdated(options, store);
+    this.historyConflict = new HistoryConflictRecord(options, store);
     this.historyDefault = new HistoryDefault(options, store);
     this.versions = new Versions(options, store);
     this.regionVersions = new RegionVersions(this.versions);
