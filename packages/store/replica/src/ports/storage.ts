@@ -19,6 +19,11 @@ export interface StorageRange {
   readonly to: string;
   readonly limit?: number;
   readonly reverse?: boolean;
+  /**
+   * A scan may return this value for a key that was deleted recently, instead of passing over it. A caller that works in
+   * steps can then end a step within a long run of such keys.
+   */
+  readonly deletedAs?: Uint8Array | undefined;
 }
 
 export interface StorageRecord {

@@ -5,6 +5,7 @@ import type { Partition } from '../partition.ts';
 import { contentBytes, shareList, intervalOf, type ListEntry, type ReadOperation, type KeyInterval } from '@skerry/api';
 import type { Steps } from '../state/history/reader.ts';
 import { userRange } from '../state/stored.ts';
+import { deletedRecord } from '../state/values/deleted-ranges.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { flagsOf, entryFieldsOf, viewOf, deadlineFieldOf } from '../state/values/view.ts';
@@ -218,7 +219,7 @@ class ListPart implements ListPage {
     let bytes = 0;
     const { withExpired = false, keysOnly } = this.#operation;
     for (const { key: storageKey, value, decode, record } of withExpired
-      ? state.allRecords(range)
+      ? state.allRecords({ ...range, deletedAs: deletedRecord })
       : state.liveRecords(range)) {
       const key = storageKey.slice(state.keys.userFrom.length);
       while (at < pending.length && !this.#isFull && compareText(pending[at] as string, key) < 0)

@@ -1,3 +1,4 @@
+import { deadlineOf } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -7,12 +8,16 @@ import { WatchIndex } from './watch-index.ts';
 
 /** The number of due keys that one check takes from a partition. */
 const dueKeysMax = 5_000;
+/** Extended deadlines are rounded up to this, which limits the number of groups that a check visits. */
+const groupMs = 100;
 
 /** How far the search for due keys has come in a partition's queue of deadlines. */
 interface DueSearch {
   after: string;
   /** A watcher has started since the search began, so the search repeats when it reaches the end. */
   isRepeatDue: boolean;
+  /** Watched keys that wait in the queue before their deadline, by the time at which they must be checked again. */
+  readonly extended: Map<number, Set<string>>;
 }
 
 /** Notifies the local watchers of the keys whose local view may have changed. Without such watchers, it does nothing. */
@@ -47,7 +52,10 @@ export class LocalWatches {
   onApplied({ changes }: AppliedBatch): void {
     if (this.#watchers.all.size === 0) return;
     for (const { key } of changes)
-      for (const watchers of this.#watchers.matching(key)) for (const watcher of watchers) watcher.onCommitted(key);
+      for (const watchers of this.#watchers.matching(key)) {
+        for (const watcher of watchers) watcher.onCommitted(key);
+        if (this.#searches.size > 0) this.#recordIfExtended(key);
+      }
   }
 
   touchAll(): void {
@@ -70,11 +78,31 @@ export class LocalWatches {
   }
 
   #searchDue(partition: Partition): void {
-    const search = this.#searches.get(partition) ?? { after: '', isRepeatDue: false };
+    const search: DueSearch = this.#searches.get(partition) ?? { after: '', isRepeatDue: false, extended: new Map() };
     this.#searches.set(partition, search);
-    const due = partition.state.values.expiry.waitingKeysAfter(search.after, partition.views.timeMs, dueKeysMax);
-    for (const { key } of due) this.touch(key);
+    const { timeMs } = partition.views;
+    for (const [atMs, keys] of search.extended) {
+      if (atMs > timeMs) continue;
+      search.extended.delete(atMs);
+      for (const key of keys) this.touch(key);
+    }
+    const due = partition.state.values.expiry.waitingKeysAfter(search.after, timeMs, dueKeysMax);
+    for (const { key } of due)
+      for (const watchers of this.#watchers.matching(key)) {
+        for (const watcher of watchers) watcher.touch(key);
+        this.#recordIfExtended(key);
+      }
     search.after = due.at(-1)?.name ?? search.after;
     if (due.length < dueKeysMax && search.isRepeatDue) this.#searches.delete(partition);
+  }
+
+  /** The search passes such a key before its deadline, and only a leader can move it in the queue. */
+  #recordIfExtended(key: string): void {
+    const partition = this.#partitions[this.#turn.slices.partitionOf(key)] as Partition;
+    const extended = this.#searches.get(partition)?.extended;
+    const record = extended === undefined ? null : partition.state.read(key);
+    if (extended === undefined || record?.indexedAtMs === undefined) return;
+    const atMs = Math.ceil((deadlineOf(record.value) as number) / groupMs) * groupMs;
+    extended.set(atMs, (extended.get(atMs) ?? new Set<string>()).add(key));
   }
 }

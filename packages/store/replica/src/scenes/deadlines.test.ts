@@ -42,6 +42,32 @@ describe('a value with a deadline', () => {
     expect(answerOf(ask(select({ key: 'k', revision: 2 })), 'range').entries.map(textOf)).toEqual(['a']);
   });
 
+  it('is renewed without a write to the index, and expires at its last deadline, also after a restart', () => {
+    const { world, ask } = single();
+    ask(expiring(1_000, set('k', 'a')));
+    const writes = vi.spyOn(stateOf(world).store, 'deferDelete');
+    ask(expiring(2_000, set('k', 'b')));
+    ask(expire('k', 3_000));
+    expect(writes.mock.calls.filter(([name]) => name.includes('/E/'))).toEqual([]);
+    world.crash('n1');
+    world.start('n1');
+    world.run(2_000);
+    const events = watch(world);
+    expect([valueOf(ask(get('k'))), records(world)]).toEqual(['b', [1, 1, 0]]);
+    world.run(1_100);
+    expect([watched(events), records(world)]).toEqual([['expired'], [1, 0, 1]]);
+  });
+
+  it('is absent from a consistent listing at its last deadline, although the index has it at its first', () => {
+    const { world, ask } = single();
+    ask(expiring(1_000, set('k', 'a')));
+    ask(expire('k', 5_000));
+    world.skip(2_000);
+    expect(keysIn(ask(listAll))).toEqual(['k']);
+    world.skip(3_000);
+    expect(keysIn(ask(listAll))).toEqual([]);
+  });
+
   it('is hidden from local reads and cached listings without a quorum, where a write starts from nothing', () => {
     const { world, ask } = withRevisions();
     ask(expiring(500, add(5)));

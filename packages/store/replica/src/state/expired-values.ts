@@ -3,6 +3,7 @@ import { deadlineOf, prepareExpiryDelete, valueType } from '@skerry/crdt';
 import { hasHistory } from './history/history.ts';
 import { storageRangeOf } from './history/interval-reader.ts';
 import type { Machine } from './machine.ts';
+import { deletedRecord } from './values/deleted-ranges.ts';
 import type { IndexedKey } from './values/expiry-index.ts';
 import { isHiddenRecord, viewKeyRecord, type KeyRecord } from './values/key-record.ts';
 
@@ -19,9 +20,7 @@ export function publishExpiries(machine: Machine, limits: SweepLimits): void {
   const { values } = machine;
   const { expiry } = values;
   const publish = (key: string): void => values.publishExpiry(key);
-  expiry.recordTaken(
-    sweep(machine, expiry.waitingKeys(0, expiry.timeMs, limits.countMax), { ...limits, visit: publish }),
-  );
+  expiry.recordTaken(sweep(machine, expiry.waitingKeys(expiry.timeMs, limits.countMax), { ...limits, visit: publish }));
   if (expiry.isReturning)
     expiry.recordReviewed(sweep(machine, expiry.keysToReview(limits.countMax), { ...limits, visit: publish }));
 }
@@ -102,10 +101,13 @@ export function* unpublishedKeysIn(
   const { key: first, end } = interval;
   if (end === undefined) return yield isUnpublished(values.read(first)) ? first : null;
   if (isEmptyInterval(interval)) return;
-  const due = expiry.waitingKeys(afterMs, untilMs, indexedKeysMax);
+  const due = expiry.waitingKeys(untilMs, indexedKeysMax);
   if (due.length < indexedKeysMax && !expiry.isReturning)
-    return yield* due.map(({ key }) => key).filter((key) => inInterval(key, interval) && owns(key));
-  for (const { key: name, value } of store.scan(storageRangeOf(keys, { key: first, end }))) {
+    return yield* due
+      .map(({ key }) => key)
+      .filter((key) => inInterval(key, interval) && isUnpublished(values.read(key)));
+  const range = { ...storageRangeOf(keys, { key: first, end }), deletedAs: deletedRecord };
+  for (const { key: name, value } of store.scan(range)) {
     const key = name.slice(keys.userFrom.length);
     yield owns(key) && isUnpublished(viewKeyRecord(value)) ? key : null;
   }

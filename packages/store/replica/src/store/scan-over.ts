@@ -17,15 +17,15 @@ export function* scanOver(
     yield* base.scan(range);
     return;
   }
-  const { from, to, limit = Number.POSITIVE_INFINITY, reverse = false } = range;
+  const { from, to, limit = Number.POSITIVE_INFINITY, reverse = false, deletedAs } = range;
   const sign = reverse ? -1 : 1;
   let count = 0;
-  for (const record of base.scan({ from, to, reverse })) {
+  for (const record of base.scan({ from, to, reverse, deletedAs })) {
     while (next.done !== true && sign * compareText(next.value, record.key) < 0) {
       const key = next.value;
       next = overlayKeys.next();
-      const value = valueOf(key);
-      if (value === null) continue;
+      const value = valueOf(key) ?? deletedAs;
+      if (value === undefined) continue;
       if (count++ >= limit) return;
       yield { key, value };
     }
@@ -35,8 +35,8 @@ export function* scanOver(
     yield record;
   }
   for (; next.done !== true && count < limit; next = overlayKeys.next()) {
-    const value = valueOf(next.value);
-    if (value === null) continue;
+    const value = valueOf(next.value) ?? deletedAs;
+    if (value === undefined) continue;
     count++;
     yield { key: next.value, value };
   }

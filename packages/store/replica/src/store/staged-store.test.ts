@@ -141,3 +141,14 @@ it.each([1, 2, 3])('scanQueue() returns what scan() does, after any writes, dele
     }
   }
 });
+
+it('a scan can return a placeholder for each deletion that it would pass over', () => {
+  const memory = new MemoryStorage();
+  const store = new StagedStore(memory);
+  const [a, b, c] = keys as [string, string, string];
+  for (const key of [a, b, c]) store.deferRegister(key, utf8Encode('kept'));
+  store.deferDelete(a);
+  store.deferDelete(c);
+  const records = store.scan({ from: 's/', to: 's0', deletedAs: utf8Encode('gone') });
+  expect(Array.from(records, ({ value }) => utf8Decode(value))).toEqual(['gone', 'kept', 'gone']);
+});

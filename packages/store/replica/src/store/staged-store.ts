@@ -104,7 +104,7 @@ export class StagedStore implements StorageReader {
    * The first records of a queue; see {@link QueueHeads}. The range must lie within one kind of record, other than the
    * users' keys, and `from` must be the same in each call.
    */
-  scanQueue({ from, to, limit }: Required<Omit<StorageRange, 'reverse'>>): StorageRecord[] {
+  scanQueue({ from, to, limit }: Required<Pick<StorageRange, 'from' | 'to' | 'limit'>>): StorageRecord[] {
     const head = this.#queueHeads.get(from);
     if (compareText(head, to) >= 0) return [];
     const found = this.#scanOverlay({ from: head, to, limit });

@@ -50,6 +50,7 @@ function leftover(system: System): string | null {
       if (deadlineMs < Infinity) expiringCount++;
       if (isHidden ? isCollected || deadlineMs > nowMs : deadlineMs < nowMs + soonMs)
         return `${name} still ${isHidden ? 'hides' : 'shows'} ${key}, whose deadline is ${deadlineMs}`;
+      if ((record.indexedAtMs ?? Infinity) < nowMs + soonMs) return `${name} still has ${key} at its first deadline`;
     }
     // A split leaves the index records of the keys that it has moved, until those records are due.
     const [overdue] = [

@@ -206,6 +206,21 @@ test('deadlines pass without a quorum, and the values return when the clock is s
   expect(running.news().toSorted()).toEqual(['app/pending=on?', 'app/stored=on']);
 });
 
+test('a renewed value expires at its last deadline without a quorum', async () => {
+  const cluster = await start();
+  const db = await connectTo(cluster, 'eu-1');
+  for (const expiresInMs of [10_000, 60_000]) await db.set('app/session', 'on', { expiresInMs });
+  const { news } = follow(db);
+  for (const node of ['eu-2', 'eu-3']) cluster.stop(node);
+  await cluster.advance(1_000);
+  cluster.moveClock(30_000);
+  await cluster.advance(500);
+  expect(news()).toEqual([]);
+  cluster.moveClock(30_000);
+  await cluster.advance(500);
+  expect(news()).toEqual(['app/session=expired?']);
+});
+
 test('a state has all pending writes before its last page, and a move with too many of them sends a new state', async () => {
   const cluster = await start();
   const [writer, db] = [await connectTo(cluster, 'eu-1'), await connectTo(cluster, 'eu-1', 'eu-2')];

@@ -2,7 +2,7 @@ import { compareText } from '@skerry/base';
 import { isEmptyInterval, type KeyInterval, type KeyState } from '@skerry/api';
 import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
 import type { Machine } from '../machine.ts';
-import type { ScannedRecord } from '../values/deleted-ranges.ts';
+import { deletedRecord, type ScannedRecord } from '../values/deleted-ranges.ts';
 import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
 import type { RegisterVersion } from './chunk.ts';
 import type { HistoryMeta } from './meta.ts';
@@ -176,7 +176,8 @@ function readStep({ values, keys, store }: Machine, { key: from, end }: KeyInter
     if (count++ === size || bytes >= stepBytesMax) return { records, next: key };
     if (!hasHistory(key)) continue;
     bytes += stored.value.length;
-    records.push([key, stored.record?.(isWithoutValues) ?? decode(stored.value)]);
+    const record = stored.record?.(isWithoutValues) ?? decode(stored.value);
+    records.push([key, stored.value === deletedRecord ? null : record]);
   }
   return { records, next: null };
 }

@@ -1,12 +1,29 @@
 import { compareText } from '@skerry/base';
-import { isTombstone, type Value } from '@skerry/crdt';
+import { isTombstone, stampZero, type Value } from '@skerry/crdt';
 import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
-import { decodeKeyRecord, viewKeyRecord, publishedValue, type KeyRecord } from './key-record.ts';
+import { decodeKeyRecord, viewKeyRecord, publishedValue, writeKeyRecord, type KeyRecord } from './key-record.ts';
 
 /** Fewer tombstones in a row are cheaper to read than to skip. */
 const tombstonesMin = 32;
 /** Beyond this number of ranges, the least recently used one is dropped. */
 const rangesMax = 1_024;
+
+/** A tombstone that stands in for a removed record; see {@link StorageRange.deletedAs}. */
+export const deletedRecord: Uint8Array = writeKeyRecord({
+  value: {
+    parts: [
+      {
+        type: 'register',
+        stamp: stampZero,
+        dot: { replica: stampZero.replica, sequence: 1 },
+        value: null,
+        replaces: null,
+      },
+    ],
+  },
+  lease: null,
+  given: null,
+}).finish();
 
 /** Every record with from <= storage key < to is a tombstone. */
 interface Range {
@@ -59,7 +76,7 @@ export class DeletedRanges {
 
   /**
    * The records that `read` finds in a range, without the tombstones that earlier scans decoded. Nothing may be written until the
-   * iteration has ended.
+   * iteration has ended. Keys that were removed recently can appear as {@link deletedRecord}.
    */
   *scan(
     { from, to }: Pick<StorageRange, 'from' | 'to'>,
@@ -74,7 +91,8 @@ export class DeletedRanges {
         const known = this.#ranges[this.#firstEndingAfter(position)];
         const overlapsScan = known !== undefined && compareText(known.from, to) < 0;
         const end = overlapsScan ? known.from : to;
-        for (const { key, value } of compareText(position, end) < 0 ? read({ from: position, to: end }) : []) {
+        const part = { from: position, to: end, deletedAs: deletedRecord };
+        for (const { key, value } of compareText(position, end) < 0 ? read(part) : []) {
           const seen = { isDeleted: false };
           const record = (isBorrowed = false): KeyRecord => {
             const decoded = isBorrowed ? viewKeyRecord(value) : decodeKeyRecord(value);

@@ -8,11 +8,16 @@ import type { KeyRecord } from './key-record.ts';
 
 export interface IndexedKey {
   readonly key: string;
+  /** For a waiting key, this can be an earlier deadline that was extended since. */
   readonly deadlineMs: number;
   /** The storage key of the index record. */
   readonly name: string;
 }
 
+/** The fields of a key's record that lead to its index record. */
+type IndexPlace = Pick<KeyRecord, 'hiddenAtMs' | 'indexedAtMs'>;
+
+const atDeadline: IndexPlace = { hiddenAtMs: undefined, indexedAtMs: undefined };
 const timeDigits = 12;
 /** The clocks of successive leaders differ a little, which must not make values return. */
 const correctionMsMin = 1_000;
@@ -20,9 +25,12 @@ const correctionMsMin = 1_000;
 /**
  * A partition's committed time, and two queues of its keys with a deadline. A key waits in the first until its expiry is
  * published, and then in the second until it is deleted for good.
+ *
+ * A session is renewed far more often than it expires. So an extension leaves the key where it waits, and the key moves only
+ * when that time has come.
  */
 export class ExpiryIndex {
-  /** Counts the keys that have entered the queues. It is not stored, and lets the leader keep pace with the writes. */
+  /** Counts the writes that have given a key a new deadline. It is not stored, and lets the leader keep pace with the writes. */
   addedCount = 0;
   /** The leader's clock in the entry that is being applied. */
   entryMs = 0;
@@ -50,7 +58,7 @@ export class ExpiryIndex {
     return (this.#parts.header.expiry?.returnFrom ?? null) !== null;
   }
 
-  /** True if an expiry or a return has taken effect, and watches and the history do not show it yet. */
+  /** True if an expiry or a return may have taken effect, and watches and the history do not show it yet. */
   get hasUnpublished(): boolean {
     return this.isReturning || this.nextDeadlineMs(this.timeMs) <= this.timeMs;
   }
@@ -67,7 +75,7 @@ export class ExpiryIndex {
       header.expiry = { ...header.expiry, timeMs: wallMs };
   }
 
-  /** The earliest deadline of a waiting key if it is at most `timeMs`. Otherwise a time between the two. */
+  /** The earliest time at which a key waits, if it is at most `timeMs`. Otherwise a time between the two. */
   nextDeadlineMs(timeMs: number): number {
     if (this.#earliestMs <= timeMs && !this.#isEarliestExact) {
       this.#isEarliestExact = true;
@@ -77,23 +85,17 @@ export class ExpiryIndex {
     return this.#earliestMs;
   }
 
-  /** The waiting keys with a deadline after `afterMs` and up to `untilMs`, earliest first. */
-  waitingKeys(afterMs: number, untilMs: number, limit: number): IndexedKey[] {
-    const fromMs = Math.max(afterMs + 1, this.nextDeadlineMs(untilMs));
-    if (fromMs > untilMs) return [];
-    const { store } = this.#parts;
+  /** The keys that wait at a time up to `untilMs`, earliest first. They include all whose deadline is not later. */
+  waitingKeys(untilMs: number, limit: number): IndexedKey[] {
+    if (this.nextDeadlineMs(untilMs) > untilMs) return [];
     const { from } = this.#waiting;
-    const to = nameOf(from, untilMs + 1);
-    const records =
-      afterMs < this.#earliestMs
-        ? store.scanQueue({ from, to, limit })
-        : store.scan({ from: nameOf(from, fromMs), to, limit });
-    return Array.from(records, (record) => this.#parse(record));
+    const records = this.#parts.store.scanQueue({ from, to: nameOf(from, untilMs + 1), limit });
+    return records.map((record) => this.#parse(record));
   }
 
-  /** The waiting keys with a deadline up to `untilMs` that follow the index record `name`, or all of them if that is empty. */
+  /** Like {@link waitingKeys}, for those that follow the index record `name`, or for all if that is empty. */
   waitingKeysAfter(name: string, untilMs: number, limit: number): IndexedKey[] {
-    if (name === '') return this.waitingKeys(-1, untilMs, limit);
+    if (name === '') return this.waitingKeys(untilMs, limit);
     const range = { from: `${name}\0`, to: nameOf(this.#waiting.from, untilMs + 1), limit };
     return range.from < range.to ? Array.from(this.#parts.store.scan(range), (record) => this.#parse(record)) : [];
   }
@@ -131,27 +133,38 @@ export class ExpiryIndex {
     this.#parts.header.expiry = { timeMs: this.timeMs, returnFrom };
   }
 
-  /** Indexes the key's next value, or its removal. Returns `hiddenAtMs` for the new record. */
-  replace(key: string, previous: KeyRecord | null, value: Value | null): number | undefined {
+  /** True if the key waits at a time that has come, although its deadline may be later. */
+  isDueToMove({ indexedAtMs }: KeyRecord): boolean {
+    return indexedAtMs !== undefined && indexedAtMs <= this.timeMs;
+  }
+
+  /** Indexes the key's next value, or its removal. Returns the fields for the new record. */
+  replace(key: string, previous: KeyRecord | null, value: Value | null): IndexPlace {
     const { header, store } = this.#parts;
     const deadlineMs = deadlineOf(value);
-    if (deadlineMs === undefined && header.expiry === undefined) return undefined;
+    if (deadlineMs === undefined && header.expiry === undefined) return atDeadline;
     header.expiry ??= { timeMs: this.entryMs, returnFrom: null };
-    const previousMs = previous === null ? undefined : deadlineOf(previous.value);
+    const previousDeadlineMs = deadlineOf(previous?.value ?? null);
+    if (deadlineMs !== undefined && deadlineMs !== previousDeadlineMs) this.addedCount++;
+    const previousMs = previous?.indexedAtMs ?? previousDeadlineMs;
     const previousHiddenMs = previous?.hiddenAtMs;
     const hiddenAtMs =
       deadlineMs === undefined || deadlineMs > this.timeMs ? undefined : this.#hiddenSinceMs(previous, value as Value);
-    if (previousMs === deadlineMs && previousHiddenMs === hiddenAtMs) return hiddenAtMs;
-    if (previousMs !== undefined) store.deferDelete(this.#nameOf(key, previousMs, previousHiddenMs));
+    const place = hiddenAtMs === undefined ? atDeadline : { hiddenAtMs, indexedAtMs: undefined };
+    if (previousMs === deadlineMs && previousHiddenMs === hiddenAtMs) return place;
+    if (previousMs !== undefined) {
+      const isExtended = deadlineMs !== undefined && this.timeMs < previousMs && previousMs < deadlineMs;
+      if (isExtended && previousHiddenMs === undefined) return { hiddenAtMs: undefined, indexedAtMs: previousMs };
+      store.deferDelete(this.#nameOf(key, previousMs, previousHiddenMs));
+    }
     if (previousMs === this.#earliestMs) this.#isEarliestExact = false;
-    if (deadlineMs === undefined) return undefined;
+    if (deadlineMs === undefined) return place;
     store.defer(
       this.#nameOf(key, deadlineMs, hiddenAtMs),
       hiddenAtMs === undefined ? emptyBytes : encoded(uint48, deadlineMs, 6),
     );
     if (hiddenAtMs === undefined) this.#earliestMs = Math.min(this.#earliestMs, deadlineMs);
-    if (previousMs !== deadlineMs) this.addedCount++;
-    return hiddenAtMs;
+    return place;
   }
 
   /** Each write gets the whole retention, also one that joins a value that is hidden already. */

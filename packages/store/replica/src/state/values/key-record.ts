@@ -33,6 +33,8 @@ export interface KeyRecord {
   readonly attributes?: Attributes | undefined;
   /** The cluster time at which this region reported the value's expiry to watches and the history. It is not replicated to other regions. */
   readonly hiddenAtMs?: number | undefined;
+  /** The time under which the index of deadlines has the key, if the deadline was extended since. */
+  readonly indexedAtMs?: number | undefined;
 }
 
 /** The value as watches and the history know it. Reads hide an expired value earlier, by a clock. */
@@ -71,6 +73,7 @@ const hasRevisions = 4;
 const hasLockIndex = 8;
 const hasAttributes = 16;
 const isHidden = 32;
+const isIndexedEarlier = 64;
 
 export function encodeKeyRecord(record: KeyRecord): Uint8Array {
   return writeKeyRecord(record, stagedSlab).finish();
@@ -78,14 +81,15 @@ export function encodeKeyRecord(record: KeyRecord): Uint8Array {
 
 export function writeKeyRecord(record: KeyRecord, slab: Slab | null = null): ByteWriter {
   const writer = new ByteWriter(152 + registerBytes(record) + (record.lease?.length ?? 0), slab);
-  const { revisions, lockIndex = 0, attributes, hiddenAtMs } = record;
+  const { revisions, lockIndex = 0, attributes, hiddenAtMs, indexedAtMs } = record;
   writer.u8(
     (record.lease === null ? 0 : hasLease) |
       (record.given === null ? 0 : hasGiven) |
       (revisions === undefined ? 0 : hasRevisions) |
       (lockIndex === 0 ? 0 : hasLockIndex) |
       (attributes === undefined ? 0 : hasAttributes) |
-      (hiddenAtMs === undefined ? 0 : isHidden),
+      (hiddenAtMs === undefined ? 0 : isHidden) |
+      (indexedAtMs === undefined ? 0 : isIndexedEarlier),
   );
   if (record.lease !== null) writer.text(record.lease);
   if (record.given !== null) encodeStamp(writer, record.given);
@@ -94,6 +98,7 @@ export function writeKeyRecord(record: KeyRecord, slab: Slab | null = null): Byt
   if (lockIndex !== 0) writer.varint(lockIndex);
   if (attributes !== undefined) attributesLayout.write(writer, attributes);
   if (hiddenAtMs !== undefined) writer.u48(hiddenAtMs);
+  if (indexedAtMs !== undefined) writer.u48(indexedAtMs);
   encodeValue(writer, record.value);
   return writer;
 }
@@ -113,14 +118,15 @@ export function decodeKeyRecord(bytes: Uint8Array): KeyRecord {
 export function viewKeyRecord(bytes: Uint8Array): KeyRecord {
   const reader = new ByteReader(bytes);
   const flags = reader.u8();
-  if (flags >= 2 * isHidden) throw new DecodeError(`flags of a key: ${flags}`);
+  if (flags >= 2 * isIndexedEarlier) throw new DecodeError(`flags of a key: ${flags}`);
   const lease = (flags & hasLease) === 0 ? null : reader.text();
   const given = (flags & hasGiven) === 0 ? null : decodeStamp(reader);
   const revisions = (flags & hasRevisions) === 0 ? undefined : readRevisions(reader);
   const lockIndex = (flags & hasLockIndex) === 0 ? undefined : reader.varint();
   const attributes = (flags & hasAttributes) === 0 ? undefined : attributesLayout.read(reader);
   const hiddenAtMs = (flags & isHidden) === 0 ? undefined : reader.u48();
-  return { value: decodeValue(reader), lease, given, revisions, lockIndex, attributes, hiddenAtMs };
+  const indexedAtMs = (flags & isIndexedEarlier) === 0 ? undefined : reader.u48();
+  return { value: decodeValue(reader), lease, given, revisions, lockIndex, attributes, hiddenAtMs, indexedAtMs };
 }
 
 function readRevisions(reader: ByteReader): KeyRevisions {
@@ -140,6 +146,7 @@ export function bytesToDecode(record: Uint8Array): number {
   if ((flags & hasLockIndex) !== 0) reader.varint();
   if ((flags & hasAttributes) !== 0) skipTagged(reader);
   if ((flags & isHidden) !== 0) reader.u48();
+  if ((flags & isIndexedEarlier) !== 0) reader.u48();
   // A value begins with its format, the number of its parts, and the type of the first: see `encodeValue`.
   const [, count, type] = [reader.u8(), reader.u8(), reader.u8()];
   return count === 1 && valueTypes[type] === 'register' ? 0 : record.length;

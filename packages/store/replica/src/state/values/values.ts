@@ -500,8 +500,11 @@ export class Values {
   /** Reports the key's expiry or return to watches and the history, if the committed time has caused one. Nothing is replicated. */
   publishExpiry(key: string): void {
     const current = this.read(key);
-    if (current !== null && isExpired(current.value, this.expiry.timeMs) !== (current.hiddenAtMs !== undefined))
+    if (current === null) return;
+    if (isExpired(current.value, this.expiry.timeMs) !== (current.hiddenAtMs !== undefined))
       this.#store(key, current, current, this.#parts.region);
+    else if (this.expiry.isDueToMove(current))
+      this.records.put(key, { ...current, ...this.expiry.replace(key, current, current.value) });
   }
 
   /** Starts the revision of another region's writes, after that of the expiries which precede them. */
@@ -615,7 +618,7 @@ export class Values {
   #store(key: string, record: KeyRecord, previous: KeyRecord | null, region: RegionId | null): void {
     const { leases } = this.#parts;
     const { value, given, lockIndex, attributes } = record;
-    const hiddenAtMs = this.expiry.replace(key, previous, value);
+    const { hiddenAtMs, indexedAtMs } = this.expiry.replace(key, previous, value);
     // Another region can give a deadline to a key that a session holds here. The lock then ends with the value.
     const lease = hiddenAtMs === undefined ? record.lease : null;
     const before = previous?.lease ?? null;
@@ -625,7 +628,7 @@ export class Values {
       hiddenAtMs === undefined
         ? this.history.recordPut(key, value, previous, region)
         : this.history.recordExpiry(key, value, previous, region);
-    const stored = { value, lease, given, revisions, lockIndex, attributes, hiddenAtMs };
+    const stored = { value, lease, given, revisions, lockIndex, attributes, hiddenAtMs, indexedAtMs };
     this.records.put(key, stored);
     if (previous === null) this.history.removals.onWrite(key);
     // Watchers have seen an expiry as the key's deletion, so only a value makes another event.
