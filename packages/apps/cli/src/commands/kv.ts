@@ -40,6 +40,7 @@ import { expireCommand } from './kv-expire.ts';
 import { exportCommand } from './kv-export.ts';
 import { diffCommand, historyCommand } from './kv-history.ts';
 import { importCommand } from './kv-import.ts';
+import { duCommand } from './kv-du.ts';
 import { listCommand } from './kv-list.ts';
 import { purgeCommand, rollbackCommand } from './kv-rollback.ts';
 import { txnCommand } from './kv-txn.ts';
@@ -68,6 +69,7 @@ Examples:
     expireCommand,
     deleteCommand,
     listCommand,
+    duCommand,
     watchCommand,
     historyCommand,
     diffCommand,
