@@ -329,8 +329,12 @@ export class Partition implements OfflineCore {
     if (this.isLeader) {
       this.proposals.expireIfDue();
       this.deadlineSweep.tick();
-      this.membership.reconcile();
-    } else this.membership.replaceRemovedLeader();
+    }
+    // An outdated directory would undo later changes of the members.
+    if (!this.turn.outOfService.lacksRegionState(options.node)) {
+      if (this.isLeader) this.membership.reconcile();
+      else this.membership.replaceRemovedLeader();
+    }
     this.#compactIfDue();
     schedule.recordUpkeep(this.id, this.#ticksToUpkeep());
   }

@@ -5,7 +5,7 @@ import { decodeBatch } from '../state/batch.ts';
 import type { Command } from '../state/command.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import { attemptKey } from '../state/transactions/cross-partition-txn.ts';
+import { attemptKey, partOf } from '../state/transactions/cross-partition-txn.ts';
 import type { Halted } from '../turn/out-of-service.ts';
 
 /* Names the writes of an entry that cannot be applied. No value may appear in the result. */
@@ -71,7 +71,7 @@ function suspectsOf(command: Command, state: StateMachine): Suspect[] {
   }
 }
 
-function keysOf(command: Command, { owns, crossPartition }: StateMachine): string[] {
+function keysOf(command: Command, { partition, crossPartition }: StateMachine): string[] {
   switch (command.kind) {
     case 'promote':
     case 'exactDelete':
@@ -82,7 +82,7 @@ function keysOf(command: Command, { owns, crossPartition }: StateMachine): strin
       return keysOfTxn(command);
     case 'txnPrepare':
     case 'txnDecide':
-      return keysOfTxn(command.txn).filter(owns);
+      return keysOfTxn(partOf(command.txn, partition));
     case 'txnEnd':
     case 'txnEndWhole':
       return [...(crossPartition.prepared.get(attemptKey(command.name))?.touch.writes ?? [])];

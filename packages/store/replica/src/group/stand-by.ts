@@ -36,10 +36,19 @@ export class StandBy {
     else this.#leaderlessSinceMs ??= turn.now.monoMs;
     this.#mayCampaign = outOfService === null ? !isMajorityHalted : this.#isLastResort();
     raft.setCandidacy(this.#mayCampaign);
-    if (role !== 'leader' || this.#mayCampaign) return;
+    if (role !== 'leader') return;
+    if (this.#mayCampaign) return this.#handOverWithoutRegionState();
     if (!canBeRelieved || outOfService?.kind === 'conflicting') return raft.stepDown('too few replicas are in service');
     const successor = successorOf(this.#partition);
     if (successor !== null) raft.transferLeadership(successor);
+  }
+
+  /** A leader copies the region's state from its own replica of partition 0, so it yields if that is out of service. */
+  #handOverWithoutRegionState(): void {
+    const { turn, raft } = this.#partition;
+    if (!turn.outOfService.lacksRegionState(turn.options.node)) return;
+    const successor = successorOf(this.#partition);
+    if (successor !== null && !turn.outOfService.lacksRegionState(successor)) raft.transferLeadership(successor);
   }
 
   #isLastResort(): boolean {

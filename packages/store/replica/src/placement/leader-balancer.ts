@@ -62,6 +62,7 @@ export class LeaderBalancer {
                 connected.has(node) &&
                 !peersFull.has(node) &&
                 this.#turn.outOfService.kindOf(node, id) === null &&
+                !this.#turn.outOfService.lacksRegionState(node) &&
                 !disks.isSlow(node) &&
                 !this.connectivity.isWorseConnected(node),
             )

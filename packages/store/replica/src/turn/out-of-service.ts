@@ -1,4 +1,4 @@
-import type { NodeId, PartitionId, RegionId } from '@skerry/base';
+import { partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
 import type { OutOfServiceKind, OutOfServiceReport } from '../messages/notice.ts';
 
 /** The replica has stopped before the entry at `index`, which it cannot apply (I35). */
@@ -50,6 +50,11 @@ export class OutOfServiceTable {
   /** Null if the node's replica is in service, as far as this node knows. */
   kindOf(node: NodeId, partition: PartitionId): OutOfServiceKind | null {
     return this.#reports.get(node)?.find((replica) => replica.partition === partition)?.kind ?? null;
+  }
+
+  /** True if the node may not know the region's members, placement and other regions, which partition 0 records. */
+  lacksRegionState(node: NodeId): boolean {
+    return this.kindOf(node, partitionId(0)) !== null;
   }
 
   isMajorityHalted(partition: PartitionId, voters: readonly NodeId[]): boolean {
