@@ -240,7 +240,8 @@ export class Partition implements OfflineCore {
         const raftMessage = this.removal.filterIncoming(from, message);
         if (raftMessage === null) return;
         this.staleness.onMessage(from, raftMessage);
-        this.raft.step(raftMessage);
+        const conflict = this.raft.step(raftMessage);
+        if (conflict !== null) return this.#events.onConflict(this, from, conflict);
         if (this.#raft.outdatedBy !== null || this.#forgotten.isShownBy(message.message))
           this.turn.outdated.record(from);
         return;

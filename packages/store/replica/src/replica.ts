@@ -1,6 +1,8 @@
 import { assert, type Latency, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
+import { HistoryGuard } from './admin/history-guard.ts';
+import { RestoreWait } from './admin/restore-wait.ts';
 import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
 import { Upgrade } from './admin/upgrade.ts';
 import { SplitPolicy } from './admin/split-policy.ts';
@@ -36,6 +38,7 @@ import { startRecording, type OpenRecording } from './stored-values.ts';
 import { RequestRouter } from './requests/router.ts';
 import { StagedStore } from './store/staged-store.ts';
 import { Transactions } from './transactions/transactions.ts';
+import type { HistoryConflict } from './node-records/history-conflict.ts';
 import { randomWriter } from './node-records/restored.ts';
 import type { OutOfServiceReplica } from './turn/out-of-service.ts';
 import { Turn } from './turn/turn.ts';
@@ -92,6 +95,8 @@ export class Replica {
   readonly #upgrade: Upgrade;
   readonly #voters: VotingRegions;
   readonly #lives: RegionLives;
+  readonly #historyGuard: HistoryGuard;
+  readonly #restoreWait: RestoreWait;
   #stampsAhead = 0;
   #conflictsDropped = 0;
   /** True if a disk write was waiting at the last tick. */
@@ -118,6 +123,8 @@ export class Replica {
     this.#issuedDots = new IssuedDots(this.#turn, this.#partitions, () => this.#admin.members);
     this.#quorumless = new QuorumlessWrites(this.#turn, this.#clock, this.#issuedDots);
     this.#saveSchedule = new SaveSchedule(options, now.monoMs);
+    this.#historyGuard = new HistoryGuard(this.#turn, this.#partitions);
+    this.#restoreWait = new RestoreWait(this.#turn, this.#partitions);
     this.#openAll();
     this.#isFounded = this.#host.regionState.header.origin !== 0;
     this.#places = new Places(this.#turn, this.#partitions, {
@@ -159,6 +166,8 @@ export class Replica {
     this.#admin.membersChanged();
     for (const { divergence } of this.#partitions) divergence.resume();
     for (const partition of this.#partitions) partition.replay();
+    this.#historyGuard.markConflictingReplicas();
+    this.#restoreWait.start();
     // Requests may arrive before the first tick, and must not read the stale remains of a partition that has moved to
     // other nodes.
     this.#places.tick();
@@ -252,6 +261,7 @@ export class Replica {
         this.#admin.membersChanged();
         if (this.#turn.outOfService.kindOf(this.#turn.options.node, id) !== null) this.#onServiceChanged();
       },
+      onConflict: (partition, peer, index) => this.#historyGuard.recordConflict(peer, partition.id, index),
       onServiceChanged: () => this.#onServiceChanged(),
       onTopology: () => {
         this.#admin.topologyChanged();
@@ -323,8 +333,17 @@ export class Replica {
 
   receive(from: NodeId, message: PeerMessage, now: Now): void {
     this.#turn.now = now;
-    if (this.outdatedBy !== null || this.#turn.versions.isTooOld(from)) return;
+    if (this.outdatedBy !== null || this.historyConflict !== null || this.#turn.versions.isTooOld(from)) return;
+    if (this.#historyGuard.admits(from, message)) this.#dispatch(from, message);
+  }
+
+  #dispatch(from: NodeId, message: PeerMessage): void {
     switch (message.kind) {
+      case 'history':
+      case 'historyDiffers':
+        return this.#historyGuard.receive(from, message);
+      case 'copies':
+        return this.#restoreWait.receive(from, message);
       case 'announcement':
         return this.#upgrade.receive(from, message.fields);
       case 'applicant':
@@ -423,6 +442,8 @@ export class Replica {
     this.#turn.connected.add(node);
     this.#turn.featuresOf.set(node, features);
     this.#turn.versions.peerUp(node, releaseOf(features));
+    this.#historyGuard.peerUp(node);
+    this.#restoreWait.peerUp(node);
     this.#upgrade.sendLineage(node);
     this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
     this.#turn.schedule.keepAllAwake();
@@ -445,6 +466,7 @@ export class Replica {
     if (!this.#turn.connected.delete(node)) return;
     this.#turn.featuresOf.delete(node);
     this.#turn.outOfService.record(node, []);
+    this.#historyGuard.forget(node);
     this.#turn.versions.peerDown(node);
     this.#turn.roundTrips.peerDown(node);
     this.#turn.disks.peerDown(node);
@@ -655,6 +677,8 @@ export class Replica {
       for (const partition of this.#partitions) if (partition.isLeader) partition.raft.heartbeatWithin(1);
     this.#checkStorage();
     this.#host.regionState.hashes.tick();
+    this.#historyGuard.tick();
+    this.#restoreWait.tick();
     schedule.ticks += count;
     for (let id = 0; id < this.#partitions.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#partitions[id] as Partition).tick();
@@ -771,6 +795,7 @@ export class Replica {
     schedule.endTurn(this.#idleTicksOf);
     const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions, lives };
     if (this.outdatedBy !== null) return onlyStoring(batch);
+    if (this.historyConflict !== null) Object.assign(effects, { messages: new Map(), link: null });
     return hasNoEffects(effects) ? null : effects;
   }
 
@@ -805,6 +830,24 @@ export class Replica {
    */
   get outdatedBy(): NodeId | null {
     return this.#turn.outdated.by;
+  }
+
+  /**
+   * The conflict for which this node stands aside, or null. From then on, it exchanges nothing with peers or regions. Restart it
+   * without a network once the next flush has stored that fact.
+   */
+  get historyConflict(): HistoryConflict | null {
+    return this.#turn.historyConflict.value;
+  }
+
+  /** The peers that this node ignores, because their histories conflict with its own and neither side stands aside yet. */
+  get differingPeers(): readonly NodeId[] {
+    return this.#historyGuard.differingPeers;
+  }
+
+  /** The nodes for which this restored node waits before it takes part in elections. */
+  get restoreAwaits(): readonly NodeId[] {
+    return this.#restoreWait.awaitedNodes;
   }
 
   get isRemoved(): boolean {
@@ -861,6 +904,8 @@ export class Replica {
       storage_stalled: this.#turn.storageStalled ? 1 : 0,
       partitions_full: this.#places.hosted.filter(isPartitionFull).length,
       peers_connected: this.#turn.connected.size,
+      peers_conflicting: this.differingPeers.length,
+      restore_awaited_nodes: this.restoreAwaits.length,
       members_dead: this.#turn.dead?.size ?? 0,
       partitions_elsewhere: this.#places.remoteCount,
       snapshot_sent_bytes_total: this.#turn.snapshotBytesSent,

@@ -48,6 +48,9 @@ export type FakeEvent =
 export class FakeReplica implements ReplicaLike {
   readonly events: FakeEvent[] = [];
   outdatedBy: NodeId | null = null;
+  readonly historyConflict = null;
+  readonly differingPeers: readonly NodeId[] = [];
+  readonly restoreAwaits: readonly NodeId[] = [];
   ticks = 0;
   rest = 0;
   flushes = 0;

@@ -94,6 +94,8 @@ function hasLargeEntry(message: PeerMessage): boolean {
  * follower that lacks the entry.
  */
 export function isUrgent(message: PeerMessage): boolean {
+  // A peer must have compared the histories before it handles a Raft message.
+  if (message.kind === 'history') return true;
   if (message.kind !== 'raft') return false;
   switch (message.message.kind) {
     case 'heartbeat':

@@ -23,6 +23,8 @@ export interface PartitionEvents<Partition> {
   onRemoved(partition: Partition): void;
   /** The replica has left service, or has returned to it. */
   onServiceChanged(partition: Partition): void;
+  /** A message of `peer` has proven that its committed entries conflict with this replica's at `index`. */
+  onConflict(partition: Partition, peer: NodeId, index: number): void;
   /** The leader or the members changed. */
   onTopology(partition: Partition): void;
 }

@@ -1,6 +1,7 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { RegionCaller } from '../ports/link.ts';
 import type { AdmittedLife } from './admitted-life.ts';
+import type { HistoryNotice } from './history-notices.ts';
 
 export const outOfServiceKinds = ['halted', 'diverged', 'conflicting'] as const;
 export type OutOfServiceKind = (typeof outOfServiceKinds)[number];
@@ -19,6 +20,7 @@ export type LifeNotice =
 /** A peer message that a node may send at any cluster version, because a peer that does not know it ignores it. */
 export type Notice =
   | LifeNotice
+  | HistoryNotice
   /** Requests a progress page from the sub-request `ask`, which is a watch of revisions. */
   | { readonly kind: 'progressAsk'; readonly ask: number }
   /** Sent to the leader by a halted replica; see `SnapshotRepair`. */

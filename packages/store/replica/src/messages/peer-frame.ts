@@ -30,6 +30,7 @@ import {
 import { positionsLayout } from '../state/regions/region-record.ts';
 import { taggedUnion } from '../state/tagged.ts';
 import { admittedLivesLayout, callerLayout } from './admitted-life.ts';
+import { historyNotices } from './history-notices.ts';
 import { hashReportsLayout, type HashReport } from './hash-report.ts';
 import { outOfServiceKinds, type Notice, type OutOfServiceReport } from './notice.ts';
 import type { ReplicaValue, PeerMessage } from './peer-message.ts';
@@ -131,6 +132,7 @@ const notices: Alternatives<Notice | TrailingHashes> = {
   outOfService: [30, { replicas: outOfServiceReport }],
   snapshotAsk: [31, { partition }],
   progressAsk: [32, { ask: count }],
+  ...historyNotices,
 };
 const notice = taggedUnion<Notice | TrailingHashes>(notices);
 

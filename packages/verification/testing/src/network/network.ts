@@ -104,7 +104,10 @@ export class Network {
     const direction = this.#direction(from.name, to);
     const { random, shape } = this.#options;
     const { sometimes } = this.#options;
-    const kept = this.faults.lossy ? messages.filter(() => !randomChance(random, shape.messageFaultChance)) : messages;
+    // The marks of a node's history open a connection, so a real network loses them only with all that follows.
+    const isKept = ({ kind }: PeerMessage): boolean =>
+      kind === 'history' || !randomChance(random, shape.messageFaultChance);
+    const kept = this.faults.lossy ? messages.filter(isKept) : messages;
     if (kept.length < messages.length) sometimes.saw('message lost');
     if (kept.length === 0) return;
     const frame = encodePeerFrame(kept);
