@@ -29,6 +29,8 @@ export interface BackupHeader {
   readonly nodes?: readonly string[];
   /** Set if the node could not store its latest state. */
   readonly isUnsaved?: boolean;
+  /** The partitions whose replica has diverged. */
+  readonly diverged?: readonly number[];
   /** The keys that lack a pending write, because the node could not apply it. */
   readonly failedKeys?: readonly string[];
 }

@@ -51,7 +51,7 @@ async function findNode({ endpoints, home }: Settings, caller: Caller): Promise<
 }
 
 /** Says what a backup lacks, although its checksums match. */
-export function gapsOf({ node, missing, of, isUnsaved, failedKeys = [] }: BackupHeader): string[] {
+export function gapsOf({ node, missing, of, isUnsaved, diverged = [], failedKeys = [] }: BackupHeader): string[] {
   return [
     ...(missing === undefined
       ? []
@@ -63,6 +63,10 @@ export function gapsOf({ node, missing, of, isUnsaved, failedKeys = [] }: Backup
           `${node} could not write its latest state to disk, so the backup lacks recent writes. Free some space, or save another node too`,
         ]
       : []),
+    ...diverged.map(
+      (partition) =>
+        `the replica of partition ${partition} on ${node} had diverged, so values in the backup may be wrong. Restore from another node's backup`,
+    ),
     ...failedKeys.map(
       (key) => `a pending write of ${JSON.stringify(key)} cannot be applied, so the key is saved without it`,
     ),

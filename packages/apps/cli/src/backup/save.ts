@@ -137,12 +137,12 @@ async function takeStep<Body>(source: Source, order: object, connection: AdminCo
 
 /**
  * Chooses the next part among the unsaved partitions: those of the connected node, or else those of the reachable node
- * that hosts the most.
+ * that hosts the most. A diverged replica supplies nothing.
  */
 export function nextPart({ node: first, partitions, peers }: NodeStatus, saved: ReadonlySet<number>): Part {
   const left = partitions.filter(({ partition }) => !saved.has(partition));
   const holders = left.map(({ role, voters }) =>
-    role === 'elsewhere' ? voters.filter((node) => peers.includes(node)) : [first],
+    role === 'elsewhere' || role === 'diverged' ? voters.filter((node) => peers.includes(node)) : [first],
   );
   const missing = holders.findIndex((nodes) => nodes.length === 0);
   if (missing >= 0) throw new CliError(`no replica of partition ${left[missing]?.partition} is reachable`);

@@ -36,6 +36,8 @@ export interface BackupHeader {
   readonly nodes?: readonly string[];
   /** Set if the node could not store its latest state, so that the backup lacks recent writes. */
   readonly isUnsaved?: true;
+  /** The partitions whose replica has diverged, so that their values may be wrong. */
+  readonly diverged?: readonly number[];
   /** The keys that lack a pending write, because applying it has thrown. */
   readonly failedKeys?: readonly string[];
 }

@@ -79,7 +79,7 @@ export class BackupSnapshot {
 
   /** Starts recording what the wanted partitions apply. */
   record(): void {
-    const replica = this.#replica();
+    const replica = this.#soundReplica();
     for (const partition of this.#partitionIds) this.#recordings.set(partition, replica.startRecording(partition));
   }
 
@@ -97,7 +97,7 @@ export class BackupSnapshot {
   /** Opens a view without a quorum and without a recording. If the disk is full or hangs, the view has what is stored. */
   async openLocal(): Promise<{
     readonly facts: LocalFacts;
-    readonly header: Pick<BackupHeader, 'nodes' | 'isUnsaved'>;
+    readonly header: Pick<BackupHeader, 'nodes' | 'isUnsaved' | 'diverged'>;
   }> {
     const replica = this.#replica();
     const { initialPartitions } = this.#parts;
@@ -109,14 +109,15 @@ export class BackupSnapshot {
       );
     const isSaved = await this.#save(localSaveMsMax);
     this.#openView();
-    return { facts, header: { nodes, ...(!isSaved && { isUnsaved: true }) } };
+    const diverged = this.#divergedPartitions();
+    return { facts, header: { nodes, ...(!isSaved && { isUnsaved: true }), ...(diverged.length > 0 && { diverged }) } };
   }
 
   /** Stops the recording once it includes the end of every transaction that has been decided so far. */
   async close(): Promise<PartitionHistory[]> {
     await this.#catchUp();
-    // Throws if a partition has moved away meanwhile.
-    this.#replica();
+    // Throws if a partition has moved away or diverged meanwhile.
+    this.#soundReplica();
     return this.#view().partitions.map(({ partition, applied }) => {
       const open = this.#recordings.get(partition);
       if (open?.stop() !== true)
@@ -160,6 +161,24 @@ export class BackupSnapshot {
       'BAD_REQUEST',
       `partition ${notHosted} is not hosted on this node; use skerry backup save, which reads from all nodes`,
     );
+  }
+
+  /** Only a local backup may have the values of a diverged replica, and its header then says so (I36). */
+  #soundReplica(): NonNullable<ReturnType<BackupParts['replica']>> {
+    const replica = this.#replica();
+    const [diverged] = this.#divergedPartitions();
+    if (diverged === undefined) return replica;
+    throw new HttpError(
+      'BAD_REQUEST',
+      `the replica of partition ${diverged} on ${this.#parts.origin.node} has diverged; connect to another node that hosts it`,
+    );
+  }
+
+  #divergedPartitions(): number[] {
+    return this.#replica()
+      .outOfService()
+      .filter(({ kind, partition }) => kind === 'diverged' && this.#partitionIds.includes(partition))
+      .map(({ partition }) => partition);
   }
 
   /** A consistent list waits for every partition's log, and for the transactions that hold keys in it. */

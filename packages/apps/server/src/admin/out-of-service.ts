@@ -21,7 +21,7 @@ export function outOfServiceWarning(node: string, replica: OutOfServiceReplica):
         id,
         title: 'A replica has diverged',
         what: `${subject} differs from the majority at entry ${replica.index}, and serves no reads.`,
-        todo: 'Rebuild the node from its peers: see docs/bad-writes.md.',
+        todo: 'Rebuild the node from its peers: see docs/bad-writes.md#repair-a-diverged-replica.',
       };
     case 'conflicting':
       return {

@@ -11,9 +11,19 @@ export function statusSnapshotOf(status: StatusSnapshot['status'], replica: Repl
   // The age of the oldest write would include the pauses of this process, and fall to 0 between two slow syncs.
   const diskWaitsMs = 1_000 * (metrics['storage_slow_sync_seconds'] ?? 0);
   const stalls = replica?.housekeepingStalls() ?? [];
+  const mismatches = replica?.mismatches() ?? [];
   const catchUps = replica?.catchUps() ?? [];
   const outOfService = replica?.outOfService() ?? [];
-  return { status, outOfService, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped, stalls, catchUps };
+  return {
+    status,
+    outOfService,
+    mismatches,
+    regions: replica?.regions() ?? [],
+    diskWaitsMs,
+    conflictsDropped,
+    stalls,
+    catchUps,
+  };
 }
 
 /** Logs changes of the node's status, starting from `before`. It polls once a second, so it misses shorter changes. */

@@ -24,6 +24,7 @@ const facts = ({
   diskWaitsMs = 0,
   conflictsDropped = 0,
   outOfService = [] as object[],
+  mismatches = [] as object[],
   stalls = [] as object[],
   catchUps = [] as object[],
 } = {}) =>
@@ -39,6 +40,7 @@ const facts = ({
     diskWaitsMs,
     conflictsDropped,
     outOfService,
+    mismatches,
     stalls,
     catchUps,
   }) as never;
@@ -180,4 +182,18 @@ test('a halt is logged once, with its partition, index, origin and keys, and so 
   ]);
   expect(told(halted, halted)).toEqual([]);
   expect(told(halted, facts())).toEqual(['info: the replica of partition 1 is in service again']);
+});
+
+test('hashes that differ are logged once, with the replicas or regions that differ', () => {
+  const differing = facts({
+    mismatches: [
+      { kind: 'replicas', partition: 1, index: 7, peers: ['c', 'b'] },
+      { kind: 'regions', partition: 2, regions: ['us'] },
+    ],
+  });
+  expect(told(facts(), differing)).toEqual([
+    expect.stringContaining('error: The replica of partition 1 on a differs from that on b, c.'),
+    expect.stringContaining('error: A write in partition 2 has other bytes in this region than in us.'),
+  ]);
+  expect(told(differing, differing)).toEqual([]);
 });

@@ -1,11 +1,20 @@
-import type { CatchUp, HousekeepingStall, NodeStatus, OutOfServiceReplica, RegionStatus } from '@skerry/replica';
+import type {
+  CatchUp,
+  HousekeepingStall,
+  Mismatch,
+  NodeStatus,
+  OutOfServiceReplica,
+  RegionStatus,
+} from '@skerry/replica';
 import { stallText, taskNames } from './housekeeping.ts';
+import { mismatchWarning } from './mismatch-warning.ts';
 import { outOfServiceWarning } from './out-of-service.ts';
 
 /** A node's state at one moment. The node periodically compares two snapshots, and logs the differences. */
 export interface StatusSnapshot {
   readonly status: NodeStatus;
   readonly outOfService: readonly OutOfServiceReplica[];
+  readonly mismatches: readonly Mismatch[];
   readonly regions: readonly RegionStatus[];
   /** The duration of the current or the last sync, if the disk is slow. */
   readonly diskWaitsMs: number;
@@ -32,6 +41,7 @@ export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): Stat
   return [
     ...diskChanges(before.diskWaitsMs, now.diskWaitsMs),
     ...serviceChanges(before.outOfService, now),
+    ...mismatchChanges(before.mismatches, now),
     ...quorumChanges(before.status, now.status),
     ...leaderChanges(before.status, now.status),
     ...memberChanges(before.status, now.status),
@@ -57,6 +67,14 @@ function serviceChanges(
     if (!outOfService.some((one) => one.partition === partition))
       changes.push({ level: 'info', text: `the replica of partition ${partition} is in service again` });
   return changes;
+}
+
+function mismatchChanges(before: readonly Mismatch[], { mismatches, status }: StatusSnapshot): StatusChange[] {
+  const known = new Set(before.map((one) => mismatchWarning(status.node, one).what));
+  return mismatches
+    .map((one) => mismatchWarning(status.node, one))
+    .filter(({ what }) => !known.has(what))
+    .map(({ what, todo }) => ({ level: 'error', text: `${what} ${todo}` }));
 }
 
 /** One message when an exchange has lasted, and one when that exchange ends. */

@@ -455,7 +455,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     'number',
     z.int().min(0),
     6 * 3_600_000,
-    'Interval between checksum scans of all stored records; 0 disables them.',
+    'Interval between scans of all stored records, which verify checksums and compare replicas; 0 disables them.',
   ),
   applyCpuMsMax: optional(
     'number',

@@ -2,6 +2,7 @@ import type { OutOfServiceReplica, UpgradeStatus } from '@skerry/replica';
 import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@skerry/node';
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
+import { mismatchWarning } from '../admin/mismatch-warning.ts';
 import { outOfServiceWarning } from '../admin/out-of-service.ts';
 import { spaceWarnings } from '../admin/space.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
@@ -33,6 +34,7 @@ export function nodeWarnings(
   return [
     ...outOfService.map((one) => outOfServiceWarning(config.node, one)),
     ...(replica === null ? [] : spaceWarnings(config, replica.spaceStatus())),
+    ...(replica?.mismatches().map((one) => mismatchWarning(config.node, one)) ?? []),
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),

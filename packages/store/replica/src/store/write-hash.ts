@@ -11,9 +11,8 @@ const nativeBytesMin = 128;
  *
  * - `c`, `t`: sessions and receipts are cached, and written or deleted depending on when the node last saved.
  * - `f`: the feed begins where the node's own log does.
- * - `D`: after a split, release 0.6 placed these markers depending on how many moved keys the node had deleted.
  */
-const unhashedKinds = 'ctfD';
+const unhashedKinds = 'ctf';
 const isUnhashed: readonly boolean[] = Array.from({ length: 128 }, (_, code) =>
   unhashedKinds.includes(String.fromCharCode(code)),
 );

@@ -1,0 +1,86 @@
+import { utf8Encode } from '@skerry/base';
+import { describe, expect, it } from 'vitest';
+import { handshakeFeatures, releaseField } from '../messages/announcement.ts';
+import { encodeKeyRecord } from '../state/values/key-record.ts';
+import { filled, goes, isSplit, split } from '../testing/splits.ts';
+import { set, World } from '../testing/world.ts';
+
+const stopped = (world: World): string[] =>
+  world.names.flatMap((name) =>
+    world
+      .replica(name)
+      .outOfService()
+      .map(({ kind, partition }) => `${name} ${partition} ${kind}`),
+  );
+
+/** Changes a stored record of a stopped node, with a valid checksum, as a bug in an earlier release might have. */
+function restartWith(world: World, name: string, change: { readonly key: string; readonly value: Uint8Array }): void {
+  world.run(500);
+  world.crash(name);
+  world.restore(name, [...world.backup(name), change]);
+  world.start(name);
+}
+
+function wrongRecord(world: World, key: string): { key: string; value: Uint8Array } {
+  const { state } = world.replica('n2').partitionsForTests[0]!;
+  const record = state.read(key)!;
+  const parts = record.value.parts.map((part) => ({ ...part, value: utf8Encode('wrong') }));
+  return { key: state.keys.user(key), value: encodeKeyRecord({ ...record, value: { parts } as typeof record.value }) };
+}
+
+describe('I36: the scrub', () => {
+  it('finds a value that differed before the start, and both halves of a split stay stopped', () => {
+    const world = filled();
+    restartWith(world, 'n2', wrongRecord(world, goes));
+    world.until(() => stopped(world).length > 0, 12_000);
+    world.awaitLeader();
+    split(world, 2);
+    world.until(() => isSplit(world, 2));
+    expect(stopped(world)).toEqual(['n2 0 diverged', 'n2 1 diverged']);
+  });
+
+  it('finds a record other than a value, for which the other replicas scrub too', () => {
+    const world = filled();
+    const { keys } = world.replica('n2').partitionsForTests[0]!.state;
+    restartWith(world, 'n2', { key: keys.leaseKey('none', 'k0'), value: new Uint8Array() });
+    world.until(() => stopped(world).length > 0, 25_000);
+    expect(stopped(world)).toEqual(['n2 0 diverged']);
+  });
+
+  it('only raises an alert while a replica runs another release', () => {
+    const later = [...handshakeFeatures.filter((word) => word !== releaseField), 'release=0.99'];
+    const world = filled({ featuresOf: (name) => (name === 'n3' ? later : handshakeFeatures) });
+    restartWith(world, 'n2', wrongRecord(world, goes));
+    world.run(22_000);
+    expect(world.replica('n2').mismatches()).toMatchObject([{ kind: 'replicas', peers: { length: 2 } }]);
+    expect(stopped(world)).toEqual([]);
+  });
+
+  it('lets a stopped replica lead again as the sole survivor', () => {
+    const world = filled();
+    restartWith(world, 'n2', wrongRecord(world, goes));
+    world.until(() => stopped(world).length > 0, 12_000);
+    world.run(10);
+    for (const name of world.names) world.crash(name);
+    world.start('n2', { alone: true });
+    expect(world.awaitLeader()).toBe('n2');
+  });
+});
+
+it('an idle region sends no hashes once its replicas have compared them', () => {
+  const world = new World();
+  world.awaitLeader();
+  world.settle(world.call('n1', set('a', '1')));
+  let reportCount = 0;
+  world.passes = (_from, _to, message) => {
+    if (message.kind === 'times' && message.hashes !== undefined) reportCount++;
+    return true;
+  };
+  world.run(11_000);
+  expect(reportCount).toBeGreaterThan(0);
+  world.skip(60_000);
+  world.run(1_000);
+  reportCount = 0;
+  world.run(11_000);
+  expect(reportCount).toBe(0);
+});
