@@ -65,6 +65,9 @@ const frames = [
   [{ kind: 'lastDots', sequences: new Map([[1, 300]]) }, '01330111040101ac02'],
   [{ kind: 'slowDisk', syncMs: 700 }, '0133011202bc05'],
   [{ kind: 'receivingFrom', region: 'r2' }, '0133011503027232'],
+  [{ kind: 'outOfService', replicas: [{ partition: 2, kind: 'diverged' }] }, '0133011e03010201'],
+  [{ kind: 'snapshotAsk', partition: 2 }, '0133011f0102'],
+  [{ kind: 'progressAsk', ask: 7 }, '013301200107'],
   [{ kind: 'announcement', fields: {} }, '013300'],
   [
     { kind: 'announcement', fields: { clusterVersion: { release: 5, isOrdered: true }, lineage: 5 } },
