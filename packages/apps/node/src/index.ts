@@ -36,7 +36,7 @@ export type { ClientSocket } from './clients/client-socket.ts';
 export { rejectWithGoodbye, ClientGateway, type ConnectingClient } from './clients/gateway.ts';
 export { defaultClientLimits, type ClientLimits } from './clients/limits.ts';
 export { untilCaughtUp } from './lifecycle/catch-up.ts';
-export { starting, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
+export { starting, awaitsCopies, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
 export type { ClientApi } from './lifecycle/readiness.ts';
 export { TurnLoop } from './loop/loop.ts';
 export type { ReplicaLike } from './loop/replica-like.ts';

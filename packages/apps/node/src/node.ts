@@ -9,7 +9,15 @@ import { SchemaStage } from './delivery/checks/schemas/schema-stage.ts';
 import { RecordPurges } from './delivery/purge/record-purges.ts';
 import { ReportSweep } from './delivery/purge/report-sweep.ts';
 import { untilCaughtUp } from './lifecycle/catch-up.ts';
-import { joining, regionRemoved, removed, starting, type NotReadyReason } from './lifecycle/not-ready-reason.ts';
+import {
+  awaitsCopies,
+  joining,
+  regionRemoved,
+  removed,
+  standsAside,
+  starting,
+  type NotReadyReason,
+} from './lifecycle/not-ready-reason.ts';
 import { Readiness } from './lifecycle/readiness.ts';
 import { TurnLoop, type TurnLoopOptions } from './loop/loop.ts';
 import type { ReplicaLike } from './loop/replica-like.ts';
@@ -118,6 +126,8 @@ export class SkerryNode {
 
   /** Why the node is not ready, or null if it is. */
   get notReadyReason(): NotReadyReason | null {
+    const awaited = this.#replica?.restoreAwaits ?? [];
+    if (awaited.length > 0 && this.#exclusion() === null) return awaitsCopies(awaited);
     return this.readiness.notReadyReason ?? this.#regionRemoval;
   }
 
@@ -127,6 +137,8 @@ export class SkerryNode {
     const { runtime, storage } = this.#parts;
     this.#replica = replica;
     this.#setRegionRemoved(replica.isRegionRemoved);
+    if (replica.historyConflict !== null)
+      this.readiness.setNotReady(standsAside(this.#settings.node, replica.historyConflict));
     gateway.setSeen(replica.seen());
     this.#loop = new TurnLoop({
       ...network,
@@ -142,7 +154,7 @@ export class SkerryNode {
       },
       onDirectory: (entries) => {
         this.#directory = entries;
-        this.readiness.setRemovalReason(replica.isRemoved ? removed(this.#settings.node) : null);
+        this.readiness.setRemovalReason(this.#exclusion());
         network.onDirectory(entries);
         gateway.setDirectory(entries, replica.status());
       },
@@ -168,6 +180,8 @@ export class SkerryNode {
   /** Loads the access rules, and only then starts to serve clients. */
   async serve(): Promise<void> {
     await this.access.load(this.requests, this.#parts.storage);
+    // The rules are all that a backup of a node that stands aside needs.
+    if ((this.#replica?.historyConflict ?? null) !== null) return;
     this.#ruleFreshness.start({ isRestart: this.access.hasCachedRules });
     this.#purges.start();
     this.#reportSweep.start();
@@ -181,6 +195,14 @@ export class SkerryNode {
     this.#ruleFreshness.stop();
     this.#purges.stop();
     this.#reportSweep.stop();
+  }
+
+  /** Why the node takes no part in its region, or null if it does. */
+  #exclusion(): NotReadyReason | null {
+    const { node } = this.#settings;
+    const conflict = this.#replica?.historyConflict ?? null;
+    if (conflict !== null) return standsAside(node, conflict);
+    return this.#replica?.isRemoved === true ? removed(node) : null;
   }
 
   #newRuleFreshness(): RuleFreshness {

@@ -105,8 +105,8 @@ export async function startServer(
   for (const { what, todo } of lowMemoryWarnings(config.node, memoryLimitBytes)) log.warn(`${what} ${todo}`);
   let hasEnded = false;
   let restarted = Promise.resolve();
-  // A node that has lost its data runs no replica, so the node starts again, and finds that state in its directory.
-  const onOutdated = (): void => {
+  // A node that has lost its data or stands aside runs fewer parts, so it starts again, and finds that state in its directory.
+  const onUnfit = (): void => {
     restarted = restart().catch((error: unknown) => onFatal(fatalOf(error)));
   };
   const restart = async (): Promise<void> => {
@@ -118,7 +118,7 @@ export async function startServer(
     await restarted;
     await node[how]();
   };
-  const context = { log, logLinesDropped, memoryLimitBytes, ownsProcess, onFatal, onOutdated };
+  const context = { log, logLinesDropped, memoryLimitBytes, ownsProcess, onFatal, onUnfit };
   let node = await startNode(config, { ...context, recovery }, parts);
   return {
     ...node,
@@ -132,7 +132,7 @@ export async function startServer(
 
 interface NodeContext extends Pick<
   NodeServerParts,
-  'log' | 'logLinesDropped' | 'memoryLimitBytes' | 'onFatal' | 'onOutdated'
+  'log' | 'logLinesDropped' | 'memoryLimitBytes' | 'onFatal' | 'onUnfit'
 > {
   readonly recovery: RecoveryMode | null;
   readonly ownsProcess: boolean;
@@ -285,7 +285,7 @@ async function openUnlessOutdated(
   const aside = retireFolder(config.dataFolder);
   log.warn(
     { peer, aside },
-    `autoJoin: ${config.node} has lost its data, because its data directory is an older copy. Delete ${aside} after the rebuild`,
+    `autoJoin: ${config.node} has lost its data, because its data directory is an older copy. Keep ${aside} until you have checked that the region lacks no data`,
   );
   const empty = await open();
   await markJoining(empty).catch(async (error: unknown) => {

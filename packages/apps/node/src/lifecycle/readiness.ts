@@ -16,7 +16,7 @@ export class Readiness {
   /** Why the node has not begun to serve. It stays null after {@link serve}. */
   #startupReason: NotReadyReason | null = starting;
   /**
-   * Set while the node is not a member of its region. It takes effect only once the node has begun to serve, because a
+   * Set while the node is not a member of its region, or stands aside. It takes effect only once the node has begun to serve, because a
    * joining node is not a member at first either.
    */
   #removalReason: NotReadyReason | null = null;

@@ -35,6 +35,8 @@ export interface TurnLoopOptions {
   readonly onRegions: (entries: readonly RegionDirectoryEntry[]) => void;
   /** The data directory is an older copy. The loop has submitted that fact to storage, and has stopped. */
   readonly onOutdated?: (shownBy: NodeId) => void;
+  /** The node stands aside. Called after each turn from then on, the first of which has submitted that fact to storage. */
+  readonly onHistoryConflict?: () => void;
   readonly onLives: (lives: LinkedLives) => void;
   /** Shows the effects of each turn to an observer, before they are performed. */
   readonly onFlushed?: (effects: Effects | null) => void;
@@ -278,6 +280,8 @@ export class TurnLoop {
       this.stop();
       return this.#options.onOutdated?.(outdatedBy);
     }
+    if (this.#replica.historyConflict !== null) this.#options.onHistoryConflict?.();
+    if (this.#stopped) return;
     // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
     if (this.#replica.isBehind) this.#scheduleFlush();
     this.#ticker.scheduleNext(now.monoMs, this.#ticked);

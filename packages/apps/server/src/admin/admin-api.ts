@@ -37,6 +37,8 @@ export interface StartedParts {
 export interface AdminApiOptions {
   readonly config: ServerConfig;
   readonly started: () => StartedParts | null;
+  /** A node that stands aside has these parts, but no connections. */
+  readonly node: { readonly replica: ReplicaLike | null; readonly loop: TurnLoop | null };
   readonly log: Logger;
   readonly origins: Origins;
   /** Default: plain connections. */
@@ -141,8 +143,8 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
   addUpgradeRoutes(app, options);
   addChaosRoutes(app, options);
   addBackupRoutes(app, {
-    save: () => started()?.loop.saveApplied(),
-    replica: () => started()?.replica ?? null,
+    save: () => options.node.loop?.saveApplied(),
+    replica: () => options.node.replica,
     origin: { cluster: config.cluster, region: config.region, node: config.node },
     initialPartitions: config.partitions,
     requests: options.requests,

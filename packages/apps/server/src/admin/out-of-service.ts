@@ -27,8 +27,8 @@ export function outOfServiceWarning(node: string, replica: OutOfServiceReplica):
       return {
         id,
         title: 'A replica has a conflicting history',
-        what: `${subject} has committed another entry ${replica.index} than its leader ${replica.leader}, and stands aside.`,
-        todo: 'It may have the only copy of acknowledged writes, so save its data before you rebuild it: see docs/lost-disks.md.',
+        what: `${subject} has another history than its leader ${replica.leader}: they differ at entry ${replica.index}.`,
+        todo: 'It may have the only copy of acknowledged writes, so save its data before you rebuild it: see docs/lost-disks.md#recover-from-conflicting-histories.',
       };
   }
 }

@@ -23,6 +23,8 @@ export function statusSnapshotOf(status: StatusSnapshot['status'], replica: Repl
     conflictsDropped,
     stalls,
     catchUps,
+    differingPeers: replica?.differingPeers ?? [],
+    restoreAwaits: replica?.restoreAwaits ?? [],
   };
 }
 

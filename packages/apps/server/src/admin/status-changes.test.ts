@@ -27,6 +27,8 @@ const facts = ({
   mismatches = [] as object[],
   stalls = [] as object[],
   catchUps = [] as object[],
+  differingPeers = [] as string[],
+  restoreAwaits = [] as string[],
 } = {}) =>
   ({
     status: { node: 'a', partitions, storageFull: false, peers: [] },
@@ -43,6 +45,8 @@ const facts = ({
     mismatches,
     stalls,
     catchUps,
+    differingPeers,
+    restoreAwaits,
   }) as never;
 
 const told = (before: never, now: never) => statusChanges(before, now).map(({ level, text }) => `${level}: ${text}`);

@@ -1,3 +1,4 @@
+import { awaitsCopies } from '@skerry/node';
 import type {
   CatchUp,
   HousekeepingStall,
@@ -6,6 +7,7 @@ import type {
   OutOfServiceReplica,
   RegionStatus,
 } from '@skerry/replica';
+import { differingPeersWarnings } from './differing-peers.ts';
 import { stallText, taskNames } from './housekeeping.ts';
 import { mismatchWarning } from './mismatch-warning.ts';
 import { outOfServiceWarning } from './out-of-service.ts';
@@ -22,6 +24,8 @@ export interface StatusSnapshot {
   readonly conflictsDropped: number;
   readonly stalls: readonly HousekeepingStall[];
   readonly catchUps: readonly CatchUp[];
+  readonly differingPeers: readonly string[];
+  readonly restoreAwaits: readonly string[];
 }
 
 /** A log message about a change. */
@@ -42,6 +46,7 @@ export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): Stat
     ...diskChanges(before.diskWaitsMs, now.diskWaitsMs),
     ...serviceChanges(before.outOfService, now),
     ...mismatchChanges(before.mismatches, now),
+    ...historyChanges(before, now),
     ...quorumChanges(before.status, now.status),
     ...leaderChanges(before.status, now.status),
     ...memberChanges(before.status, now.status),
@@ -75,6 +80,21 @@ function mismatchChanges(before: readonly Mismatch[], { mismatches, status }: St
     .map((one) => mismatchWarning(status.node, one))
     .filter(({ what }) => !known.has(what))
     .map(({ what, todo }) => ({ level: 'error', text: `${what} ${todo}` }));
+}
+
+function historyChanges(
+  before: StatusSnapshot,
+  { status, differingPeers, restoreAwaits }: StatusSnapshot,
+): StatusChange[] {
+  const newPeers = differingPeers.filter((peer) => !before.differingPeers.includes(peer));
+  const changes = differingPeersWarnings(status.node, newPeers).map(({ what, todo }): StatusChange => ({
+    level: 'error',
+    text: `${what} ${todo}`,
+  }));
+  if (restoreAwaits.join() === before.restoreAwaits.join()) return changes;
+  if (restoreAwaits.length > 0)
+    return [...changes, { level: 'warn', text: `not ready: ${awaitsCopies(restoreAwaits).detail}` }];
+  return [...changes, { level: 'info', text: 'the restored region waits for no further node' }];
 }
 
 /** One message when an exchange has lasted, and one when that exchange ends. */

@@ -33,8 +33,8 @@ export interface NodeServerParts {
   /** Null if the node does not use TLS. */
   readonly certificates: LiveCertificates | null;
   readonly onFatal: (fatal: Fatal) => void;
-  /** The data directory has turned out to be an older copy, and the node has stopped responding. */
-  readonly onOutdated: () => void;
+  /** The node has stored that its data directory is an older copy or has a conflicting history, and must start again in that state. */
+  readonly onUnfit: () => void;
 }
 
 export function helloOf({ config, storage }: NodeServerParts): PeerHello {

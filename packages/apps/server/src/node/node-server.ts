@@ -11,6 +11,7 @@ import {
   type NotReadyReason,
   type ReplicaLike,
   type Rights,
+  type TurnLoop,
 } from '@skerry/node';
 import { makeAdminApi } from '../admin/admin-api.ts';
 import { tokenOf } from '../http/callers.ts';
@@ -138,6 +139,7 @@ export class NodeServer {
     });
     this.#admin = makeAdminApi({
       config,
+      node: core,
       started: () => {
         const [replica, loop, mesh, links] = [core.replica, core.loop, this.#mesh, this.#links];
         return replica && loop && mesh && links && { replica, loop, mesh, links };
@@ -244,7 +246,7 @@ export class NodeServer {
     this.#bootstrapCheck?.stop();
     this.#isJoining = onCaughtUp !== null;
     const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#core.replica);
-    this.#statusLogTimer = logStatusChanges(snapshot(), snapshot, log);
+    this.#statusLogTimer = logStatusChanges({ ...snapshot(), restoreAwaits: [] }, snapshot, log);
     const loop = this.#core.attach(replica, {
       send: (to, messages) => this.#mesh?.send(to, messages),
       link: (effects) => this.#links?.performEffects(effects),
@@ -259,11 +261,15 @@ export class NodeServer {
       },
       onOutdated: (peer) => {
         log.error({ peer }, 'the data directory lacks committed entries: leaving the region');
-        if (this.#stopped === null) this.#parts.onOutdated();
+        if (this.#stopped === null) this.#parts.onUnfit();
+      },
+      onHistoryConflict: () => {
+        if (this.#mesh !== null && this.#stopped === null) this.#parts.onUnfit();
       },
       onLives: (lives) => this.#links?.setLives(lives),
       onFatal: (fatal) => this.#abort(fatal),
     });
+    if (replica.historyConflict !== null) return this.#standAside(loop);
     this.#mesh = new PeerMesh({
       own: helloOf(this.#parts),
       certificates,
@@ -354,6 +360,13 @@ export class NodeServer {
     this.#stopped ??= Promise.resolve();
     this.#closeConnections();
     await this.#parts.storage.close();
+  }
+
+  /** Runs the replica for status and backups only. Without connections, the peers count the node as down. */
+  #standAside(loop: TurnLoop): void {
+    loop.start();
+    if (this.#failure !== null) loop.fail(this.#failure);
+    void this.#serve();
   }
 
   async #serve(): Promise<void> {

@@ -1,6 +1,7 @@
 import type { OutOfServiceReplica, UpgradeStatus } from '@skerry/replica';
 import { keyWarnings, type NodeAccess, type ReplicaLike, type Warning } from '@skerry/node';
 import { clockWarnings, regionClockWarnings } from '../admin/clock-warnings.ts';
+import { differingPeersWarnings } from '../admin/differing-peers.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { mismatchWarning } from '../admin/mismatch-warning.ts';
 import { outOfServiceWarning } from '../admin/out-of-service.ts';
@@ -35,6 +36,7 @@ export function nodeWarnings(
     ...outOfService.map((one) => outOfServiceWarning(config.node, one)),
     ...(replica === null ? [] : spaceWarnings(config, replica.spaceStatus())),
     ...(replica?.mismatches().map((one) => mismatchWarning(config.node, one)) ?? []),
+    ...differingPeersWarnings(config.node, replica?.differingPeers ?? []),
     ...(replica?.placementWarnings() ?? []),
     ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(replica === null ? [] : clockWarnings(config.node, replica.clockStatus())),
