@@ -71,6 +71,29 @@ tests:
             exp_annotations:
               summary: 'a: only 10% of its storage is free'
               runbook_url: docs/operations.md#skerrydisklow
+  - name: a full disk fires one alert, and a second one when its reserve is used up
+    interval: 1m
+    input_series:
+      - { series: 'skerry_storage_full{region="north",node="a"}', values: '1x10' }
+      - { series: 'skerry_storage_stalled{region="north",node="a"}', values: '0x4 1x5' }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SkerryDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, region: north, node: a }
+            exp_annotations:
+              summary: 'a: the disk is full, and the node rejects writes that need space'
+              runbook_url: docs/operations.md#skerrydiskfull
+      - eval_time: 2m
+        alertname: SkerryDiskExhausted
+        exp_alerts: []
+      - eval_time: 8m
+        alertname: SkerryDiskExhausted
+        exp_alerts:
+          - exp_labels: { severity: critical, region: north, node: a }
+            exp_annotations:
+              summary: 'a: the reserve of the disk is used up, and the node stores nothing'
+              runbook_url: docs/operations.md#skerrydiskexhausted
   - name: high p99 disk sync latency
     interval: 1m
     input_series:

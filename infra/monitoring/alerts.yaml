@@ -66,8 +66,14 @@ groups:
         expr: max by (region, node) (skerry_storage_full) == 1
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.node }}: the disk is full, and the node rejects writes'
+          summary: '{{ $labels.node }}: the disk is full, and the node rejects writes that need space'
           runbook_url: docs/operations.md#skerrydiskfull
+      - alert: SkerryDiskExhausted
+        expr: max by (region, node) (skerry_storage_stalled) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.node }}: the reserve of the disk is used up, and the node stores nothing'
+          runbook_url: docs/operations.md#skerrydiskexhausted
       - alert: SkerryDiskSlow
         expr: >-
           histogram_quantile(0.99, sum by (region, node, le) (rate(skerry_storage_sync_duration_seconds_bucket[5m]))) > 0.2

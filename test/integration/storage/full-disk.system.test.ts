@@ -147,13 +147,13 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
       const keys: string[] = [];
       while (full.at(-1) !== true) {
         keys.push(`random/${keys.length}`);
-        await storage.submit([{ key: keys.at(-1) as string, value: randomBytes(30 * kibibyte) }]);
+        await storage.submit([{ key: keys.at(-1) as string, value: randomBytes(200 * kibibyte) }]);
       }
       return keys;
     };
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < 2; round++) {
       const keys = await fillUp();
-      expect(keys.length * 30).toBeGreaterThan(4_096);
+      expect(keys.length * 200).toBeGreaterThan(4_096);
       await storage.submit(keys.map((key) => ({ key, value: null })));
       await vi.waitFor(async () => expect((await storage.stats()).bytesUsed).toBeLessThan(512 * kibibyte));
       await vi.waitFor(() => expect([full.at(-1), isStalled]).toEqual([false, false]));

@@ -116,7 +116,7 @@ const replicaErrors = {
     retry: 'otherNode',
   },
   STORAGE_FULL: {
-    text: 'The disk is full. Reads still work, and writes resume when space is freed.',
+    text: 'The disk is full. Reads still work, and so do deletes while its reserve lasts. Writes resume when space is freed.',
     httpStatus: 507,
     definite: true,
     retry: 'later',
