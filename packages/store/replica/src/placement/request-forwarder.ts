@@ -9,10 +9,10 @@ import { isSeenIn, causalityForSlice } from '../state/regions/session-slices.ts'
 import { fromClientForm, rankOf, toClientForm } from '../state/slice.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
-import { markBehind, timedOutRead, writeAnswer } from '../writes/answers.ts';
+import { changeTimedOut, markBehind, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
-import { afterOf, consistentKeysOf, isKeyRead, isQuorumlessWrite, withRemainingTime } from './scope.ts';
+import { afterOf, consistentKeysOf, isKeyRead, isQuorumlessWrite, isRegionWide, withRemainingTime } from './scope.ts';
 import type { SubRequestServer, SubRequest } from './sub-requests.ts';
 
 const retryDelayMs = 25;
@@ -367,6 +367,7 @@ function timeoutAnswer(
   [partition = 0 as PartitionId]: readonly PartitionId[],
 ): Answer {
   const { operation, id } = request;
+  if (isRegionWide(operation) && !['regions', 'voters', 'lockRegions'].includes(operation.kind)) return changeTimedOut;
   switch (operation.kind) {
     case 'get':
     case 'read':
