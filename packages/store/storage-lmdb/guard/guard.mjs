@@ -20,7 +20,8 @@ function inspect({ path, budgetMs, critical }) {
       });
       openAsTheNodeWill(path);
       const { recordsChecked, complete, unreadFrom } = report;
-      return { kind: 'sound', recordsChecked, complete, unreadFrom: unreadFrom?.toString('base64') ?? null };
+      const keyHashes = Buffer.from(report.keyHashes.buffer).toString('base64');
+      return { kind: 'sound', recordsChecked, keyHashes, complete, unreadFrom: unreadFrom?.toString('base64') ?? null };
     } finally {
       file.close();
     }

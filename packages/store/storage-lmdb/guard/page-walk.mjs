@@ -13,8 +13,9 @@ import { Damage, pageHeaderBytes, pageKind, readPageNumber } from './page-file.m
 /**
  * @typedef {object} WalkReport
  * @property {number} recordsChecked
+ * @property {Uint32Array} keyHashes The CRC-32 of the stored key of each record that was checked.
  * @property {boolean} complete
- * @property {Buffer | null} unreadFrom Stored key at or below the first record that was left unread.
+ * @property {Buffer | null} unreadFrom The last stored key that was checked before a record was left unread.
  */
 
 const nodeHeaderBytes = 8;
@@ -36,11 +37,18 @@ export function walk(file, options) {
   free.run();
   const main = new TreeWalk(file, file.meta.main, options, true);
   main.run();
-  return { recordsChecked: main.entries, complete: main.unreadFrom === null, unreadFrom: main.unreadFrom };
+  return {
+    recordsChecked: main.entries,
+    keyHashes: Uint32Array.from(main.keyHashes),
+    complete: main.unreadFrom === null,
+    unreadFrom: main.unreadFrom,
+  };
 }
 
 class TreeWalk {
   entries = 0;
+  /** @type {number[]} */
+  keyHashes = [];
   /** @type {Buffer | null} */
   unreadFrom = null;
   #branchPages = 0;
@@ -99,7 +107,8 @@ class TreeWalk {
   /** @param {number} number @param {Buffer} low @param {Buffer | null} high */
   #visitLeaf(number, low, high) {
     if (this.#isLate() && !this.#isCritical(low, high)) {
-      this.unreadFrom ??= low;
+      // The separator `low` has no checksum, so it may lie beyond the first unread record.
+      this.unreadFrom ??= this.#lastKey ?? nothing;
       this.#lastKey = null;
       return;
     }
@@ -130,14 +139,14 @@ class TreeWalk {
     const dataBytes = page.readUInt32LE(node);
     const flags = page.readUInt16LE(node + 4);
     const at = node + nodeHeaderBytes + key.length;
+    const keyHash = crc32(key);
+    if (this.isRecords) this.keyHashes.push(keyHash);
     if (flags === 0) {
       if (at + dataBytes > page.length) throw new Damage('a record extends beyond its page', where);
       if (!this.isRecords) return;
       if (dataBytes < crcBytes) throw new Damage(`record ${printKey(key)} is too short`, where);
       const end = at + dataBytes - crcBytes;
-      // The key and the value are contiguous, and the checksum covers both.
-      if (!matches(crc32(page.subarray(node + nodeHeaderBytes, end)), page.readUInt32BE(end)))
-        throw checksumDamage(key, where);
+      if (!matches(crc32(page.subarray(at, end), keyHash), page.readUInt32BE(end))) throw checksumDamage(key, where);
       return;
     }
     if (flags !== nodeIsBig) throw new Damage(`a record has flags ${flags}`, where);

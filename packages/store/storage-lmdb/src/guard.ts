@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { StorageCorruptError, StorageFailedError } from '@skerry/replica';
 import { dataFileName } from './environment.ts';
 import { StorageOpenError } from './errors.ts';
-import { decodeKey, encodeKey } from './record.ts';
+import { decodeKey, encodeKey, encodeOwnKey } from './record.ts';
 
 /** Options for the check before a data directory is opened. All pages that lead to records are always checked. */
 export interface VerifyOptions {
@@ -17,12 +17,19 @@ export interface VerifyOptions {
   readonly criticalPrefixes?: readonly string[];
 }
 
-export interface VerifyReport {
-  readonly recordsChecked: number;
+export interface VerifiedKeys {
+  /** The CRC-32 of the stored key of each record that was checked. */
+  readonly keyHashes: Uint32Array;
   /** True: all records were checked. */
   readonly complete: boolean;
   /** A key at or before the first unchecked record, or '' if all records were checked. */
   readonly unreadFrom: string;
+}
+
+export const noVerifiedKeys: VerifiedKeys = { keyHashes: new Uint32Array(), complete: false, unreadFrom: '' };
+
+export interface VerifyReport extends VerifiedKeys {
+  readonly recordsChecked: number;
   readonly durationMs: number;
 }
 
@@ -48,6 +55,7 @@ type Answer =
   | {
       readonly kind: 'sound';
       readonly recordsChecked: number;
+      readonly keyHashes: string;
       readonly complete: boolean;
       readonly unreadFrom: string | null;
     }
@@ -63,18 +71,22 @@ type Answer =
 export async function verifyFolder(folder: string, options: VerifyOptions = {}): Promise<VerifyReport> {
   const path = join(folder, dataFileName);
   if (!existsSync(path) || statSync(path).size === 0)
-    return { recordsChecked: 0, complete: true, unreadFrom: '', durationMs: 0 };
+    return { ...noVerifiedKeys, recordsChecked: 0, complete: true, durationMs: 0 };
   const startedMs = performance.now();
   const budgetMs = options.budgetMs ?? defaultBudgetMs;
-  const critical = (options.criticalPrefixes ?? []).map((prefix) => encodeKey(prefix).toString('base64'));
+  // The storage's own records are always checked, because a directory without a journal state would get a new, empty journal.
+  const prefixes = [encodeOwnKey(''), ...(options.criticalPrefixes ?? []).map(encodeKey)];
+  const critical = prefixes.map((prefix) => prefix.toString('base64'));
   const check = async (): Promise<Answer> => ask(await startGuard(path), { path, budgetMs, critical });
   let answer = await check();
   // systemd signals every process of a service. Only the node decides what a signal means, so the check starts again.
   for (let attempt = 1; answer.kind === 'interrupted' && attempt < checkAttemptsMax; attempt++) answer = await check();
   switch (answer.kind) {
     case 'sound': {
-      const unreadFrom = answer.unreadFrom === null ? '' : decodeKey(Buffer.from(answer.unreadFrom, 'base64'));
+      const lastChecked = Buffer.from(answer.unreadFrom ?? '', 'base64');
+      const unreadFrom = lastChecked.compare(encodeKey('')) < 0 ? '' : decodeKey(lastChecked);
       return {
+        keyHashes: new Uint32Array(Uint8Array.from(Buffer.from(answer.keyHashes, 'base64')).buffer),
         recordsChecked: answer.recordsChecked,
         complete: answer.complete,
         unreadFrom,

@@ -1,92 +1,81 @@
-import type { RangeOptions, Transaction } from 'lmdb';
+import type { Transaction } from 'lmdb';
 import { compareText } from '@skerry/base';
 import { StorageCorruptError, type StorageRange, type StorageReader, type StorageRecord } from '@skerry/replica';
+import { checkedRange, type CheckedRecord, type Snapshot, type StoredRange } from './checked-range.ts';
 import { errorNumberOf, type Environment } from './environment.ts';
-import {
-  afterRecords,
-  checkValue,
-  decodeKey,
-  decodeValue,
-  encodeBound,
-  encodeKey,
-  type CheckedValue,
-} from './record.ts';
+import type { KnownKeys } from './known-keys.ts';
+import { afterRecords, decodeKey, decodeValue, encodeBound, encodeKey, plainValue } from './record.ts';
 
-/**
- * Reads records and verifies their checksums. It reads the given transaction's snapshot, or else the latest durable
- * state.
- */
+/** A reader has the snapshot of a transaction, or else the latest durable state, which `knownKeys` may describe. */
+export type ReaderSource = { readonly transaction: Transaction } | { readonly knownKeys: KnownKeys } | null;
+
+/** Reads records and verifies their checksums. It also verifies that a key is missing, because a damaged key looks the same. */
 export class LmdbReader implements StorageReader {
-  readonly #environment: Environment;
+  readonly #snapshot: Snapshot;
   readonly #onCorrupt: (problem: StorageCorruptError) => void;
-  /** Without a transaction, each call reads the latest durable state. */
-  readonly #options: { readonly transaction?: Transaction };
+  readonly #knownKeys: KnownKeys | null;
 
-  constructor(
-    environment: Environment,
-    onCorrupt: (problem: StorageCorruptError) => void,
-    transaction: Transaction | null,
-  ) {
-    this.#environment = environment;
+  constructor(environment: Environment, onCorrupt: (problem: StorageCorruptError) => void, source: ReaderSource) {
+    this.#snapshot = { environment, options: source !== null && 'transaction' in source ? source : {} };
     this.#onCorrupt = onCorrupt;
-    this.#options = transaction === null ? {} : { transaction };
+    this.#knownKeys = source !== null && 'knownKeys' in source ? source.knownKeys : null;
   }
 
   get(key: string): Uint8Array | undefined {
     const storedKey = encodeKey(key);
-    return this.#checked(() => {
+    if (this.#knownKeys?.isMissing(key, storedKey) === true) return undefined;
+    const value = this.#checked(() => {
       // `get` returns a copy. That is needed because lmdb-js reads into one buffer that the whole process shares.
-      const stored = this.#environment.get(storedKey, this.#options);
+      const stored = this.#snapshot.environment.get(storedKey, this.#snapshot.options);
       return stored === undefined ? undefined : decodeValue(storedKey, stored);
     });
+    if (value !== undefined) return value;
+    for (const record of this.scan({ from: key, to: `${key}\0` })) return record.value;
+    this.#knownKeys?.recordMissing(key);
+    return undefined;
   }
 
-  *scan({ from, to, limit, reverse = false }: StorageRange): Iterable<StorageRecord> {
+  *scan({ from, to, limit = Infinity, reverse = false }: StorageRange): Iterable<StorageRecord> {
     if (compareText(from, to) >= 0 || limit === 0) return;
-    const [low, high] = [encodeBound(from), encodeBound(to)];
-    yield* this.#range(decodeValue, {
-      ...(reverse
-        ? { start: high, exclusiveStart: true, end: low, inclusiveEnd: true, reverse }
-        : { start: low, end: high }),
-      ...(limit === undefined ? {} : { limit }),
-    });
-  }
-
-  /** Verifies and returns the records from `from` to the end, without decompressing them. */
-  checkToEnd(from: string): Iterable<{ readonly key: string; readonly value: CheckedValue }> {
-    return this.#range(checkValue, { start: encodeBound(from), end: afterRecords });
-  }
-
-  *#range<V>(
-    decode: (storedKey: Uint8Array, stored: Uint8Array) => V,
-    range: RangeOptions,
-  ): Iterable<{ readonly key: string; readonly value: V }> {
-    const records = this.#environment.getRange({ ...range, ...this.#options })[Symbol.iterator]();
-    try {
-      for (;;) {
-        const record = this.#checked(() => {
-          const { done, value } = records.next();
-          return done === true ? null : { key: decodeKey(value.key), value: decode(value.key, value.value) };
-        });
-        if (record === null) return;
-        yield record;
-      }
-    } finally {
-      records.return?.();
+    const range = { low: encodeBound(from), high: encodeBound(to), reverse };
+    let count = 0;
+    for (const record of this.#range(range, decodeRecord)) {
+      yield record;
+      if (++count >= limit) return;
     }
   }
 
-  /** Reports corruption to `onCorrupt` before throwing it, because a caller might catch and ignore the error. */
+  /** Verifies and returns the records from `from` to the end, without decompressing them. */
+  checkToEnd(from: string): Iterable<CheckedRecord> {
+    return this.#range({ low: encodeBound(from), high: afterRecords, reverse: false }, (record) => record);
+  }
+
+  *#range<T>(range: StoredRange, decode: (record: CheckedRecord) => T): Iterable<T> {
+    try {
+      for (const record of checkedRange(this.#snapshot, range)) yield decode(record);
+    } catch (error) {
+      throw this.#reported(error);
+    }
+  }
+
   #checked<T>(read: () => T): T {
     try {
       return read();
     } catch (error) {
-      const problem = asCorrupt(error);
-      if (problem === null) throw error;
-      this.#onCorrupt(problem);
-      throw problem;
+      throw this.#reported(error);
     }
   }
+
+  /** Reports corruption to `onCorrupt` before it is thrown, because a caller might catch and ignore the error. */
+  #reported(error: unknown): unknown {
+    const problem = asCorrupt(error);
+    if (problem !== null) this.#onCorrupt(problem);
+    return problem ?? error;
+  }
+}
+
+function decodeRecord(record: CheckedRecord): StorageRecord {
+  return { key: decodeKey(record.storedKey), value: plainValue(record.storedKey, record) };
 }
 
 /** On a read, every LMDB-specific error code (-30799 to -30700) indicates a corrupt page. */

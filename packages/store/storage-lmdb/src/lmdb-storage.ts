@@ -20,6 +20,7 @@ import {
 import { GroupCommit, type GroupCommitLimits, type GroupSize } from './group-commit.ts';
 import { formatVersion, type StorageIdentity } from './identity.ts';
 import { encodeJournalState, type JournalState } from './journal/state.ts';
+import { KnownKeys } from './known-keys.ts';
 import { LmdbReader } from './lmdb-reader.ts';
 import type { OpenFolder } from './open-folder.ts';
 import { encodeBatch, encodeCompressing, type EncodedBatch } from './record.ts';
@@ -97,12 +98,13 @@ export class LmdbStorage implements FolderStorage {
     this.#parts = parts;
     this.identity = parts.identity;
     this.folder = parts.folder;
-    this.#reader = new LmdbReader(parts.environment, this.#onCorrupt, null);
-    this.#scrubber = new Scrubber(this.#reader, parts.scrubFrom);
+    const knownKeys = new KnownKeys(parts.verified, () => environmentStats(parts.environment).recordCount);
+    this.#reader = new LmdbReader(parts.environment, this.#onCorrupt, { knownKeys });
+    this.#scrubber = new Scrubber(this.#reader, knownKeys, parts.verified.unreadFrom);
     this.space = new Space({ ...parts, onMeasured: () => this.#onMeasured() });
     this.#commits = new GroupCommit({
       commit: async (group) => {
-        await commitGroup(parts.environment, group);
+        await knownKeys.during(group, () => commitGroup(parts.environment, group));
         for (const { bytes, keys } of group) this.space.recordCommit({ bytes, records: keys.length });
       },
       isOutOfSpace: (error, size) => this.#isOutOfSpace(error, size),
@@ -141,7 +143,7 @@ export class LmdbStorage implements FolderStorage {
       if (this.#openViews.delete(close)) transaction.done();
     };
     this.#openViews.add(close);
-    const reader = new LmdbReader(this.#parts.environment, this.#onCorrupt, transaction);
+    const reader = new LmdbReader(this.#parts.environment, this.#onCorrupt, { transaction });
     return { get: (key) => reader.get(key), scan: (range) => reader.scan(range), close };
   }
 

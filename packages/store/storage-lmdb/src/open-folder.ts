@@ -11,7 +11,7 @@ import {
 import { StorageOpenError } from './errors.ts';
 import { lockDataFolder } from './data-lock.ts';
 import { explainDenial } from './denied-access.ts';
-import { verifyFolder, type VerifyOptions } from './guard.ts';
+import { verifyFolder, type VerifiedKeys, type VerifyOptions } from './guard.ts';
 import {
   createIdentity,
   identityFileName,
@@ -50,8 +50,8 @@ export interface OpenFolder {
   /** The identity as read from the identity file, which determines the directory's format. */
   readonly identity: StorageIdentity;
   readonly mapBytesMax: number;
-  /** The key at which the initial check stopped. The scrubber continues from there. */
-  readonly scrubFrom: string;
+  /** The result of the initial check. It is invalid once records have been written directly to `environment`. */
+  readonly verified: VerifiedKeys;
   readonly unlock: () => void;
 }
 
@@ -79,7 +79,7 @@ async function lockAndOpen<T>(options: OpenFolderOptions, take: (folder: OpenFol
   try {
     const fileIdentity = readIdentityFile(folder);
     requireParts(folder, { create, hasIdentity: fileIdentity !== null });
-    const { unreadFrom } = await verifyFolder(folder, options.verify);
+    const verified = await verifyFolder(folder, options.verify);
     const mapBytesMax = options.mapBytesMax ?? defaultMapBytesMax;
     environment = openEnvironment(folder, Math.min(mapBytesMax, firstMapBytesMax));
     const identity = agreeOnIdentity(folder, environment, fileIdentity);
@@ -87,7 +87,7 @@ async function lockAndOpen<T>(options: OpenFolderOptions, take: (folder: OpenFol
     rmSync(join(folder, compactionFolderName), { recursive: true, force: true });
     const warning = keepPrivate(folder, isOwnFile);
     if (warning !== null) options.onOpenToOthers?.(warning);
-    return await take({ folder, environment, identity, mapBytesMax, scrubFrom: unreadFrom, unlock });
+    return await take({ folder, environment, identity, mapBytesMax, verified, unlock });
   } catch (error) {
     await environment?.close();
     unlock();

@@ -3,7 +3,8 @@ import { StorageFailedError, type StorageEvents } from '@skerry/replica';
 import { defaultGroupCommitLimits, type GroupCommitLimits } from './group-commit.ts';
 import { errorNumber, errorNumberOf } from './environment.ts';
 import { FolderWatch } from './folder-watch.ts';
-import { formatVersion } from './identity.ts';
+import { noVerifiedKeys } from './guard.ts';
+import { formatVersion, formatWithoutJournal } from './identity.ts';
 import { ensureJournal } from './journal/carry-over.ts';
 import { FolderDisk, OutOfSpaceError } from './journal/disk.ts';
 import { Journal } from './journal/journal.ts';
@@ -53,7 +54,12 @@ export function openStorage(options: OpenStorageOptions): Promise<FolderStorage>
     const onFailed = (failure: StorageFailedError): void => options.events.onFailed?.(failure);
     const pollMs = options.filePollMs ?? defaultFilePollMs;
     const watch = new FolderWatch({ ...opened, journal: disk, pollMs, onLost: onFailed });
-    const tree = treeOf({ ...opened, identity: { ...opened.identity, formatVersion } }, { ...options, events });
+    // The conversion of that format writes records.
+    const verified = opened.identity.formatVersion === formatWithoutJournal ? noVerifiedKeys : opened.verified;
+    const tree = treeOf(
+      { ...opened, verified, identity: { ...opened.identity, formatVersion } },
+      { ...options, events },
+    );
     const storage = new JournalStorage({
       ...journal,
       tree,

@@ -117,9 +117,12 @@ export function encodeValue(storedKey: Uint8Array, payload: Uint8Array): Buffer 
  * checksum does not match.
  */
 export function decodeValue(storedKey: Uint8Array, stored: Uint8Array): Uint8Array {
-  const { payload, isCompressed } = checkValue(storedKey, stored);
+  return plainValue(storedKey, checkValue(storedKey, stored));
+}
+
+export function plainValue(storedKey: Uint8Array, { payload, isCompressed }: CheckedValue): Uint8Array {
   const plain = isCompressed ? inflate(payload) : payload;
-  if (plain === null) throw damage(storedKey, 'cannot be decompressed');
+  if (plain === null) throw recordDamage(storedKey, 'cannot be decompressed');
   return plain;
 }
 
@@ -127,6 +130,8 @@ export function decodeValue(storedKey: Uint8Array, stored: Uint8Array): Uint8Arr
 export interface CheckedValue {
   readonly payload: Uint8Array;
   readonly isCompressed: boolean;
+  /** The CRC-32 of the stored key. */
+  readonly keyHash: number;
 }
 
 /**
@@ -138,13 +143,14 @@ export function checkValue(storedKey: Uint8Array, stored: Uint8Array): CheckedVa
     // Use a plain Uint8Array, because callers expect slice() to copy, and a Buffer's slice() returns a view.
     const payload = new Uint8Array(stored.buffer, stored.byteOffset, payloadBytes);
     const crc = new DataView(stored.buffer, stored.byteOffset + payloadBytes).getUint32(0);
-    const difference = crc32(payload, crc32(storedKey)) ^ crc;
-    if (difference === 0 || difference === ~0) return { payload, isCompressed: difference !== 0 };
+    const keyHash = crc32(storedKey);
+    const difference = crc32(payload, keyHash) ^ crc;
+    if (difference === 0 || difference === ~0) return { payload, isCompressed: difference !== 0, keyHash };
   }
-  throw damage(storedKey, 'does not match its checksum');
+  throw recordDamage(storedKey, 'does not match its checksum');
 }
 
-function damage(storedKey: Uint8Array, what: string): StorageCorruptError {
+export function recordDamage(storedKey: Uint8Array, what: string): StorageCorruptError {
   const key = JSON.stringify(decodeKey(storedKey));
   return new StorageCorruptError(`record ${key} ${what}`, `data.mdb, key ${key}`);
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ByteWriter } from '@skerry/base';
 import type { Environment } from '../environment.ts';
-import { decodeKey, encodeKey, encodeValue } from '../record.ts';
+import { decodeKey, encodeKey, encodeOwnKey, encodeValue } from '../record.ts';
 import { emptyRuns } from './format-7.ts';
 
 it('the runs of format 7 are deleted only in the last transaction, so a crash before it loses none of their changes', async () => {
@@ -9,9 +9,13 @@ it('the runs of format 7 are deleted only in the last transaction, so a crash be
   const run = new ByteWriter();
   run.text('s/written').u8(2).bytes(Uint8Array.of(7));
   run.text('s/deleted').u8(0);
+  const [identityKey, payload] = [encodeOwnKey('identity'), run.finish()];
   const transactions: string[][] = [];
   const environment = {
-    getRange: () => [{ key, value: encodeValue(key, run.finish()) }],
+    getRange: ({ start, reverse }: { start?: Buffer; reverse?: boolean }) =>
+      (reverse === true ? [key, identityKey] : [identityKey, key])
+        .filter((one) => start === undefined || one.compare(start) !== (reverse === true ? 1 : -1))
+        .map((one) => ({ key: one, value: encodeValue(one, payload) })),
     batch: (write: () => void) => {
       transactions.push([]);
       write();
