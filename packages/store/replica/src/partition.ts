@@ -534,8 +534,8 @@ export class Partition implements OfflineCore {
     try {
       this.#apply(entry, config);
     } catch (error) {
-      if (error instanceof StorageCorruptError || error instanceof StorageFailedError) throw error;
       applyWatch?.leave();
+      if (error instanceof StorageCorruptError || error instanceof StorageFailedError) throw error;
       const failedWrite = failedWriteOf(this.state);
       this.#setState(this.#rollback.stateBefore(entry.index, (initial) => this.#newState(initial)));
       this.#events.onRolledBack(this);
