@@ -276,6 +276,24 @@ tests:
             exp_annotations:
               summary: 'a: partition 1 has halted before entry 42 (region of origin: south; keys: k)'
               runbook_url: docs/operations.md#skerryreplicahalted
+  - name: replicas that differ fire one alert, which depends on whether one has stopped, and regions that differ fire another
+    interval: 1m
+    input_series:
+      - { series: 'skerry_replicas_diverged{region="north",node="a"}', values: '1x3' }
+      - { series: 'skerry_replicas_mismatched{region="north",node="a"}', values: '1x3' }
+      - { series: 'skerry_replicas_diverged{region="north",node="b"}', values: '0x3' }
+      - { series: 'skerry_replicas_mismatched{region="north",node="b"}', values: '1x3' }
+      - { series: 'skerry_replicas_diverged{region="south",node="c"}', values: '0x3' }
+      - { series: 'skerry_replicas_mismatched{region="south",node="c"}', values: '1x3' }
+      - { series: 'skerry_region_values_mismatched{region="east",node="e"}', values: '1x3' }
+      - { series: 'skerry_region_values_mismatched{region="south",node="c"}', values: '0x3' }
+    promql_expr_test:
+      - expr: count by (alertname, region) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="SkerryReplicaDiverged",region="north"}', value: 1 }
+          - { labels: '{alertname="SkerryReplicasDiffer",region="south"}', value: 1 }
+          - { labels: '{alertname="SkerryRegionValuesDiffer",region="east"}', value: 1 }
   - name: an overdue lease and stalled collection fire alerts, but a lease that is late once does not
     interval: 1m
     input_series:

@@ -55,6 +55,27 @@ groups:
             {{ $labels.node }}: partition {{ $labels.partition }} has halted before entry {{ $labels.index }}
             (region of origin: {{ $labels.origin }}; keys: {{ $labels.keys }})
           runbook_url: docs/operations.md#skerryreplicahalted
+      - alert: SkerryReplicaDiverged
+        expr: max by (region, node) (skerry_replicas_diverged) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.node }}: a replica differs from the majority, and has stopped'
+          runbook_url: docs/operations.md#skerryreplicadiverged
+      - alert: SkerryReplicasDiffer
+        # Each node also counts its mismatch with a replica that has stopped, which has its own alert.
+        expr: max by (region) (skerry_replicas_mismatched) > sum by (region) (skerry_replicas_diverged)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.region }}: replicas differ, and none has stopped'
+          runbook_url: docs/operations.md#skerryreplicasdiffer
+      - alert: SkerryRegionValuesDiffer
+        expr: max by (region) (skerry_region_values_mismatched) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.region }}: a write has other bytes in another region'
+          runbook_url: docs/operations.md#skerryregionvaluesdiffer
       - alert: SkerryDiskLow
         expr: min by (region, node) (skerry_storage_free_bytes / skerry_storage_capacity_bytes) < 0.15
         for: 5m
