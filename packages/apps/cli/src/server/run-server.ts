@@ -192,8 +192,8 @@ function reportFailure(
     say(message);
     return exitCodes.config;
   }
-  if (name === 'StorageFailedError') {
-    say(`the disk failed: ${message}`);
+  if (name === 'StorageFailedError' || code === 'DISK_FULL') {
+    say(code === 'DISK_FULL' ? message : `the disk failed: ${message}`);
     return exitCodes.storageFailed;
   }
   if (code === 'EADDRINUSE') {
