@@ -111,7 +111,7 @@ export class LocalViews {
       const one = held[at] as HeldWrite;
       // A duplicate must count as the original write, which needs a full recomputation.
       if (cached.dedupKeys.has(deduplicationKey(one)) || !copies.needsNoRewrite(one)) return false;
-      cached.view = merged(cached.view, one.write.op, header.context);
+      cached.view = withPendingWrite(cached.view, one.write.op, header.context);
       cached.dedupKeys.add(deduplicationKey(one));
       cached.held.push(one);
     }
