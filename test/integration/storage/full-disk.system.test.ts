@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { StorageFailedError, type StorageWrite } from '../../../packages/store/replica/src/index.ts';
 import {
+  compactFolder,
   openStorage,
   type FolderStorage,
   type OpenStorageOptions,
@@ -202,6 +203,25 @@ describe.skipIf(disk === null)('a storage on a full disk', () => {
     rmSync(ballast);
     storage = await open();
     expect(batchesIn(storage)).toEqual([0]);
+  });
+
+  it('is compacted once its live data fits, and until then says so and loses nothing', async () => {
+    storage = await open({ journalFileBytes: 1_024 * kibibyte });
+    for (const n of upTo(150)) await storage.submit(batch(n));
+    for (const n of upTo(150).slice(10)) await storage.submit(batch(n).map(({ key }) => ({ key, value: null })));
+    await storage.close();
+
+    for (const leaveBytes of [0, 40 * kibibyte, 400 * kibibyte]) {
+      fill(leaveBytes);
+      await expect(compactFolder(folder), `with ${leaveBytes} bytes`).rejects.toMatchObject({
+        code: 'DISK_FULL',
+        message: expect.stringMatching(/does not have enough disk space.*No data was lost/),
+      });
+    }
+    fill(900 * kibibyte);
+    expect((await compactFolder(folder)).bytesAfter).toBeLessThan(400 * kibibyte);
+    storage = await open();
+    expect(batchesIn(storage)).toEqual(upTo(10));
   });
 
   it('does not start writing a journal file that cannot fit', async () => {

@@ -9,6 +9,8 @@ export type StorageOpenErrorCode =
   | 'FOLDER_MISSING'
   /** This process may not write the directory, or one of its files. The message names the owner. */
   | 'FOLDER_DENIED'
+  /** The disk has no space for a compaction. */
+  | 'DISK_FULL'
   /** The integrity check could not finish. This does not indicate that the data is corrupt. */
   | 'CHECK_FAILED'
   /** The directory has a storage format that this version of Skerry cannot read. */

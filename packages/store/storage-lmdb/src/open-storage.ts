@@ -101,7 +101,7 @@ function limitsOf({ groupCommitLimits }: OpenStorageOptions): GroupCommitLimits 
 }
 
 /** Turns a failed write into an error that says what the space was `wanted` for. */
-export function tellingOfRoom({ folder }: OpenFolder, wanted: string): (cause: unknown) => never {
+function tellingOfRoom({ folder }: OpenFolder, wanted: string): (cause: unknown) => never {
   return (cause) => {
     const number = errorNumberOf(cause);
     const isFull = cause instanceof OutOfSpaceError || number === errorNumber.enospc || number === errorNumber.edquot;

@@ -1,3 +1,5 @@
+import { compareText } from '@skerry/base';
+import type { StorageWrite } from '@skerry/replica';
 import { commitGroup } from '../environment.ts';
 import {
   formatVersion,
@@ -7,7 +9,7 @@ import {
   writeIdentityRecord,
 } from '../identity.ts';
 import type { OpenFolder } from '../open-folder.ts';
-import { encodeBatch, type EncodedBatch } from '../record.ts';
+import { encodeBatch, encodeCompressing, type EncodedBatch } from '../record.ts';
 import { decodeJournalBatch, writesOf } from './batch.ts';
 import { FolderDisk } from './disk.ts';
 import { emptyRuns } from './format-7.ts';
@@ -15,8 +17,6 @@ import { encodeFilePage, pageBytes } from './format.ts';
 import { makeJournal, readJournal } from './journal.ts';
 import { encodeJournalState, newJournalState, readJournalState, type JournalState } from './state.ts';
 
-/** The approximate size of one transaction. */
-const groupBytes = 4 * 1_024 * 1_024;
 /** The size of an empty journal file: one header page and one page for the end record. */
 const emptyFileBytes = 2 * pageBytes;
 
@@ -44,22 +44,33 @@ export async function ensureJournal(
   return state;
 }
 
-/** Checkpoints the whole journal into LMDB, and replaces the journal with one small empty file. */
-export async function checkpointAll({ folder, environment }: Pick<Folder, 'folder' | 'environment'>): Promise<void> {
+/**
+ * Replaces the journal with one small empty file. `store` must commit `writes`, which are in key order, to the tree in one atomic step,
+ * and await `beforeCommit` before that step.
+ */
+export async function carryOverJournal(
+  { folder, environment, identity }: Folder,
+  store: (writes: EncodedBatch, beforeCommit: () => Promise<void>) => Promise<void>,
+): Promise<void> {
   const state = readJournalState(environment);
-  if (state === null) return;
+  if (state === null) return store(encodeBatch([]), async () => {});
   const disk = new FolderDisk(folder);
-  let group: EncodedBatch[] = [];
-  for (const content of (await readJournal(disk, state)).flatMap(({ batches }) => batches)) {
-    group.push(encodeBatch([...writesOf(decodeJournalBatch(content))]));
-    if (group.reduce((sum, { bytes }) => sum + bytes, 0) < groupBytes) continue;
-    await commitGroup(environment, group);
-    group = [];
-  }
+  const newest = new Map<string, StorageWrite>();
+  for (const content of (await readJournal(disk, state)).flatMap(({ batches }) => batches))
+    for (const write of writesOf(decodeJournalBatch(content))) newest.set(write.key, write);
+  const encode = identity.formatVersion === formatVersion ? encodeCompressing : encodeBatch;
+  const records = encode([...newest.values()].sort((a, b) => compareText(a.key, b.key)));
   const files = await disk.list();
   const first = Math.max(...files) + 1;
-  await disk.create(first, encodeFilePage({ journal: state.journal, file: first }, emptyFileBytes), emptyFileBytes);
-  await commitGroup(environment, [...group, encodeJournalState({ ...state, first })]);
+  // The storage's own records come first.
+  const own = encodeJournalState({ ...state, first });
+  const writes = {
+    keys: [...own.keys, ...records.keys],
+    values: [...own.values, ...records.values],
+    bytes: own.bytes + records.bytes,
+  };
+  const firstPage = encodeFilePage({ journal: state.journal, file: first }, emptyFileBytes);
+  await store(writes, () => disk.create(first, firstPage, emptyFileBytes));
   for (const file of files) await disk.remove(file);
   // `list` syncs the directory. The deleted files must not reappear after LMDB stops referring to the journal.
   await disk.list();
