@@ -30,7 +30,7 @@ export interface ComparedReplica {
 /** A peer's latest report. */
 interface Peer {
   readonly report: HashReport;
-  /** This replica's hashes that differ from those in the report, oldest first. */
+  /** This replica's hashes that differ from those in the report. */
   readonly mismatches: readonly StateHash[];
   /** True if the report arrived after this replica became a suspect. */
   isFresh: boolean;
@@ -136,7 +136,7 @@ export class Divergence {
   }
 
   #judge(): void {
-    const outvoted = this.#mismatches().find((own) => this.#isOutvoted(own));
+    const outvoted = this.#mismatches().find((own) => isDecisive(own) && this.#isOutvoted(own));
     if (outvoted !== undefined && this.#isSuspect) {
       if (this.#mayStop()) this.stop(outvoted.index);
       return;
@@ -178,7 +178,7 @@ export class Divergence {
         const mine = own.find((one) => isSamePlace(one, theirs));
         return mine === undefined || mine.hash === theirs.hash ? [] : [mine];
       })
-      .sort((a, b) => a.index - b.index)
+      .sort((a, b) => Number(isDecisive(b)) - Number(isDecisive(a)) || a.index - b.index)
       .slice(0, mismatchesMax);
   }
 
@@ -195,6 +195,14 @@ export class Divergence {
   #summary(): string {
     return `${this.#suspects().join()} ${this.mismatch?.peers.join() ?? ''}`;
   }
+}
+
+/**
+ * False if a mismatch must not stop a replica. The hash of the records covers their very bytes, which different releases
+ * may have written on different replicas, years ago.
+ */
+function isDecisive({ covers }: StateHash): boolean {
+  return covers !== 'records';
 }
 
 function hashesOf({ checkpoints, recordScrub: { result } }: StateMachine, countMax?: number): StateHash[] {

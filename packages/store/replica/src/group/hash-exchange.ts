@@ -37,7 +37,7 @@ export class HashExchange {
   restartScrub(): void {
     for (const { state } of this.#partitions) {
       state.values.records.sums.restartScrub();
-      state.recordScrub.isWanted = true;
+      state.recordScrub.restart();
     }
     this.#hasWork = true;
   }
@@ -82,10 +82,9 @@ export class HashExchange {
   }
 
   /** A hash of the records is of use only if the other replicas compute theirs at the same index. */
-  #scrubIfPeerDid({ state: { applied, recordScrub } }: HashedPartition, { hashes }: HashReport): void {
-    if (recordScrub.result?.index === applied) return;
-    if (hashes.some(({ covers, index }) => covers === 'records' && index === applied))
-      recordScrub.isWanted = this.#hasWork = true;
+  #scrubIfPeerDid({ state: { recordScrub } }: HashedPartition, { hashes }: HashReport): void {
+    for (const { covers, index } of hashes) if (covers === 'records') recordScrub.match(index);
+    this.#hasWork ||= recordScrub.isWanted;
   }
 }
 

@@ -5,8 +5,8 @@ import type { StateHash } from './checkpoints.ts';
 import type { MachineParts } from './machine-parts.ts';
 import type { ScrubBudget } from './values/value-sums.ts';
 
-/** The log must have rested for this long, so that a busy partition does not start the scan over and over. */
-const restMs = 1_000;
+/** The log must have rested for this long before a scan. Each interrupted scan doubles that, so few are wasted. */
+const restMsMin = 1_000;
 /**
  * Values have their own scrub. The header and the digests are written only when the node saves, and `m` depends on its
  * progress in deleting moved keys.
@@ -28,25 +28,45 @@ interface Scan {
 export class RecordScrub {
   /** The hash of the last completed scan. */
   result: StateHash | null = null;
-  /** True until a scan has completed. */
-  isWanted: boolean;
   readonly #parts: MachineParts;
+  /** The applied index at which a scan is wanted: `any` until one has completed, and null for none. */
+  #wantedAt: number | 'any' | null;
+  #restMs = restMsMin;
   #scan: Scan | null = null;
 
   constructor(parts: MachineParts, isWanted: boolean) {
     this.#parts = parts;
-    this.isWanted = isWanted;
+    this.#wantedAt = isWanted ? 'any' : null;
+  }
+
+  get isWanted(): boolean {
+    return this.#wantedAt === 'any' || this.#wantedAt === this.#parts.header.applied;
+  }
+
+  /** Scans as soon as the log rests. */
+  restart(): void {
+    this.#wantedAt = 'any';
+    this.#restMs = restMsMin;
+  }
+
+  /** Scans only if the log rests at `index`, for which a peer has a hash. A scan at a later index would make that peer scan again. */
+  match(index: number): void {
+    if (index === this.#parts.header.applied && this.result?.index !== index && this.#wantedAt !== 'any')
+      this.#wantedAt = index;
   }
 
   step(budget: ScrubBudget, nowMs: number): void {
     if (!this.isWanted) return;
     const { applied: index, term } = this.#parts.header;
-    if (this.#scan?.index !== index)
-      this.#scan = { index, startMs: nowMs + restMs, from: this.#parts.keys.from, hash: 0 };
+    const { from } = this.#parts.keys;
+    if (this.#scan?.index !== index) {
+      if (this.#scan !== null && this.#scan.from !== from) this.#restMs *= 2;
+      this.#scan = { index, startMs: nowMs + this.#restMs, from, hash: 0 };
+    }
     if (nowMs < this.#scan.startMs || !this.#continue(this.#scan, budget)) return;
     this.result = { covers: 'records', after: 0, index, term, hash: this.#scan.hash >>> 0 };
     this.#scan = null;
-    this.isWanted = false;
+    this.#wantedAt = null;
   }
 
   /** Returns true at the end of the state. */
