@@ -36,6 +36,8 @@ export const workloads = {
   get: { summary: 'consistent get', needs: ['get'], make: getOf },
   'weak-set': { summary: 'quorum-less set', needs: ['weakSet'], make: weakSetOf },
   'local-get': { summary: 'local get', needs: ['localGet'], make: localGetOf },
+  'missing-get': { summary: 'local get of a missing key', needs: ['localGet'], make: missingGetOf },
+  'new-set': { summary: 'consistent set of a new key', needs: ['set'], make: newSetOf },
   'try-set': { summary: 'non-blocking consistent set', needs: ['trySet'], make: trySetOf },
   swap: { summary: `compare-and-swap of ${contendedKeys} keys until it succeeds`, needs: ['swap'], make: swapOf },
   add: { summary: 'counter add', needs: ['add'], make: addOf },
@@ -86,6 +88,18 @@ function weakSetOf({ weakSet }: Session, { key, value }: Draw): Call {
 
 function localGetOf({ localGet }: Session, { key }: Draw): Call {
   return () => (localGet as NonNullable<typeof localGet>)(key());
+}
+
+/** Each key is different and lies between two stored keys, so no cache of earlier results helps. */
+function missingGetOf({ localGet }: Session, { key, random }: Draw): Call {
+  return () => (localGet as NonNullable<typeof localGet>)(`${key()}-${random.uint32()}`);
+}
+
+/** Every round has the same seed, so the time makes its keys new. */
+function newSetOf(session: Session, { key, value }: Draw): Call {
+  const round = Date.now().toString(36);
+  let count = 0;
+  return () => session.set(`${key()}-${round}-${count++}`, value());
 }
 
 function addOf({ add }: Session, { key }: Draw): Call {
