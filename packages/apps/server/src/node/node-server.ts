@@ -47,6 +47,8 @@ import { accessPartsOf } from './access-parts.ts';
 
 export type { NodeStorage, Urls } from '../lifecycle/node-parts.ts';
 
+const haltedDrainMsMax = 250;
+
 /**
  * Connects a {@link SkerryNode} to its ports, its peers and the other regions. The replica is created last, because it
  * announces addresses that are known only once the ports are open.
@@ -397,7 +399,10 @@ export class NodeServer {
       msMax: Math.min(leadershipTransferMsMax, leftMs()),
     });
     const apis = [this.#webSockets, this.#http, this.#frontEnds];
-    await Promise.all(apis.map((api) => api.stop(leftMs(), () => this.#isRemoved)));
+    // A call that waits for a halted partition never finishes, and a long outage would make clients fail over.
+    const isHalted = (this.#core.replica?.stoppedPartitions().length ?? 0) > 0;
+    const drainMs = isHalted ? Math.min(haltedDrainMsMax, leftMs()) : leftMs();
+    await Promise.all(apis.map((api) => api.stop(drainMs, () => this.#isRemoved)));
     this.#stopBackground();
     this.#core.loop?.saveApplied();
     this.#mesh?.stop();
