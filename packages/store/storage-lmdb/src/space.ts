@@ -58,6 +58,10 @@ export class Space {
     this.#options = options;
   }
 
+  get reserveBytes(): number {
+    return this.#options.reserveBytes;
+  }
+
   /** Call it when a view opens, which keeps LMDB from reusing the pages that are freed later. The result ends that. */
   pinPages(): () => void {
     const pin = { untilBytes: this.#writtenBytes + this.#pages().reusableBytes };

@@ -22,6 +22,18 @@ export function isPartitionFull(group: Group): boolean {
   return fullCount > 0 && 2 * (reachable.length - fullCount) <= config.voters.length;
 }
 
+/** A write is stored several times: in the Raft log, as a value, and in the feed, the history and a region log. */
+const reservePerByteInFlight = 16;
+
+/**
+ * The bytes that one partition may have proposed without knowing whether they fit. They are stored even if the disk turns
+ * out to be full, and must then leave most of its reserve for deletes.
+ */
+export function uncheckedBytesMax({ store, slices }: Group['turn']): number {
+  const { reserveBytes = Number.POSITIVE_INFINITY } = store.durableSource;
+  return Math.max(1, reserveBytes / reservePerByteInFlight / slices.count);
+}
+
 export const fullRegionDetail =
   'the disks of this region are full, so it accepts only deletes and renewals; skerry status shows how to free space';
 

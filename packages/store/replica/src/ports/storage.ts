@@ -45,6 +45,8 @@ export interface StorageView extends StorageReader {
 
 export interface StorageSource extends StorageReader {
   view(): StorageView;
+  /** The space that is left when the storage reports that it is full. Undefined if its size has no limit. */
+  readonly reserveBytes?: number | undefined;
   /** A random 32-bit integer for hash tables, so that clients cannot choose keys that collide. */
   readonly hashSeed?: number;
   /** A faster platform implementation of `crc32` from `@skerry/base`, with identical results. */

@@ -1,6 +1,7 @@
 import { compareText, type RegionId } from '@skerry/base';
 import { compareStamps, isTombstone, stampMax, stampZero, valueStamp, type Digest, type Value } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
+import { uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes } from '../state/command.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { takenPositions, type OriginPosition } from '../state/regions/region-log.ts';
@@ -315,12 +316,13 @@ export class Exchange {
     this.#pagePositions = positionMap(page.positions);
     const positions = laterPositions(this.#pagePositions, page.fields?.ahead ?? new Map());
     const { records } = this.#partition.state.values;
+    const bytesMax = Math.min(commandBytesMax, uncheckedBytesMax(this.#partition.turn));
     let part: PageValues[number][] = [];
     let bytes = 0;
     for (const one of given) {
       if (one.value === null && !this.isJoin) continue;
       const size = one.value?.length ?? records.bytesToDecode(one.key) + lookupCostBytes;
-      if (part.length > 0 && bytes + size > commandBytesMax) {
+      if (part.length > 0 && bytes + size > bytesMax) {
         this.#queueMerge(part, positions);
         [part, bytes] = [[], 0];
       }

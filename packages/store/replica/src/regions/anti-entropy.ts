@@ -1,5 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
+import { uncheckedBytesMax } from '../group/space.ts';
 import type { Command } from '../state/command.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
@@ -69,8 +70,8 @@ export class AntiEntropy {
   /** The last completed catch-up from each region. */
   readonly #completed: Map<RegionId, CatchUp> = new Map();
   #running: Exchange | null = null;
-  /** The merge commands that are proposed and not yet applied, oldest first, each as its exchange. */
-  #unapplied: Exchange[] = [];
+  /** The merge commands that are proposed and not yet applied, oldest first, each with its exchange. */
+  #unapplied: { readonly exchange: Exchange; readonly bytes: number }[] = [];
   #isRemovalsOnly = false;
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
@@ -258,13 +259,15 @@ export class AntiEntropy {
     const { state, currentTerm } = this.#partition;
     if (!exchange.isJoin) return true;
     if (state.header.term !== currentTerm || !this.#parts.logReceiver.isHoldBackComplete) return false;
-    return this.#unapplied.every((other) => other === exchange);
+    return this.#unapplied.every((other) => other.exchange === exchange);
   }
 
   #propose(exchange: Exchange, { bytes, values }: QueuedCommand): boolean {
+    const unappliedBytes = this.#unapplied.reduce((sum, merge) => sum + merge.bytes, 0);
+    if (values !== null && unappliedBytes >= uncheckedBytesMax(this.#partition.turn)) return false;
     if (!this.#partition.proposals.add(bytes, null, { decodeBytes: bytes.length })) return false;
     if (values === null || !exchange.isJoin) return true;
-    this.#unapplied.push(exchange);
+    this.#unapplied.push({ exchange, bytes: bytes.length });
     for (const { exchange: other } of this.#slots.values())
       if (other !== exchange && isAdoptingJoin(other))
         for (const { key, isPresent } of values) if (isPresent) other.markStale(key);

@@ -1,5 +1,6 @@
 import { DecodeError, Slab, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
+import { uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes } from '../state/command.ts';
 import { DecodeBudget, regionEntryKeysToDecode } from '../state/decode-budget.ts';
 import { decodeEntryList, decodeRegionEntry } from '../state/regions/region-entry.ts';
@@ -423,9 +424,11 @@ export class LogReceiver {
     const sources = [...this.#sources.values()];
     const count = sources.reduce((most, { waiting }) => Math.max(most, waiting.length), 0);
     if (!isAwaited && this.#batcher.shouldWait(monoMs, { count })) return;
+    const busyCount = sources.filter(({ waiting, inFlight }) => waiting.length + inFlight.length > 0).length;
+    const bytesMax = Math.min(proposedBytesMax, uncheckedBytesMax(this.#partition.turn) / Math.max(1, busyCount));
     for (const source of sources) {
       if (source.waiting.length > 0) this.#batcher.recordSend(monoMs);
-      this.#propose(source);
+      this.#propose(source, bytesMax);
       if (source.needsAck && (monoMs - source.pulledMs < acknowledgeEveryMs || isFull(source))) continue;
       if (source.needsAck && source.from !== null) this.#pull(source, false);
       source.needsAck = false;
@@ -538,7 +541,7 @@ export class LogReceiver {
     this.#send(to, offset === 0 ? pull : { ...pull, offset });
   }
 
-  #propose(source: Source): void {
+  #propose(source: Source, bytesMax: number): void {
     const { state, proposals, turn } = this.#partition;
     const applied = state.regions.received(source.origin);
     if (applied > source.proposed) {
@@ -555,14 +558,14 @@ export class LogReceiver {
     while (
       this.#isReady(source.waiting[at]) &&
       source.proposed - applied + commandCountMax <= proposedCountMax &&
-      source.inFlightBytes < proposedBytesMax
+      source.inFlightBytes < bytesMax
     ) {
       const entries: Uint8Array[] = [];
       const decoding = new DecodeBudget(state.values.records);
       let bytes = 0;
       while (this.#isReady(source.waiting[at + entries.length]) && entries.length < commandCountMax) {
         const { entry, keys } = source.waiting[at + entries.length] as QueuedEntry;
-        if (entries.length > 0 && bytes + entry.length > commandBytesMax) break;
+        if (entries.length > 0 && bytes + entry.length > Math.min(commandBytesMax, bytesMax)) break;
         if (!decoding.tryCharge(keys)) break;
         entries.push(entry);
         bytes += entry.length;

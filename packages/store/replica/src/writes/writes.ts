@@ -1,5 +1,5 @@
 import type { PartitionCore } from '../group/core.ts';
-import { isPartitionFull } from '../group/space.ts';
+import { isPartitionFull, uncheckedBytesMax } from '../group/space.ts';
 import { commandBytes, commandHead, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
@@ -52,6 +52,8 @@ export class Writes {
   #fences: WaitingWrite[] = [];
   #lastCheckMs = 0;
   #lastForwardNumber = 0;
+  /** The size of the retries that were sent since the partition filled up. */
+  #bytesSentWhileFull = 0;
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
   readonly #renewalWait: RenewalWait;
 
@@ -201,13 +203,10 @@ export class Writes {
     const number = ++this.#lastForwardNumber;
     this.#renewalWait.recordSend();
     const isFull = isPartitionFull(this.#partition);
+    if (!isFull) this.#bytesSentWhileFull = 0;
     for (const write of this.#waiting.takeQueue()) {
-      // The writes that were admitted and still wait here could be more than the reserve holds.
-      if (isFull && write.needsSpace && write.sends === 0 && !write.retry) {
-        this.#answer(this.#waiting.end(write), { kind: 'storageFull' });
-        continue;
-      }
       if (write.isFencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
+      if (isFull && write.needsSpace && write.sends === 0 && !this.#admitWhileFull(write)) continue;
       if (!this.#waiting.tryMarkInFlight(write, bytesInFlightMax)) {
         this.#waiting.enqueue(write);
         continue;
@@ -248,6 +247,20 @@ export class Writes {
       this.#waiting.enqueue(write);
       if (write.isFencing) this.#fences.push(write);
     }
+  }
+
+  /**
+   * Decides on a write that was admitted, but finds the partition full. A first attempt fails. Only the log knows the outcome
+   * of a retry, so some retries may use the reserve, and the others wait for space or for their deadline.
+   */
+  #admitWhileFull(write: WaitingWrite): boolean {
+    if (!write.retry) this.#answer(this.#waiting.end(write), { kind: 'storageFull' });
+    else if (this.#bytesSentWhileFull >= uncheckedBytesMax(this.#partition.turn)) this.#waiting.enqueue(write);
+    else {
+      this.#bytesSentWhileFull += write.command.length;
+      return true;
+    }
+    return false;
   }
 
   #waitsForBatch(): boolean {

@@ -143,6 +143,10 @@ export class JournalStorage implements FolderStorage {
     this.#carry();
   }
 
+  get reserveBytes(): number | undefined {
+    return this.#space?.reserveBytes;
+  }
+
   /**
    * Call it periodically. A delete frees pages only at its checkpoint, and a node with a full disk writes too little to
    * reach one. This method therefore ends the current file early.

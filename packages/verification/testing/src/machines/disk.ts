@@ -155,6 +155,7 @@ export class Disk {
   }
 
   #measure(): void {
+    this.#options.machine.storage.reserveBytes = this.#capacity?.reserveBytes;
     const neededBytes = (this.#capacity?.reserveBytes ?? 0) * (this.#isOnReserve ? resumeFactor : 1);
     this.#isOnReserve = this.freeBytes < neededBytes;
   }
